@@ -1,1 +1,6 @@
-"""Saved searches and their alerts, with hours, a duration and a check of the picture."""
+"""Conditions of alerts, the matcher that applies them to events, and saved searches.
+
+Owns: `Condition`, its checks, saved searches with their alerts, the queue of picture checks.
+Never does: know a receiver. `notifications` decides who is told, and what they may see.
+Start reading at: `condition.py`, then `matcher.py`.
+"""

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from kilocam.alerts.match import Match
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.errors import map_event_errors
@@ -34,11 +35,14 @@ class ClaimedCheck:
     """With this one."""
 
 
-async def queue_checks(transaction: Transaction, tenant: str, matches: Sequence[Row]) -> None:
+async def queue_checks(transaction: Transaction, tenant: str, matches: Sequence[Match]) -> None:
     """Queue new matches, and rejected ones that have a better picture now."""
-    names = ("search", "event", "start_us", "camera", "best_us")
-    columns = ([each[name] for each in matches] for name in names)
-    await transaction.execute(_SQL["queue"], tenant, *columns, MAX_WAIT_S, list(_PAUSES_S))
+    rows = [
+        (e.watch.name, e.event.id, e.event.start_us, e.event.camera, e.event.best_us, {**e.detail})
+        for e in matches
+    ]
+    columns = map(list, zip(*rows, strict=True))
+    await transaction.execute(_SQL["queue"], tenant, MAX_WAIT_S, list(_PAUSES_S), *columns)
 
 
 async def release_checks(transaction: Transaction, tenant: str, limit: int) -> bool:

@@ -12,7 +12,8 @@ from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.core.types.plates import MAX_KEY_LENGTH, MIN_KEY_LENGTH, PLATE_LABELS, plate_key
 from kilocam.core.units import find_timezone
 from kilocam.events import Event, stored_labels
-from kilocam.events.search.query_parser import COLOURS, TEXT_AND_AUDIO_CLASSES
+from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
+from kilocam.events.search.vocabulary import COLOURS
 from kilocam.fleet import DisplayName, InvalidField, OptionalName, Tags
 from kilocam.visual_search.picture_checks.questions import MAX_DESCRIPTION_LENGTH
 
@@ -143,6 +144,10 @@ class Condition(BaseModel):
         lists = {each.list_id for each in event.known_plates}
         is_listed = bool(lists.intersection(self.plate_lists or lists))
         return bool(event.plate) and is_listed == (self.plates == "listed")
+
+    def plain_condition(self) -> "Condition":
+        """Only the fields of this class, without those of a rule."""
+        return Condition.model_construct(**{e: getattr(self, e) for e in Condition.model_fields})
 
     def filled_fields(self) -> list[str]:
         """The names of the fields that restrict."""

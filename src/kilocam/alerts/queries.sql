@@ -1,18 +1,47 @@
--- name: add_alerts
--- Stores alerts; the caller holds the tenant's row of `alert_place`.
-insert into alert (tenant, search, event, start)
-select $1, each.* from unnest($2::text[], $3::text[]::uuid[], $4::timestamptz[]) each
-on conflict (tenant, search, event) do nothing;
+-- name: before_checks
+-- A failed check must not end the transaction of the others.
+savepoint checks;
+
+-- name: undo_checks
+-- Makes the transaction usable after that.
+rollback to savepoint checks;
+
+-- name: events_with_words
+-- For each of some words that full-text search knows, those of some events that have it.
+with wanted as materialized (
+  select words, websearch_to_tsquery('english', words) as query from unnest($2::text[]) words
+), given as materialized (
+  select id, document from event
+  where tenant = $1 and id = any($3::text[]::uuid[]) and start = any($4::timestamptz[])
+)
+select words, array(select id::text from given where document @@ query) as events
+from wanted where numnode(query) > 0;
+
+-- name: last_movements
+-- When the objects of some events, given with their start, last moved, if they did since $4. A site's
+-- copy of a long event shows that only by its first and last box.
+select asked.event::text as event, moved.at_us
+from unnest($2::text[]::uuid[], $3::timestamptz[]) asked (event, start), lateral (
+  select c.last as at_us from contribution c
+  where c.tenant = $1 and c.event = asked.event
+    and c.start >= greatest(asked.start, $4) - interval '1 minute'
+    and (not c.still or c.last - c.first > interval '10 s'
+      and abs((sights->0->2->>0)::float8 - (sights->-1->2->>0)::float8)
+        + abs((sights->0->2->>1)::float8 - (sights->-1->2->>1)::float8) > 0.1)
+  order by c.last desc limit 1
+) moved;
 
 -- name: queue
--- Lets events wait up to $7 seconds for a check. One with a better picture waits again: after a pause
--- from $8, which has one for each further check.
-insert into alert_check as c (tenant, search, event, start, camera, best, due)
-select $1, each.*, now() + make_interval(secs => $7)
-from unnest($2::text[], $3::text[]::uuid[], $4::timestamptz[], $5::text[], $6::timestamptz[]) each
+-- Lets events without an alert wait up to $2 seconds for a check. One with a better picture waits again:
+-- after a pause from $3, which has one for each further check.
+insert into alert_check as c (tenant, search, event, start, camera, best, detail, due)
+select $1, each.*, now() + make_interval(secs => $2)
+from rows from (unnest($4::text[], $5::text[]::uuid[], $6::timestamptz[], $7::text[], $8::timestamptz[]),
+  jsonb_array_elements($9::jsonb)) each (search, event)
+where not exists (select from alert a where (a.tenant, a.search, a.event) = ($1, each.search, each.event))
 on conflict (tenant, search, event) do update set best = excluded.best, queued = now(),
-  ready = coalesce(c.ready, now() + make_interval(secs => ($8::float8[])[c.attempts]))
-where c.best <> excluded.best and c.fits is not true and c.attempts <= cardinality($8::float8[]);
+  ready = coalesce(c.ready, now() + make_interval(secs => ($3::float8[])[c.attempts]))
+where c.best <> excluded.best and c.fits is not true and c.attempts <= cardinality($3::float8[]);
 
 -- name: has_waiting
 -- Whether `claim` may find a check.
@@ -56,8 +85,8 @@ with ended as (
     order by fits is false, due limit $2 for update skip locked)
   returning *
 ), added as (
-  insert into alert (tenant, search, event, start, checked_box, not_checked)
-  select $1, search, event, start, checked_box, fits is null from ended where fits is not false
+  insert into alert (tenant, search, event, start, checked_box, not_checked, detail)
+  select $1, search, event, start, checked_box, fits is null, detail from ended where fits is not false
   order by due, event, search
   on conflict (tenant, search, event) do nothing
 )

@@ -6,16 +6,20 @@ and each event gives at most one alert for each search. Only pictures are checke
 
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
+from copy import copy
 from dataclasses import replace
-from functools import cached_property
 from uuid import UUID
 
-from kilocam.alerts.check_queue import release_checks
-from kilocam.alerts.conditions import apply_conditions
+from kilocam.alerts.check_queue import queue_checks, release_checks
+from kilocam.alerts.checks import mark_plate
+from kilocam.alerts.match import Match
+from kilocam.alerts.matcher import Matcher
+from kilocam.alerts.old_searches import repair_old_searches
+from kilocam.alerts.released_searches import ReleasedSearch, from_released
+from kilocam.alerts.search_rows import Origin, parse_search, search_columns, search_key
 from kilocam.alerts.search_terms import (
     check_scope,
     find_plate_keys,
-    mark_plate,
     search_words,
 )
 from kilocam.alerts.types import (
@@ -23,42 +27,36 @@ from kilocam.alerts.types import (
     AlertReference,
     SavedSearch,
     reference_from_row,
-    search_from_row,
 )
+from kilocam.alerts.watch_cache import WatchCache
 from kilocam.core import Clock, SystemClock
 from kilocam.core.types.analysis_results import TEXT
-from kilocam.core.types.object_classes import CAMERA_GROUPS
-from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.database import Row, TenantDatabase, Transaction, delete_in_batches
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.search.alert_requests import (
     alert_condition,
     check_alert,
-    mend_words,
     plain_condition,
     without_fillers,
 )
-from kilocam.events.search.cyclists import find_ridden
 from kilocam.events.search.event_queries import EventQueries, check_limit
 from kilocam.events.search.plate_mentions import names_lists
 from kilocam.events.search.query_parser import (
     QueryContext,
-    SearchQuery,
 )
 from kilocam.events.search.ranking import LONG_EVENT_US, fetch_events, use_custom_plans
+from kilocam.events.types import event_from_row
 
-_SQL = load_queries("kilocam.alerts", "saved_searches.sql")
+_SQL = load_event_queries("kilocam.alerts", "saved_searches.sql")
 
-MAX_SAVED_SEARCHES = 100
+MAX_SAVED_SEARCHES = 2000
 """Saved searches of a tenant, at most."""
 _BATCH = 1_000
 """Changed events that are searched in one transaction."""
 _MAX_BATCHES = 10
 """Transactions of one read; the next read continues."""
 _ZERO_ID = str(UUID(int=0))
-_CENTRAL_MARK = chr(30)
-"""At a region, it begins the stored names of the central server's searches."""
 _ASK_FIRST = (
     'For hours, a duration or what only pictures show, ask "Tell me when …" (POST /v1/ask) and '
     "confirm the proposal (POST /v1/alerts)"
@@ -74,20 +72,31 @@ class SavedSearchStore:
 
     def __init__(
         self, database: TenantDatabase, event_queries: EventQueries, clock: Clock | None = None,
-        *, is_central: bool = False,
+        *, matcher: Matcher | None = None,
     ) -> None:  # fmt: skip
-        self._is_central = is_central
-        self._mark = _CENTRAL_MARK if is_central else ""
+        self.matcher = matcher or Matcher(database)
+        self._origin: Origin = "local"
         self._database = database
         self._event_queries = event_queries
         self._clock = clock or SystemClock()
+        self._cache = WatchCache(_SQL["version"], _SQL["saved"], parse_search)
         self._updated_tenants: set[str] = set()
         """Tenants whose searches from earlier releases are up to date."""
 
-    @cached_property
+    @property
     def of_central(self) -> "SavedSearchStore":
         """A region's copies of the central server's searches. Each store shows only its own."""
-        return SavedSearchStore(self._database, self._event_queries, self._clock, is_central=True)
+        return self._of_origin("central")
+
+    @property
+    def of_rules(self) -> "SavedSearchStore":
+        """The searches that check pictures for notification rules, named by the rule's id."""
+        return self._of_origin("rule")
+
+    def _of_origin(self, origin: Origin) -> "SavedSearchStore":
+        view = copy(self)
+        view._origin = origin
+        return view
 
     async def save(
         self,
@@ -126,12 +135,12 @@ class SavedSearchStore:
             )  # fmt: skip
         except InvalidEventRequest as error:
             raise InvalidEventRequest(f"{str(error).rstrip('.')}. {_ASK_FIRST}") from error
-        search = SavedSearch(
+        search = ReleasedSearch(
             name=name, query=text, cameras=query.cameras, labels=query.labels, zones=query.zones,
             words=search_words(query, text), patterns=tuple(each.pattern for each in query.phrases),
             plate_keys=tuple(plates), note=note,
         )  # fmt: skip
-        saved, is_new = await self.add(tenant, search)
+        saved, is_new = await self.add(tenant, from_released(search))
         if not is_new:
             raise _name_taken(name)
         return saved
@@ -143,7 +152,6 @@ class SavedSearchStore:
             InvalidEventRequest: another search has its name, or the tenant has too many.
         """
         async with self._for(tenant) as transaction:
-            await transaction.fetch(_SQL["try_patterns"], list(search.patterns))
             await transaction.execute(_SQL["begin"], tenant, _ZERO_ID)
             others = await self._own_searches(transaction, tenant)
             if search in others:
@@ -152,15 +160,20 @@ class SavedSearchStore:
                 raise InvalidEventRequest(
                     f"there are {MAX_SAVED_SEARCHES} saved searches already: remove one first"
                 )
-            saved = await transaction.fetchval(
-                _SQL["save"], tenant, self._stored(search.name), search.query, list(search.cameras),
-                list(search.labels), search.words, list(search.patterns), list(search.zones),
-                list(search.plate_keys), search.hours and search.hours.model_dump(mode="json"),
-                search.timezone, search.min_seconds, search.description,
-            )  # fmt: skip
+            key = search_key(self._origin, search.name)
+            saved = await transaction.fetchval(_SQL["save"], tenant, key, *search_columns(search))
         if not saved:
             raise _name_taken(search.name)
         return replace(search, created_us=self._clock.wall_us()), True
+
+    async def replace_all(self, tenant: str, wanted: Sequence[SavedSearch]) -> None:
+        """Have exactly these searches; those that stay the same keep their alerts."""
+        present = set(await self.list_searches(tenant))
+        for search in present.difference(wanted):
+            with suppress(EventsNotFound):  # another server has removed it
+                await self.delete(tenant, search.name)
+        for search in set(wanted) - present:
+            await self.add(tenant, search)
 
     async def can_find(self, tenant: str, words: str) -> bool:
         """Whether an event can have these words; full-text search ignores "no" and "out"."""
@@ -173,16 +186,8 @@ class SavedSearchStore:
             return await self._own_searches(transaction, tenant)
 
     async def _own_searches(self, transaction: Transaction, tenant: str) -> tuple[SavedSearch, ...]:
-        return tuple(
-            replace(each, name=each.name.removeprefix(self._mark))
-            for each in await _load_searches(transaction, tenant)
-            if each.name.startswith(_CENTRAL_MARK) == self._is_central
-        )
-
-    def _stored(self, name: str) -> str:
-        if name.startswith(_CENTRAL_MARK):
-            raise InvalidEventRequest("the name begins with a control character: leave it out")
-        return self._mark + name
+        watches = await self._cache.load(transaction, tenant)
+        return tuple(each.search for each in watches.all if each.origin == self._origin)
 
     async def has_descriptions(self, tenant: str) -> bool:
         """Whether some alerts wait for a model, so that they come while no event changes."""
@@ -195,16 +200,16 @@ class SavedSearchStore:
         Raises:
             EventsNotFound: there is no search with this name.
         """
-        name = self._stored(name)
+        key = search_key(self._origin, name)
         queries = (_SQL["forget_checks"], _SQL["forget_alerts"])
         for query in queries:
-            await delete_in_batches(lambda: self._for(tenant), query, tenant, name)
+            await delete_in_batches(lambda: self._for(tenant), query, tenant, key)
         async with self._for(tenant) as transaction:
             await transaction.execute(_SQL["place"], tenant)  # nobody applies the search meanwhile
-            if not await transaction.fetchval(_SQL["forget"], tenant, name):
+            if not await transaction.fetchval(_SQL["forget"], tenant, key):
                 raise EventsNotFound(f"no search is saved as {name!r}: GET /v1/searches lists them")
             for query in queries:
-                await transaction.execute(query, tenant, name, None)  # newer ones
+                await transaction.execute(query, tenant, key, None)  # newer ones
 
     async def alerts(
         self, tenant: str, after: int | None = None, *, limit: int = 100
@@ -225,15 +230,11 @@ class SavedSearchStore:
         async with self._for(tenant) as transaction:
             await use_custom_plans(transaction)  # only they use a partial index
             if after is None:
-                rows = await transaction.fetch(
-                    _SQL["newest_alerts"], tenant, limit, self._is_central
-                )
+                rows = await transaction.fetch(_SQL["newest_alerts"], tenant, limit, self._origin)
             else:
-                rows = await transaction.fetch(
-                    _SQL["alerts"], tenant, after, limit, self._is_central
-                )
+                rows = await transaction.fetch(_SQL["alerts"], tenant, after, limit, self._origin)
             local = [row for row in rows if not row["region_camera"]]
-            found = await _load_alerts(transaction, tenant, local)
+            found = await self._load_alerts(transaction, tenant, local)
         references = [reference_from_row(row) for row in rows if row["region_camera"]]
         return found, references, rows[-1]["number"] if rows else after or 0
 
@@ -242,8 +243,8 @@ class SavedSearchStore:
         async with self._for(tenant) as transaction:
             await use_custom_plans(transaction)
             query = _SQL["numbered_alerts"]
-            rows = await transaction.fetch(query, tenant, list(numbers), self._is_central)
-            return await _load_alerts(transaction, tenant, rows)
+            rows = await transaction.fetch(query, tenant, list(numbers), self._origin)
+            return await self._load_alerts(transaction, tenant, rows)
 
     async def add_references(self, tenant: str, alerts: Sequence[Alert]) -> None:
         """Give each of a region's alerts a number here, once."""
@@ -262,53 +263,20 @@ class SavedSearchStore:
             await use_custom_plans(transaction)
             rows = await transaction.fetch(
                 _SQL["alerts_between"], tenant, from_us, to_us, list(cameras), limit,
-                self._is_central,
+                self._origin,
             )  # fmt: skip
-            return await _load_alerts(transaction, tenant, rows)
+            return await self._load_alerts(transaction, tenant, rows)
 
     async def catch_up(self, tenant: str) -> None:
         """Apply the searches to the events that have changed, and end the checks that are due."""
         if tenant not in self._updated_tenants:
-            await self._update_old_searches(tenant)
+            with map_event_errors():
+                await repair_old_searches(self._database, self._event_queries, tenant)
+            self._updated_tenants.add(tenant)
         for _ in range(_MAX_BATCHES):
             async with self._for(tenant) as transaction:
                 if not await self._search_changes(transaction, tenant):
                     break
-
-    async def _update_old_searches(self, tenant: str) -> None:
-        """Correct the words of searches that earlier releases saved."""
-        async with self._for(tenant) as transaction:
-            rows = await transaction.fetch(_SQL["saved_unchecked"], tenant)
-        for row in rows:
-            words = await self._corrected_words(tenant, row)
-            if words != row["words"]:
-                async with self._for(tenant) as transaction:
-                    await transaction.execute(_SQL["mend_words"], tenant, row["name"], words)
-        await self._add_plates_to_old_searches(tenant)
-        self._updated_tenants.add(tenant)
-
-    async def _add_plates_to_old_searches(self, tenant: str) -> None:
-        async with self._for(tenant) as transaction:
-            rows = await transaction.fetch(_SQL["saved_without_plates"], tenant)
-        for row in rows:
-            condition, keys = alert_condition(row["query"])[0], []
-            with suppress(InvalidEventRequest):
-                query = await self._event_queries.parse_query(tenant, condition)
-                keys = find_plate_keys(without_fillers(query), condition)
-            async with self._for(tenant) as transaction:
-                await transaction.execute(_SQL["set_plates"], tenant, row["name"], keys)
-
-    async def _corrected_words(self, tenant: str, row: Row) -> str:
-        """Earlier releases dropped words of other scripts, and kept those of "tell me when"."""
-        text, stored = row["query"], str(row["words"])
-        words = tuple(word for word in stored.split() if word != "or")
-        if not text.isascii():
-            parsed = await self._event_queries.parse_query(tenant, text)
-            words += tuple(w for w in parsed.words if not w.isascii() and w not in words)
-        mended = mend_words(text, row["labels"], words)
-        if not mended and not row["labels"] and not row["cameras"]:
-            return stored  # it would match every event
-        return search_words(SearchQuery(words=mended), text)
 
     async def _search_changes(self, transaction: Transaction, tenant: str) -> bool:
         """Apply all searches to changed events; return whether there are more."""
@@ -316,21 +284,40 @@ class SavedSearchStore:
         if position is None:
             return False
         await use_custom_plans(transaction)
-        # Both queries see the same events, even if others are written in between.
         start = (position["changed"], position["event"], position["looked_us"])
-        batch = (tenant, *start, _BATCH, position["upto"])
-        bicycles = await transaction.fetch(_SQL["fresh_bicycles"], *batch)
-        ridden = await find_ridden(
-            transaction, tenant, [(b["id"], b["start_us"]) for b in bicycles]
-        )
-        rows = await transaction.fetch(
-            _SQL["look"], *batch, sorted(ridden), list(FAULT_LABELS), dict(CAMERA_GROUPS)
-        )
-        if rows[0]["search"] is not None:
-            searches = await _load_searches(transaction, tenant)
-            await apply_conditions(transaction, tenant, searches, rows)
+        rows = await transaction.fetch(_SQL["fresh"], tenant, *start, _BATCH, position["upto"])
+        if events := [event_from_row(row) for row in rows]:
+            watches = await self._cache.load(transaction, tenant)
+            matches = await self.matcher.match_in(transaction, tenant, watches, events)
+            await _store_matches(transaction, tenant, matches)
+            last, is_done = events[-1].changed, len(events) < _BATCH
+            await transaction.execute(
+                _SQL["move_place"], tenant, last.transaction, last.event, is_done
+            )
         has_more = position["has_due_checks"] and await release_checks(transaction, tenant, _BATCH)
-        return bool(has_more or rows[0]["searched_count"] == _BATCH)
+        return bool(has_more or len(events) == _BATCH)
+
+    async def _load_alerts(
+        self, transaction: Transaction, tenant: str, rows: Sequence[Row]
+    ) -> tuple[Alert, ...]:
+        if not rows:
+            return ()
+        searches = (await self._cache.load(transaction, tenant)).by_name
+        # The start of an event may have changed since the alert.
+        starts = {
+            r["event"]: (r["start_us"] - LONG_EVENT_US, r["start_us"] + LONG_EVENT_US) for r in rows
+        }
+        events = {each.id: each for each in await fetch_events(transaction, tenant, starts)}
+        return tuple(
+            Alert(
+                number=row["number"], search=watch.search.name, at_us=row["at_us"],
+                event=mark_plate(events[row["event"]], watch.condition),
+                not_checked=row["not_checked"], detail=row["detail"],
+                checked_box=row["checked_box"] and tuple(row["checked_box"]),
+            )
+            for row in rows
+            if row["event"] in events and (watch := searches.get(row["search"]))
+        )  # fmt: skip
 
     @asynccontextmanager
     async def _for(self, tenant: str) -> AsyncIterator[Transaction]:
@@ -339,28 +326,14 @@ class SavedSearchStore:
                 yield transaction
 
 
-async def _load_searches(transaction: Transaction, tenant: str) -> tuple[SavedSearch, ...]:
-    return tuple(map(search_from_row, await transaction.fetch(_SQL["saved"], tenant)))
-
-
-async def _load_alerts(
-    transaction: Transaction, tenant: str, rows: Sequence[Row]
-) -> tuple[Alert, ...]:
-    # The start of an event may have changed since the alert.
-    start_ranges = {
-        r["event"]: (r["start_us"] - LONG_EVENT_US, r["start_us"] + LONG_EVENT_US) for r in rows
-    }
-    events = {each.id: each for each in await fetch_events(transaction, tenant, start_ranges)}
-    return tuple(
-        Alert(
-            number=row["number"], search=row["search"].removeprefix(_CENTRAL_MARK),
-            at_us=row["at_us"], event=mark_plate(events[row["event"]], row["plate_key"]),
-            not_checked=row["not_checked"],
-            checked_box=row["checked_box"] and tuple(row["checked_box"]),
-        )
-        for row in rows
-        if row["event"] in events
-    )  # fmt: skip
+async def _store_matches(transaction: Transaction, tenant: str, matches: Sequence[Match]) -> None:
+    """Store an alert or queue a check, once for each search and event."""
+    first = {(each.watch, each.event.id): each for each in reversed(matches)}
+    plain = [each for each in reversed(first.values()) if not each.condition.description]
+    if rows := [(e.watch.name, e.event.id, e.event.start_us, {**e.detail}) for e in plain]:
+        await transaction.execute(_SQL["add_alerts"], tenant, *map(list, zip(*rows, strict=True)))
+    if described := [each for each in first.values() if each.condition.description]:
+        await queue_checks(transaction, tenant, described)
 
 
 def _name_taken(name: str) -> InvalidEventRequest:

@@ -1,17 +1,15 @@
 """The words and plates that a saved search looks for."""
 
 import re
-from dataclasses import replace
 
 from kilocam.core.types.plates import looks_like_plate, near_keys, plate_key
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.plate_mentions import names_plates
 from kilocam.events.search.query_parser import (
-    COLOURS,
     SearchQuery,
     normalise_characters,
 )
-from kilocam.events.types import Event
+from kilocam.events.search.vocabulary import COLOURS
 
 _COLOUR = rf"\b(?:gray|{'|'.join(sorted(COLOURS))})\b"
 _EITHER_COLOUR = rf"{_COLOUR}.* or .*{_COLOUR}"
@@ -42,14 +40,6 @@ def find_plate_keys(query: SearchQuery, condition: str) -> list[str]:
         return [_ANY_PLATE] if names_plates(condition) else []
     key = plate_key(text)
     return [key, *sorted(near_keys(key))] if looks_like_plate(text) else []
-
-
-def mark_plate(event: Event, wanted_key: str | None) -> Event:
-    """Note that an alert found its event by the plate, so that it is hidden with the plate."""
-    if not (wanted_key and event.plate):
-        return event
-    is_exact = wanted_key in (_ANY_PLATE, plate_key(event.plate))
-    return replace(event, plate_match="exact" if is_exact else "near")
 
 
 def search_words(query: SearchQuery, text: str) -> str:

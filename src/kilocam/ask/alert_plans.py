@@ -2,8 +2,8 @@
 
 from dataclasses import replace
 
+from kilocam.alerts.released_searches import ReleasedSearch
 from kilocam.alerts.search_terms import find_plate_keys
-from kilocam.alerts.types import SavedSearch
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.core.languages import translate
 from kilocam.core.types.model_states import VISION_MODEL
@@ -48,12 +48,12 @@ def check_alert_plan(plan: QuestionPlan, *, has_vision_model: bool) -> None:
         raise MissingModel(text, VISION_MODEL)
 
 
-def search_of_plan(plan: QuestionPlan, name: str, timezone: str) -> SavedSearch:
+def search_of_plan(plan: QuestionPlan, name: str, timezone: str) -> ReleasedSearch:
     """The saved search for a plan that has passed `check_alert_plan`."""
     plan = _with_plate_as_phrase(plan)
     colours = (" or " if plan.any_colour else " ").join(plan.colours)
     words = (" or " if "or" in plan.remainder else " ").join(_words(plan))
-    return SavedSearch(
+    return ReleasedSearch(
         name=name, query=name, cameras=plan.cameras, labels=plan.candidate_labels, zones=plan.zones,
         words=words or colours, plate_keys=_plate_keys(plan),
         patterns=tuple(each.pattern for each in plan.parsed_phrases), hours=plan.hours,

@@ -26,6 +26,7 @@ from kilocam.client.schemas import (
     CatalogueModelOut,
     Changes,
     CodeKeyOut,
+    Condition,
     ControlsOut,
     CorrectionList,
     CorrectionOut,
@@ -349,7 +350,9 @@ class ClientOperations:
         """List saved searches."""
 
     @operation("POST", "/v1/searches")
-    def save_search(self, *, name: str, query: str) -> SavedOut:
+    def save_search(
+        self, *, name: str, query: str = ..., condition: Condition | None = ...
+    ) -> SavedOut:
         """Save a search; each new event that matches is an alert."""
 
     @operation("DELETE", "/v1/searches/{name}")

@@ -185,9 +185,41 @@ Plan = TypedDict(
 )
 
 
+class Absence(TypedDict):
+    by: NotRequired[str | None]
+    since: NotRequired[str]
+    for_s: NotRequired[int | None]
+
+
+class Condition(TypedDict):
+    cameras: NotRequired[list[str]]
+    groups: NotRequired[list[str]]
+    zones: NotRequired[list[str]]
+    classes: NotRequired[list[str]]
+    any_event: NotRequired[bool]
+    excluded_classes: NotRequired[list[str]]
+    with_classes: NotRequired[list[str]]
+    min_count: NotRequired[int]
+    colours: NotRequired[list[str]]
+    words: NotRequired[list[str]]
+    phrases: NotRequired[list[str]]
+    plate: NotRequired[str]
+    plates: NotRequired[Literal["", "listed", "unlisted"]]
+    plate_lists: NotRequired[list[str]]
+    hours: NotRequired[ActiveHours]
+    timezone: NotRequired[str]
+    min_seconds: NotRequired[int]
+    description: NotRequired[str]
+    rules: NotRequired[list[str]]
+    direction: NotRequired[Literal["", "left_to_right", "right_to_left"]]
+    absence: NotRequired[Absence | None]
+    problems: NotRequired[list[str]]
+
+
 class CreatedAlert(TypedDict):
     name: str
     query: str
+    condition: Condition
     classes: list[str]
     cameras: list[str]
     words: list[str]
@@ -282,12 +314,6 @@ class ReviewedOut(TypedDict):
 class MutedCameraList(TypedDict):
     items: list[str]
     next_cursor: NotRequired[None]
-
-
-class Absence(TypedDict):
-    by: NotRequired[str | None]
-    since: NotRequired[str]
-    for_s: NotRequired[int | None]
 
 
 class PresetTurn(TypedDict):
@@ -408,6 +434,7 @@ class PresenceMode(TypedDict):
 class SavedOut(TypedDict):
     name: str
     query: str
+    condition: Condition
     classes: list[str]
     cameras: list[str]
     words: list[str]

@@ -8,6 +8,7 @@ import itertools
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import lru_cache
 
 from kilocam.core.types.plates import looks_like_plate
 
@@ -70,6 +71,13 @@ class Phrase:
             for way in itertools.product(*ways)
         )
         return tuple(f'"{each}"' for each in spelt_out)
+
+
+@lru_cache(maxsize=4096)
+def phrase_of(text: str) -> Phrase | None:
+    """The phrase of a plain text; None if it has neither letters nor digits."""
+    runs = tuple(_RUN.findall(text.lower()))
+    return Phrase(runs) if runs else None
 
 
 def extract_phrases(text: str) -> tuple[str, tuple[Phrase, ...]]:

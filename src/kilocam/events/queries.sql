@@ -249,11 +249,6 @@ order by start limit 1;
 select sights from contribution where tenant = $1 and event = $2::text::uuid
   and start >= coalesce($3, '-infinity'::timestamptz) order by start;
 
--- name: last_movements
--- When the objects of some events were last seen moving, if they were since a time.
-select event::text as id, max(last) as at_us from contribution
-where tenant = $1 and event = any($2::text[]::uuid[]) and start >= $3 and not still group by event;
-
 -- name: now_at
 -- The first transaction that may still be open: all changes before it are committed and final.
 select pg_snapshot_xmin(pg_current_snapshot())::text::bigint + changes_ahead();

@@ -47,8 +47,7 @@ class DocumentStore:
     async def list(self, tenant: str, kind: type[_D], ids: Sequence[str] | None = None) -> list[_D]:
         """All documents of a kind, or those of `ids` that exist."""
         async with tenant_transaction(self._database, tenant) as transaction:
-            rows = await transaction.fetch(_SQL["documents"], tenant, kind.KIND, ids)
-        return [kind.model_validate(row["data"]) for row in rows]
+            return await list_documents(transaction, tenant, kind, ids)
 
     async def get(self, tenant: str, kind: type[_D], id_: str) -> _D:
         """One document; raises `FleetNotFound`."""
@@ -84,6 +83,14 @@ class DocumentStore:
         """Remove the documents whose field `owner` is this subject, unless they are `shared`."""
         async with tenant_transaction(self._database, tenant) as transaction:
             await transaction.execute(_SQL["drop_owned_documents"], tenant, owner)
+
+
+async def list_documents(
+    transaction: Transaction, tenant: str, kind: type[_D], ids: Sequence[str] | None = None
+) -> list[_D]:
+    """`DocumentStore.list` in the caller's transaction."""
+    rows = await transaction.fetch(_SQL["documents"], tenant, kind.KIND, ids)
+    return [kind.model_validate(row["data"]) for row in rows]
 
 
 async def put_document(

@@ -253,10 +253,11 @@ delete from document
 where tenant = $1 and data->>'owner' = $2 and data->'shared' is distinct from 'true';
 
 -- name: zones
--- All cameras with their zones; a camera without zones has one row without a name.
-select c.id as camera, r.name, r.definition->'classes' as classes, d.data->>'title' as title, r.updated
+-- All cameras with their rules of the kinds $2; a camera without any has one row without a name.
+select c.id as camera, r.name, r.definition->'classes' as classes, d.data->>'title' as title, r.updated,
+  r.definition->>'kind' as kind
 from camera c
-left join rule r on (r.tenant, r.camera) = (c.tenant, c.id) and r.definition->>'kind' = 'zone'
+left join rule r on (r.tenant, r.camera) = (c.tenant, c.id) and r.definition->>'kind' = any($2)
 left join document d on (d.tenant, d.kind, d.id) = (r.tenant, 'rule title', r.camera || '/' || r.name)
 where c.tenant = $1 order by r.name, c.id;
 

@@ -50,13 +50,14 @@ MOST_RULES = 64
 
 @dataclass(frozen=True, slots=True)
 class CameraZone:
-    """A zone of a camera; without `classes` it is for all objects."""
+    """A zone or another drawn rule of a camera; without `classes` it is for all objects."""
 
     camera: str
     name: str
     classes: tuple[str, ...]
     title: str = ""
     updated_us: int = 0
+    kind: str = "zone"
 
 
 class RuleTitle(Document):
@@ -167,10 +168,12 @@ class CameraRuleStore:
         """
         return _find_rule(await self.rules(tenant, camera), camera, name)
 
-    async def zones(self, tenant: str) -> tuple[Sequence[str], Sequence[CameraZone]]:
-        """The ids of all cameras, and their zones by name."""
+    async def zones(
+        self, tenant: str, kinds: Sequence[str] = ("zone",)
+    ) -> tuple[Sequence[str], Sequence[CameraZone]]:
+        """The ids of all cameras, and their zones, or rules of other kinds, by name."""
         async with tenant_transaction(self._database, tenant) as transaction:
-            rows = await transaction.fetch(_SQL["zones"], tenant)
+            rows = await transaction.fetch(_SQL["zones"], tenant, kinds)
         zones = [
             CameraZone(
                 row["camera"],
@@ -178,6 +181,7 @@ class CameraRuleStore:
                 tuple(row["classes"] or ()),
                 row["title"] or "",
                 row["updated"],
+                row["kind"],
             )
             for row in rows
             if row["name"] is not None

@@ -1,8 +1,8 @@
 """Stores notifications, groups them, and remembers the events that each user has reviewed."""
 
 from collections import Counter
-from collections.abc import Collection, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
 from kilocam.database import Row, TenantDatabase
 from kilocam.database.named_queries import load_queries
@@ -11,11 +11,16 @@ from kilocam.notifications.rules import NotificationRule, Occurrence
 
 _SQL = load_queries("kilocam.notifications")
 
+_BATCH = 200
+"""Occurrences in one transaction, which locks their rules."""
 MAX_GROUP_US = 900_000_000
 """Steady traffic gives a new message after this time."""
 _MAX_SINGLE_FAULTS = 10
 _FLOOD_QUIET_US = 120_000_000
 """More faults of one kind at once have one cause. They are one message, whatever the rule says."""
+
+
+RuleMatch = tuple[NotificationRule, Occurrence]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -39,6 +44,8 @@ class Notification:
     """No model has judged the picture of the alert. Such alerts form groups of their own."""
     region: str = ""
     """The region that keeps its event. Then no `label` is stored."""
+    detail: Mapping[str, str] = field(default_factory=dict)
+    """As in `Match`. Each form of it has its own groups."""
 
     @property
     def subject(self) -> str:
@@ -54,37 +61,44 @@ class Inbox:
     def __init__(self, database: TenantDatabase) -> None:
         self._database = database
 
-    async def add(
-        self, tenant: str, rule: NotificationRule, found: Sequence[Occurrence], region: str = ""
+    async def add(self, tenant: str, found: Sequence[RuleMatch], region: str = "") -> None:
+        """Count each occurrence once for its rule, in a recent notification or in a new one."""
+        prefix = f"{region}/" if region else ""
+        by_key = {(rule.id, prefix + each.key): (rule, each) for rule, each in found}
+        keys = sorted(by_key, key=lambda key: (key[0], by_key[key][1].at_us, key[1]))
+        for at in range(0, len(keys), _BATCH):
+            await self._add(tenant, {key: by_key[key] for key in keys[at : at + _BATCH]}, region)
+
+    async def _add(
+        self, tenant: str, by_key: Mapping[tuple[str, str], RuleMatch], region: str
     ) -> None:
-        """Count each occurrence once, in a recent notification or in a new one."""
-        by_key = {f"{region}/{each.key}" if region else each.key: each for each in found}
+        rules, keys = map(list, zip(*by_key, strict=True))
         # The key of an event stays its own; that of another fault is free again when it ends.
-        is_reused = [by_key[key].event is None for key in sorted(by_key)]
+        is_reused = [each.is_fault and each.event is None for _, each in by_key.values()]
         async with tenant_transaction(self._database, tenant) as transaction:
-            await transaction.execute(_SQL["hold_rule"], tenant, rule.id)
-            rows = await transaction.fetch(
-                _SQL["count_once"], tenant, rule.id, sorted(by_key), is_reused
+            await transaction.execute(_SQL["hold_rules"], tenant, rules)
+            rows = await transaction.fetch(_SQL["count_once"], tenant, rules, keys, is_reused)
+            counted = {(row["rule"], row["key"]) for row in rows}
+            new = [each for key, each in by_key.items() if key in counted]
+            faults = Counter(
+                (rule.id, e.kind) for rule, e in new if e.is_fault or (e.event and e.event.is_fault)
             )
-            new = sorted((by_key[row["key"]] for row in rows), key=lambda each: each.at_us)
-            faults = Counter(e.kind for e in new if e.event is None or e.event.is_fault)
-            for each in new:
-                is_flood = faults[each.kind] > _MAX_SINGLE_FAULTS
+            values = []
+            for rule, each in new:
+                is_flood = faults[rule.id, each.kind] > _MAX_SINGLE_FAULTS
                 quiet_us = max(rule.quiet_s * 1_000_000, _FLOOD_QUIET_US if is_flood else 0)
-                joined = quiet_us and await transaction.execute(
-                    _SQL["join_group"], tenant, rule.id, each.kind,
-                    each.camera if rule.per_camera and not is_flood else None, each.at_us,
-                    each.at_us - quiet_us, each.at_us - MAX_GROUP_US, each.at_us + quiet_us,
-                    each.not_checked,
-                )  # fmt: skip
-                if not joined:
-                    label = each.event.label if each.event else each.machine
-                    event = each.event.id if each.event else ""
-                    await transaction.execute(
-                        _SQL["add"], tenant, rule.owner, rule.id, rule.name, each.kind,
-                        each.camera, "" if region else label, event, each.at_us, each.not_checked,
-                        region,
-                    )  # fmt: skip
+                label = each.event.label if each.event else each.machine
+                values.append((
+                    tenant, rule.owner, rule.id, rule.name, each.kind, each.camera,
+                    "" if region else label, each.event.id if each.event else "", each.at_us,
+                    each.not_checked, region, {**each.detail}, quiet_us, MAX_GROUP_US,
+                    rule.per_camera and not is_flood,
+                ))  # fmt: skip
+            await transaction.execute_many(_SQL["add"], values)
+
+    async def cancel(self, tenant: str, rule: str) -> None:
+        """End the attempts to send the notifications of a rule."""
+        await self._run("cancel", tenant, rule)
 
     async def is_health_check_leased(self, tenant: str) -> bool:
         """Whether an API server of 0.1.0, which takes no lock, checks the tenant's cameras now."""

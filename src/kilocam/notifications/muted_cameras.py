@@ -1,9 +1,6 @@
 """Cameras whose events notify nobody."""
 
-from collections.abc import Sequence
-
 from kilocam.fleet import Document, DocumentStore
-from kilocam.notifications.rules import Occurrence
 
 
 class _MutedCamera(Document):
@@ -24,11 +21,3 @@ async def set_muted(documents: DocumentStore, tenant: str, camera: str, *, muted
         await documents.put(tenant, _MutedCamera(id=camera))
     else:
         await documents.remove(tenant, _MutedCamera, camera)
-
-
-async def drop_muted(
-    documents: DocumentStore, tenant: str, found: Sequence[Occurrence]
-) -> list[Occurrence]:
-    """Leave out what muted cameras saw. Their faults still notify."""
-    muted = await load_muted_cameras(documents, tenant)
-    return [each for each in found if each.is_fault or each.camera not in muted]

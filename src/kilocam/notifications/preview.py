@@ -1,23 +1,28 @@
 """Applies a rule to the last week, to tell how many messages it would have sent."""
 
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from datetime import tzinfo
-from itertools import groupby
 
+from kilocam.alerts.condition import Condition
 from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.core.units import DAY_US, MINUTE_US
-from kilocam.events import Event, EventFilter, RuleHitStore
+from kilocam.alerts.types import SavedSearch
+from kilocam.core.units import DAY_US, find_timezone
 from kilocam.fleet import Principal
 from kilocam.notifications.inbox import MAX_GROUP_US
-from kilocam.notifications.rules import NotificationRule, Occurrence, Presence
-from kilocam.notifications.service import NotificationService, alert_occurrence
+from kilocam.notifications.rules import (
+    NotificationRule,
+    Occurrence,
+    alert_occurrence,
+    match_occurrence,
+)
+from kilocam.notifications.service import NotificationService
 
 _WEEK_US = 7 * DAY_US
-_PAGE = 500
+_MAX_ALERTS = 500
 _MAX_EVENTS = 10_000
-_TRACK_COST = 3
-"""An event whose track is read counts as this many further ones."""
+_Found = tuple[list[Occurrence], int | None]
+"""The matches of the last week; or those of a shorter time, and its start."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,84 +30,70 @@ class RuleTrial:
     """Judges the stored events of `cameras`, or of all. Past modes are unknown, so all count."""
 
     service: NotificationService
-    hits: RuleHitStore
     searches: SavedSearchStore
     user: Principal
     zone: tzinfo
     cameras: tuple[str, ...]
     drawn_us: int
-    """When a zone of the rule was last drawn. Earlier events lack it, so their tracks decide."""
+    """When a zone of the rule was last drawn."""
 
-    async def run(self, rule: NotificationRule) -> tuple[list[Occurrence], int | None]:
-        """The matches of the last week; or those of a shorter time, and its start."""
-        rule = rule.replace(active_from_us=0, mode="always")
+    async def run(self, rule: NotificationRule) -> _Found:
+        """What the user would have been told. No model checks the pictures of a rule for it."""
         now_us = self.service.clock.wall_us()
-        load = self._load_alerts if rule.trigger == "search" else self._load_events
-        found, since_us = await load(rule, range(now_us - _WEEK_US, now_us))
-        return list({each.key: each for each in found}.values()), since_us
+        week = range(now_us - _WEEK_US, now_us)
+        if rule.trigger == "search":
+            found, since_us = await self._try_search(rule, week)
+        else:
+            found, since_us = await self._try_condition(rule, week, self.drawn_us)
+        visible = await self.service.select_visible(self.user, [(rule, each) for each in found])
+        return list({each.key: each for _, each in visible}.values()), since_us
 
-    async def _load_events(
-        self, rule: NotificationRule, week: range
-    ) -> tuple[list[Occurrence], int | None]:
-        service, tenant = self.service, self.user.tenant
+    async def _try_condition(self, condition: Condition, week: range, drawn_us: int) -> _Found:
+        condition = condition.model_copy(update={"timezone": condition.timezone or str(self.zone)})
         found: list[Occurrence] = []
         cost = 0
-        for from_us, to_us in _active_times(rule, week, self.zone):
-            wanted = EventFilter(
-                cameras=self.cameras, labels=rule.classes, from_us=from_us, to_us=to_us,
-                zones=rule.zones if self.drawn_us < from_us else (),
-            )  # fmt: skip
-            cursor = None
-            while True:
-                page = await service.events.events(tenant, wanted, cursor=cursor, limit=_PAGE)
-                earlier = [each for each in page.items if each.end_us < self.drawn_us]
-                events = [each for each in page.items if each.end_us >= self.drawn_us]
-                events += await self.hits.try_zones(tenant, earlier, rule.zones)
-                new = [_first_sight(each, from_us) for each in events]
-                new += await service.find_arrivals(tenant, events, from_us)
-                found += await service.select_matches(self.user, rule, new, Presence(), self.zone)
-                cost += len(page.items) + _TRACK_COST * len(earlier)
-                if (cursor := page.next_cursor) is None:
-                    break
-                if cost >= _MAX_EVENTS:
-                    return found, max(from_us, page.items[-1].start_us)
+        async for page in self.service.past.pages(
+            self.user.tenant, condition, self.cameras, week.start, week.stop, drawn_us=drawn_us
+        ):
+            found += map(match_occurrence, page.matches)
+            cost += page.cost
+            if cost >= _MAX_EVENTS and page.since_us > week.start:
+                return found, page.since_us
         return found, None
 
-    async def _load_alerts(
-        self, rule: NotificationRule, week: range
-    ) -> tuple[list[Occurrence], int | None]:
-        """A search has matches only from the time when it was saved."""
-        store, tenant = self.searches, self.user.tenant
-        alerts = await store.alerts_between(
-            tenant, week.start, week.stop, self.cameras, limit=_PAGE
+    async def _try_search(self, rule: NotificationRule, week: range) -> _Found:
+        """Earlier events lack the rule's zones, so only the time since then counts."""
+        searches = await self.searches.list_searches(self.user.tenant)
+        if (search := next((each for each in searches if each.name == rule.search), None)) is None:
+            return [], None
+        span = range(max(week.start, self.drawn_us), week.stop)
+        if search.condition.description:
+            found, since_us = await self._load_alerts(search, span)
+        else:
+            found, since_us = await self._try_condition(search.condition, span, 0)
+            found = [replace(each, kind="search", search=search.name) for each in found]
+        zone = find_timezone(rule.timezone) if rule.timezone else self.zone
+        since_us = max(since_us or 0, span.start)
+        return (
+            [e for e in found if rule.wants_alert(e) and rule.hours.include(e.at_us, zone)],
+            since_us if since_us > week.start else None,
         )
-        starts = [e.created_us for e in await store.list_searches(tenant) if e.name == rule.search]
-        starts += [self.drawn_us, *(each.event.start_us for each in alerts[_PAGE - 1 :])]
-        new = [alert_occurrence(each) for each in alerts if each.event.end_us >= self.drawn_us]
-        found = await self.service.select_matches(self.user, rule, new, Presence(), self.zone)
-        return found, max((each for each in starts if each > week.start), default=None)
 
-
-def _first_sight(event: Event, from_us: int) -> Occurrence:
-    at_us = max(event.start_us, from_us)
-    return Occurrence(kind="event", camera=event.camera, event=event, at_us=at_us)
-
-
-def _active_times(rule: NotificationRule, week: range, zone: tzinfo) -> Iterator[tuple[int, int]]:
-    """The ranges within a rule's hours, newest first: a rule for nights reads no busy day."""
-    minutes = range(week.stop - week.stop % MINUTE_US, week.start, -MINUTE_US)
-    for is_active, group in groupby(minutes, lambda at_us: rule.hours.include(at_us, zone)):
-        if is_active:
-            times = list(group)
-            yield times[-1], times[0] + MINUTE_US
+    async def _load_alerts(self, search: SavedSearch, span: range) -> _Found:
+        """A model has judged pictures only since the search was saved."""
+        alerts = await self.searches.alerts_between(
+            self.user.tenant, span.start, span.stop, self.cameras, limit=_MAX_ALERTS
+        )
+        starts = [search.created_us, *(each.event.start_us for each in alerts[_MAX_ALERTS - 1 :])]
+        return [alert_occurrence(each) for each in alerts], max(starts)
 
 
 def count_messages(rule: NotificationRule, found: Sequence[Occurrence]) -> int:
     """Group occurrences as `Inbox.add` does."""
-    groups: dict[tuple[str, bool], tuple[int, int]] = {}
+    groups: dict[tuple[object, ...], tuple[int, int]] = {}
     count = 0
     for each in sorted(found, key=lambda each: each.at_us):
-        key = each.camera if rule.per_camera else "", each.not_checked
+        key = each.camera if rule.per_camera else "", each.not_checked, *sorted(each.detail.items())
         first_us, last_us = groups.get(key, (0, 0))
         if each.at_us >= min(last_us + rule.quiet_s * 1_000_000, first_us + MAX_GROUP_US):
             first_us = each.at_us

@@ -1,43 +1,61 @@
--- name: hold_rule
+-- name: rules_version
+-- Changes whenever a rule of the tenant does.
+select count(*) || '/' || coalesce(sum(xmin::text::bigint), 0) from document
+where tenant = $1 and kind = 'notification rule';
+
+-- name: rules
+-- All rules of a tenant.
+select data->>'name' as name, data::text as text from document
+where tenant = $1 and kind = 'notification rule' order by id;
+
+-- name: hold_rules
 -- API servers add to the notifications of a rule one after the other, or each would begin a group.
-select pg_advisory_xact_lock(hashtext('notification rule'), hashtext($1 || '/' || $2));
+select pg_advisory_xact_lock(hashtext('notification rule'), lock) from (
+  select distinct hashtext($1 || '/' || rule) as lock from unnest($2::text[]) rule order by 1) locks;
 
 -- name: is_health_check_leased
 -- Whether an API server of 0.1.0 checks the cameras of a tenant. Only those write this table.
 select true from health_checker where tenant = $1 and until >= now();
 
 -- name: count_once
--- Those keys that the rule has not counted before.
+-- Those keys that their rules have not counted before.
 insert into notified (tenant, rule, key, is_fault)
-select $1, $2, each.* from unnest($3::text[], $4::boolean[]) each
-on conflict do nothing returning key;
+select $1, each.* from unnest($2::text[], $3::text[], $4::boolean[]) each
+on conflict do nothing returning rule, key;
 
 -- name: forget_faults
 -- Faults that are over notify again when they return.
 delete from notified where tenant = $1 and is_fault and key <> all($2::text[]);
 
--- name: join_group
--- Count an occurrence in the newest notification that it follows closely. A real visit must not
--- vanish in the notification of a false event.
-update notification set count = count + 1, last = greatest(last, $5)
-where tenant = $1 and id = (
-  select max(id) from notification n
-  where tenant = $1 and rule = $2 and kind = $3 and ($4::text is null or camera = $4)
-    and last > $6 and at > $7 and at < $8 and not_checked = $9
-    and not exists (select from correction c
-      where c.tenant = $1 and c.camera = n.camera and c.event::text = n.event)
-);
-
 -- name: add
--- Begin a group.
+-- Count an occurrence in the newest notification that it follows within $13 microseconds, or begin a
+-- group, which lasts $14 at most. With $15, only one of its camera. A real visit must not vanish in the
+-- notification of a false event.
+with times as (
+  select $13::bigint * interval '1 microsecond' as quiet, $14::bigint * interval '1 microsecond' as longest
+), joined as (
+  update notification set count = count + 1, last = greatest(last, $9)
+  where tenant = $1 and $13 > 0 and id = (
+    select max(id) from notification n
+    where tenant = $1 and rule = $3 and kind = $5 and (not $15::boolean or camera = $6)
+      and last > $9::timestamptz - (select quiet from times) and at > $9 - (select longest from times)
+      and at < $9 + (select quiet from times) and not_checked = $10 and detail = $12
+      and not exists (select from correction c
+        where c.tenant = $1 and c.camera = n.camera and c.event::text = n.event))
+  returning id
+)
 insert into notification (tenant, owner, rule, rule_name, kind, camera, label, event, at, last,
-  not_checked, region)
-values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $9, $10, $11);
+  not_checked, region, detail)
+select $1, $2, $3, $4, $5, $6, $7, $8, $9, $9, $10, $11, $12 where not exists (select from joined);
+
+-- name: cancel
+-- The messages of a removed rule are not sent any more, also if a new rule gets its id.
+update notification set due = null where tenant = $1 and rule = $2 and due is not null;
 
 -- name: newest
 -- The newest notifications of a user before an id, but none that is only about a dismissed event.
 select id, rule, rule_name, kind, n.camera, coalesce(c.label, n.label) as label, n.event,
-  n.at as at_us, count, acknowledged, attempts, reached, problem, not_checked, region
+  n.at as at_us, count, acknowledged, attempts, reached, problem, not_checked, region, detail
 from notification n
   left join correction c on c.tenant = $1 and c.camera = n.camera and c.event::text = n.event
 where n.tenant = $1 and owner = $2 and ($3::text[] is null or n.camera = any($3))
@@ -62,7 +80,7 @@ where tenant = $1 and id in (
   order by attempts > 0, due limit $2 for update skip locked
 )
 returning id, rule, rule_name, kind, camera, label, event, at as at_us, count, acknowledged,
-  attempts, reached, problem, not_checked, region;
+  attempts, reached, problem, not_checked, region, detail;
 
 -- name: correction
 -- The class that a user has given an event; null if it is dismissed, and no row if it is neither.

@@ -1,9 +1,10 @@
-"""Compares notification rules with the cameras, zones and searches that exist."""
+"""Compares notification rules with the cameras, zones, drawn rules and searches that exist."""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
+from kilocam.alerts.condition import Condition
 from kilocam.alerts.types import SavedSearch
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.events import stored_labels
@@ -20,37 +21,54 @@ class RuleTargets:
 
     cameras: Mapping[str, Collection[str]]
     zones: Sequence[CameraZone]
-    searches: Sequence[SavedSearch]
+    drawn_rules: Sequence[CameraZone]
+    searches: Mapping[str, SavedSearch]
 
-    def cameras_of(self, rule: RuleConditions, user: Principal) -> set[str]:
+    def cameras_of(self, rule: Condition, user: Principal) -> set[str]:
         """The cameras that a rule of this user watches."""
-        return {camera for camera in self.cameras if self._watches(rule, user, camera)}
+        named = self.cameras if rule.groups else rule.cameras or self.cameras
+        return {each for each in named if each in self.cameras and self._watches(rule, user, each)}
 
-    def zones_of(self, rule: RuleConditions, user: Principal) -> list[CameraZone]:
+    def zones_of(self, rule: Condition, user: Principal) -> list[CameraZone]:
         """The zones that a rule can name: those of its cameras."""
         return [zone for zone in self.zones if self._watches(rule, user, zone.camera)]
 
+    def drawn_rules_of(self, rule: Condition, user: Principal) -> list[CameraZone]:
+        """The same for drawn rules."""
+        return [each for each in self.drawn_rules if self._watches(rule, user, each.camera)]
+
     def find_obstacle(self, rule: RuleConditions, user: Principal) -> Obstacle | None:
         """Why nothing can match a rule of this user, if that is so."""
-        cameras = self.cameras_of(rule, user)
-        if (rule.cameras or rule.groups) and not cameras:
+        cameras = self.cameras_of(rule, user) if rule.cameras or rule.groups else None
+        if cameras == set():
             return "no_camera"
-        if rule.trigger == "health":
-            return None
-        classes, zones = rule.classes, self.zones_of(rule, user)
-        if rule.trigger == "search":
-            search = next((each for each in self.searches if each.name == rule.search), None)
-            if search is None:
-                return "no_search"
-            if search.cameras and cameras.isdisjoint(search.cameras):
+        if rule.trigger != "search":
+            return None if rule.trigger == "health" else self._missing(rule, user, cameras, rule)
+        if (search := self.searches.get(rule.search)) is None:
+            return "no_search"
+        wanted, searched = search.condition, cameras
+        if wanted.cameras or wanted.groups:
+            searched = {e for e in self.cameras_of(wanted, user) if not cameras or e in cameras}
+            if not searched:
                 return "no_camera"
-            classes = search.labels
-            searched = [each for each in zones if each.camera in (search.cameras or cameras)]
-            if obstacle := find_zone_obstacle(search.zones, searched, classes):
-                return obstacle
-        return find_zone_obstacle(rule.zones, zones, classes)
+        missing = self._missing(wanted, user, searched, wanted)
+        return missing or self._missing(rule, user, cameras, wanted)
 
-    def _watches(self, rule: RuleConditions, user: Principal, camera: str) -> bool:
+    def _missing(
+        self, places: Condition, user: Principal, cameras: set[str] | None, objects: Condition
+    ) -> Obstacle | None:
+        """Why some cameras, or all, have no zone or drawn rule of `places` for the `objects`."""
+        for names, present in ((places.zones, self.zones), (places.rules, self.drawn_rules)):
+            own = [
+                each
+                for each in (present if names else ())
+                if (each.camera in cameras if cameras else user.sees(each.camera))
+            ]
+            if obstacle := find_zone_obstacle(names, own, objects.classes):
+                return obstacle
+        return None
+
+    def _watches(self, rule: Condition, user: Principal, camera: str) -> bool:
         named = camera in rule.cameras or any(
             group in rule.groups for group in self.cameras.get(camera, ())
         )

@@ -1,18 +1,19 @@
 """Notification rules: which occurrences a user wants to know of, and when."""
 
-from collections.abc import Collection
-from dataclasses import dataclass
-from datetime import tzinfo
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import Annotated, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from kilocam.alerts.condition import Condition, check_condition
+from kilocam.alerts.condition import CONDITION_VERSION, Condition, check_condition
+from kilocam.alerts.match import Match
+from kilocam.alerts.types import Alert
 from kilocam.core import now_us
 from kilocam.core.types.api_model import ApiModel, Ids
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS, EventSource, FaultLabel
-from kilocam.events import Event, EventFilter, matches_filter
+from kilocam.core.types.reported_events import FAULT_LABELS, FaultLabel
+from kilocam.events import Event
 from kilocam.fleet import DisplayName, Document, InvalidField, OptionalName
 
 FaultKind = Literal["offline", "disk", "no_analysis"]
@@ -34,6 +35,9 @@ class Occurrence:
     not_checked: bool = False
     checked_box: Box | None = None
     """As in `Alert`."""
+    match_key: str = ""
+    detail: Mapping[str, str] = field(default_factory=dict)
+    """As in `Match`."""
 
     @property
     def is_fault(self) -> bool:
@@ -43,12 +47,26 @@ class Occurrence:
     @property
     def key(self) -> str:
         """Stays the same while the event or the fault lasts."""
-        return self.event.id if self.event else f"{self.kind}/{self.camera or self.machine}"
+        own = self.event.id if self.event else f"{self.kind}/{self.camera or self.machine}"
+        return self.match_key or own
 
 
-def is_parked(event: Event) -> bool:
-    """Whether it is an object other than a person that has not moved lately, or never."""
-    return event.still and event.label != "person" and not event.text and not event.is_fault
+def match_occurrence(match: Match) -> Occurrence:
+    """An event that fits the condition of a rule."""
+    return Occurrence(
+        kind="event", camera=match.event.camera, event=match.event, at_us=match.at_us,
+        match_key=match.key, detail=match.detail,
+    )  # fmt: skip
+
+
+def alert_occurrence(alert: Alert) -> Occurrence:
+    """The match of a saved search."""
+    event = alert.event
+    return Occurrence(
+        kind="search", camera=event.camera, event=event, search=alert.search,
+        at_us=event.start_us if event.is_fault else event.end_us, detail=alert.detail,
+        not_checked=alert.not_checked, checked_box=alert.checked_box,
+    )  # fmt: skip
 
 
 class RuleConditions(Condition):
@@ -66,25 +84,18 @@ class RuleConditions(Condition):
     ] = 120
     per_camera: Annotated[bool, Field(description="Never combine different cameras.")] = False
 
-    def matches(self, occurrence: Occurrence, camera_groups: Collection[str]) -> bool:
-        """Whether kind and place fit; times are not compared."""
-        named = occurrence.camera in self.cameras or any(g in camera_groups for g in self.groups)
-        if (self.cameras or self.groups) and not named:
+    def wants_fault(self, occurrence: Occurrence) -> bool:
+        """Whether it is a rule for such faults; cameras and hours are not compared."""
+        fault = _NAMED_AS.get(occurrence.kind, occurrence.kind)
+        chosen = {*self.faults, *(each for each in self.classes if each in FAULT_LABELS)}
+        return self.trigger == "health" and occurrence.is_fault and (not chosen or fault in chosen)
+
+    def wants_alert(self, occurrence: Occurrence) -> bool:
+        """The same for the match of a saved search."""
+        if (self.trigger, occurrence.kind, self.search) != ("search", "search", occurrence.search):
             return False
-        event = occurrence.event
-        if event is None or occurrence.is_fault:
-            fault = _NAMED_AS.get(occurrence.kind, occurrence.kind)
-            chosen = {*self.faults, *(each for each in self.classes if each in FAULT_LABELS)}
-            return self.trigger == "health" and (not chosen or fault in chosen)
-        if self.trigger != occurrence.kind or (self.zones and not {*self.zones} & {*event.zones}):
-            return False
-        if self.trigger == "search":
-            return self.search == occurrence.search
-        has_words = event.text or event.is_foreign_speech
-        is_signal = event.label in SIGNAL_LABELS or event.source is EventSource.EXTERNAL
-        if not self.classes and (has_words or is_signal or event.is_unknown_thing):
-            return False
-        return not is_parked(event) and matches_filter(EventFilter(labels=self.classes), event)
+        zones = occurrence.event.zones if occurrence.event else ()
+        return not self.zones or any(each in self.zones for each in zones)
 
     def check(self) -> None:
         """Raise `InvalidField` if a new rule contradicts itself."""
@@ -92,9 +103,9 @@ class RuleConditions(Condition):
             check_condition(self)
             return
         allowed = {*_FIELDS_OF_ALL_TRIGGERS, *(["problems"] if self.trigger == "health" else [])}
-        for field in self.filled_fields():
-            if field not in allowed:
-                raise InvalidField(field, "only rules with the trigger `event` can have it")
+        for name in self.filled_fields():
+            if name not in allowed:
+                raise InvalidField(name, "only rules with the trigger `event` can have it")
         check_condition(Condition(timezone=self.timezone))
 
 
@@ -128,8 +139,9 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
     """A stored rule of the user `owner`."""
 
     KIND = "notification rule"
-    MAX_COUNT = 500
+    MAX_COUNT = 2000
 
+    version: int = CONDITION_VERSION
     owner: str
     active_from_us: int = Field(default_factory=now_us)
     """When it was saved, or the end of its pause."""
@@ -152,7 +164,6 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
             return self.replace(language=code, other_language="")
         return self.replace(language="en", other_language=code)
 
-    def is_active(self, at_us: int, presence: Presence, zone: tzinfo) -> bool:
-        """Whether pause, mode and hours allow a notification."""
-        allowed = at_us >= self.active_from_us and self.mode in ("always", presence.mode)
-        return allowed and self.hours.include(at_us, zone)
+    def is_active(self, at_us: int, presence: Presence) -> bool:
+        """Whether pause and mode allow a notification."""
+        return at_us >= self.active_from_us and self.mode in ("always", presence.mode)

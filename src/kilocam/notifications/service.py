@@ -2,23 +2,27 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Sequence
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from datetime import tzinfo
 from functools import partial
 
 from kilocam.accounts import UserDirectory
+from kilocam.alerts.match import Watches
+from kilocam.alerts.matcher import Matcher
+from kilocam.alerts.past import PastMatcher
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert
 from kilocam.core import Clock, SystemClock
 from kilocam.core.languages import ENGLISH
 from kilocam.core.retry import RetryDelay
+from kilocam.core.types.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.reported_events import FAULT_LABELS
-from kilocam.core.units import HOUR_US
+from kilocam.core.units import HOUR_US, find_timezone
 from kilocam.database.exclusive_work import ExclusiveLock
-from kilocam.events import ChangeCursor, Event, EventQueries
+from kilocam.events import ChangeCursor, ChangeFeed, Event, EventQueries, EventsNotFound
 from kilocam.fleet import (
     Document,
     DocumentStore,
@@ -28,14 +32,23 @@ from kilocam.fleet import (
     hash_secret,
 )
 from kilocam.notifications.health import HealthMonitor
-from kilocam.notifications.inbox import Inbox
-from kilocam.notifications.muted_cameras import drop_muted
-from kilocam.notifications.rules import NotificationRule, Occurrence, Presence, is_parked
+from kilocam.notifications.inbox import Inbox, RuleMatch
+from kilocam.notifications.muted_cameras import load_muted_cameras
+from kilocam.notifications.rules import (
+    NotificationRule,
+    Occurrence,
+    Presence,
+    alert_occurrence,
+    match_occurrence,
+)
 from kilocam.notifications.sender import NotificationSender
+from kilocam.notifications.stored_rules import RuleWatch, StoredRules
 
 _BATCH = 500
 _MAX_AGE_US = 6 * HOUR_US
 """Older events, such as those of a backfill, are no news."""
+_APPLY_S = 2
+"""Changed events wake the rules. Only a picture check that is late ends without one."""
 _APPLYING, _SENDING = "applying notification rules", "sending notifications"
 _log = logging.getLogger(__name__)
 
@@ -48,6 +61,8 @@ class _Cursor(Document):
     id: str = "cursor"
     events: str
     alerts: int
+    checked: int = 0
+    """The last alert of the searches that check pictures for rules."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -61,7 +76,10 @@ class NotificationService:
     documents: DocumentStore
     users: UserDirectory
     events: EventQueries
+    feed: ChangeFeed
     searches: SavedSearchStore
+    stored_rules: StoredRules
+    past: PastMatcher
     health: HealthMonitor
     inbox: Inbox
     sender: NotificationSender
@@ -75,10 +93,16 @@ class NotificationService:
     _news: dict[tuple[str, str], asyncio.Event] = field(default_factory=dict, init=False)
     """By tenant and step; ends the pause before the step."""
 
+    @property
+    def matcher(self) -> Matcher:
+        """The same as that of the saved searches."""
+        return self.searches.matcher
+
     async def run(self) -> None:
         """Work until cancelled. Each tenant has its own tasks, so that none holds up another."""
         steps = {
-            _APPLYING: (self.check_events, 1),
+            _APPLYING: (self.check_events, _APPLY_S),
+            "waiting for events to notify of": (self._wake_on_changes, 1),
             "checking the health of cameras": (self.check_health, 10),
             _SENDING: (self.sender.send_due, 1),
             "deleting old notifications": (self.inbox.prune, 3600),
@@ -124,8 +148,15 @@ class NotificationService:
             if self._news.get((tenant, name)) is news:
                 del self._news[tenant, name]
 
+    async def _wake_on_changes(self, tenant: str) -> None:
+        cursor = await self.feed.latest_cursor(tenant)
+        while not self.feed.stopped:
+            if events := await self.feed.next(tenant, cursor, 60):
+                cursor = events[-1].changed
+                self.wake(tenant)
+
     def wake(self, tenant: str, step: str = _APPLYING) -> None:
-        """Apply the rules of a tenant now, because it has a new alert."""
+        """Apply the rules of a tenant now, because it has a changed event or a new alert."""
         if news := self._news.get((tenant, step)):
             news.set()
 
@@ -148,17 +179,49 @@ class NotificationService:
 
     async def remove_alert_rules(self, tenant: str, search: str) -> None:
         """Remove the rules that `add_alert_rule` has made for a saved search."""
-        for rule in await self.documents.list(tenant, NotificationRule):
-            if _belongs_to(rule, search):
-                await self.documents.remove(tenant, NotificationRule, rule.id)
+        for each in (await self.rules(tenant)).all:
+            if _belongs_to(each.condition, search):
+                await self._drop_rule(tenant, each.name)
+
+    async def rules(self, tenant: str) -> Watches[RuleWatch]:
+        """The present rules of a tenant, from memory unless one has changed."""
+        return await self.stored_rules.load(tenant)
 
     async def put_rule(self, tenant: str, rule: NotificationRule) -> None:
         """Store a rule; the first one of a tenant begins with the next event."""
-        if not await self.documents.list(tenant, NotificationRule):
+        rules = await self.rules(tenant)
+        if not rules.all:
             _, alerts = await self.searches.alerts(tenant, limit=1)
             events = str(await self.events.latest_cursor(tenant))
             await self.documents.put(tenant, _Cursor(events=events, alerts=alerts))
         await self.documents.put(tenant, rule)
+        await self.rules(tenant)  # its picture checks begin or end now
+        if before := rules.by_name.get(rule.id):
+            await self._drop_own_search(tenant, before.condition, is_removed=False)
+
+    async def remove_rule(self, tenant: str, rule: NotificationRule) -> None:
+        """End all work of a rule. Its search goes first, so that a crash leaves none unseen."""
+        await self._drop_own_search(tenant, rule, is_removed=True)
+        await self._drop_rule(tenant, rule.id)
+        await self.rules(tenant)
+
+    async def _drop_rule(self, tenant: str, id_: str) -> None:
+        await self.documents.remove(tenant, NotificationRule, id_)
+        await self.inbox.cancel(tenant, id_)
+
+    async def _drop_own_search(
+        self, tenant: str, rule: NotificationRule, *, is_removed: bool
+    ) -> None:
+        """Remove the search that was made together with a rule, unless a rule still needs it."""
+        if not _belongs_to(rule, rule.search):
+            return
+        rules = [each.condition for each in (await self.rules(tenant)).all]
+        users = {
+            each.id for each in rules if (each.trigger, each.search) == ("search", rule.search)
+        }
+        if not users - ({rule.id} if is_removed else set()):
+            with suppress(EventsNotFound):
+                await self.searches.delete(tenant, rule.search)
 
     async def add_fault_rule(self, tenant: str, user: str) -> None:
         """Give a new administrator a rule for all faults, unless the user has a rule for faults."""
@@ -172,37 +235,35 @@ class NotificationService:
 
     async def check_events(self, tenant: str) -> None:
         """Apply the rules to everything since the last call."""
-        while rules := await self.documents.list(tenant, NotificationRule):
+        while (rules := await self.rules(tenant)).all:
             cursor = await self.documents.get(tenant, _Cursor, "cursor")
             events = await self.events.changes(
                 tenant, ChangeCursor.parse(cursor.events), limit=_BATCH
             )
+            await self.deliver(tenant, await self._match(tenant, rules, events))
             alerts, last_alert = await self.searches.alerts(tenant, cursor.alerts, limit=_BATCH)
-            found = [*await self.find_occurrences(tenant, events), *map(alert_occurrence, alerts)]
-            await self.apply(tenant, rules, found)
+            await self.apply(tenant, [*fault_occurrences(events), *map(alert_occurrence, alerts)])
+            checked: Sequence[Alert] = ()
+            last_checked = cursor.checked
+            if any(each.condition.description for each in rules.all):
+                store = self.searches.of_rules
+                checked, last_checked = await store.alerts(tenant, cursor.checked, limit=_BATCH)
+                await self.deliver_checked(tenant, checked)
             moved = _Cursor(
-                events=str(events[-1].changed) if events else cursor.events, alerts=last_alert
-            )
+                events=str(events[-1].changed) if events else cursor.events, alerts=last_alert,
+                checked=last_checked,
+            )  # fmt: skip
             if moved != cursor:
                 await self.documents.put(tenant, moved)
-            if len(events) + len(alerts) < _BATCH:
+            if len(events) + len(alerts) + len(checked) < _BATCH:
                 return
 
-    async def find_occurrences(self, tenant: str, events: Sequence[Event]) -> list[Occurrence]:
-        """All that rules can ask for in some changed events."""
-        arrivals = await self.find_arrivals(tenant, events, self.clock.wall_us() - _MAX_AGE_US)
-        return [*map(_occurrence, events), *_faults(events), *arrivals]
-
-    async def find_arrivals(
-        self, tenant: str, events: Sequence[Event], since_us: int
-    ) -> list[Occurrence]:
-        """Parked things as they were when they last moved, which these rules may have missed."""
-        parked = {each.id: each for each in events if is_parked(each)}
-        moved = await self.events.last_movements(tenant, list(parked), since_us) if parked else {}
-        return [
-            _occurrence(replace(parked[id_], still=False, end_us=at_us))
-            for id_, at_us in moved.items()
-        ]
+    async def _match(
+        self, tenant: str, rules: Watches[RuleWatch], events: Sequence[Event]
+    ) -> list[RuleMatch]:
+        oldest_us = self.clock.wall_us() - _MAX_AGE_US
+        matches = await self.matcher.match(tenant, rules, events, from_us=oldest_us)
+        return [(rules.by_name[e.watch.name].condition, match_occurrence(e)) for e in matches]
 
     async def checks_health(self, tenant: str) -> bool:
         """Whether this API server is the one that looks for the faults of a tenant now."""
@@ -212,55 +273,89 @@ class NotificationService:
 
     async def check_health(self, tenant: str) -> None:
         """Apply the rules to the present faults."""
-        rules = await self.documents.list(tenant, NotificationRule)
-        if any(rule.trigger == "health" for rule in rules):
+        if any(each.condition.trigger == "health" for each in (await self.rules(tenant)).all):
             if not await self.checks_health(tenant):
                 return
             present, lasting = await self.health.check(tenant, self.clock.wall_us())
             await self.inbox.forget_faults(tenant, present)
-            await self.apply(tenant, rules, lasting)
+            await self.apply(tenant, lasting)
 
-    async def apply(
-        self, tenant: str, rules: Sequence[NotificationRule], found: Sequence[Occurrence],
-        region: str = "",
-    ) -> None:  # fmt: skip
-        """Notify of the occurrences of this server or a region; a repeated call adds nothing."""
-        oldest_us = self.clock.wall_us() - _MAX_AGE_US
-        found = [each for each in found if each.at_us > oldest_us]
+    async def apply(self, tenant: str, found: Sequence[Occurrence], region: str = "") -> None:
+        """Give faults, alerts, and the events that an older region sends to the rules for them."""
         if not found:
             return
-        found = await drop_muted(self.documents, tenant, found)
-        presence = await self.documents.get_or(tenant, Presence())
-        for rule in rules:
-            user = self.users.principal(tenant, rule.user)
-            if user and (matching := await self.select_matches(user, rule, found, presence)):
-                await self.inbox.add(tenant, rule, matching, region)
-                self.wake(tenant, _sending(region))
+        rules, cameras = await self.rules(tenant), self.users.cameras(tenant)
+        events = [each.event for each in found if each.event and each.kind == "event"]
+        matches = await self._match(tenant, rules, events)
+        for each in found:
+            groups = cameras[each.camera].groups if each.camera in cameras else ()
+            for rule in (watch.condition for watch in rules.at(each.camera, groups)):
+                if rule.wants_fault(each) or rule.wants_alert(each):
+                    zone = (
+                        find_timezone(rule.timezone) if rule.timezone else self.users.zone(tenant)
+                    )
+                    if rule.hours.include(each.at_us, zone):
+                        matches.append((rule, each))
+        await self.deliver(tenant, matches, region)
 
-    async def select_matches(
-        self,
-        user: Principal,
-        rule: NotificationRule,
-        found: Sequence[Occurrence],
-        presence: Presence,
-        zone: tzinfo | None = None,
-    ) -> list[Occurrence]:
-        """The occurrences that a rule asks for, and that its user may know of."""
-        zone, cameras = zone or self.users.zone(user.tenant), self.users.cameras(user.tenant)
-        matching = [
-            each
-            for each in found
+    async def deliver_checked(self, tenant: str, alerts: Sequence[Alert], region: str = "") -> None:
+        """Notify of the alerts of the searches that check pictures for rules."""
+        rules = (await self.rules(tenant)).by_name
+        matches = [
+            (rules[each.search].condition, replace(alert_occurrence(each), kind="event", search=""))
+            for each in alerts
+            if each.search in rules
+        ]
+        await self.deliver(tenant, matches, region)
+
+    async def deliver(self, tenant: str, matches: Iterable[RuleMatch], region: str = "") -> None:
+        """Notify of matches, as mode, pause and permissions allow; a repeat adds nothing."""
+        oldest_us = self.clock.wall_us() - _MAX_AGE_US
+        if not (recent := [(rule, each) for rule, each in matches if each.at_us > oldest_us]):
+            return
+        muted = await load_muted_cameras(self.documents, tenant)
+        presence = await self.documents.get_or(tenant, Presence())
+        by_user = defaultdict[str, list[RuleMatch]](list)
+        for rule, each in recent:
+            if rule.is_active(each.at_us, presence) and (each.is_fault or each.camera not in muted):
+                by_user[rule.user].append((rule, each))
+        allowed: list[RuleMatch] = []
+        for user_id, own in by_user.items():
+            if user := self.users.principal(tenant, user_id):
+                allowed += await self.select_visible(user, own)
+        if allowed:
+            await self.inbox.add(tenant, allowed, region)
+            self.wake(tenant, _sending(region))
+
+    async def select_visible(
+        self, user: Principal, matches: Sequence[RuleMatch]
+    ) -> list[RuleMatch]:
+        """The matches that a user may know of."""
+        # Two rules may have found one event: one by its plate, which is hidden, and one by class.
+        events = {_view_key(each.event): each.event for _, each in matches if each.event}
+        shown = {_view_key(each): each for each in await self.visible(user, [*events.values()])}
+        return [
+            (rule, each)
+            for rule, each in matches
             if user.sees(each.camera)
-            and rule.matches(each, cameras[each.camera].groups if each.camera in cameras else ())
-            and rule.is_active(each.at_us, presence, zone)
+            and (not each.event or _may_know(rule, each.event, shown.get(_view_key(each.event))))
             and (
                 each.checked_box is None
                 or await self.shows_picture(user, each.camera, each.checked_box)
             )
         ]
-        shown = await self.visible(user, [each.event for each in matching if each.event])
-        visible = {each.id for each in shown if rule.accepts_plate(each)}
-        return [each for each in matching if not each.event or each.key in visible]
+
+
+def _view_key(event: Event) -> tuple[str, str]:
+    return event.id, event.plate_match
+
+
+def _may_know(rule: NotificationRule, event: Event, shown: Event | None) -> bool:
+    """A match must not tell a user a plate or a caption that is hidden in the user's view."""
+    if shown is None or not rule.accepts_plate(shown):
+        return False
+    searched = ("description", *(ATTRIBUTES.keys() - UNSEARCHED_ATTRIBUTES))
+    return not rule.words or all(getattr(event, each) == getattr(shown, each) for each in searched)
 
 
 def _sending(region: str) -> str:
@@ -276,26 +371,7 @@ def _belongs_to(rule: NotificationRule, search: str) -> bool:
     return is_for_search and rule.id == _alert_rule_id(rule.owner, search)
 
 
-def alert_occurrence(alert: Alert) -> Occurrence:
-    """The match of a saved search."""
-    return replace(
-        _occurrence(alert.event), kind="search", search=alert.search,
-        not_checked=alert.not_checked, checked_box=alert.checked_box,
-    )  # fmt: skip
-
-
-def _occurrence(event: Event) -> Occurrence:
-    """Its time is the newest one of the event, which is when an object has just entered a zone.
-
-    That of a fault is its start, so a fault that lasts for days does not become news again.
-    """
-    return Occurrence(
-        kind="event", camera=event.camera, event=event,
-        at_us=event.start_us if event.is_fault else event.end_us,
-    )  # fmt: skip
-
-
-def _faults(events: Sequence[Event]) -> list[Occurrence]:
+def fault_occurrences(events: Sequence[Event]) -> list[Occurrence]:
     """Faults for `health` rules. These know of offline cameras from `HealthMonitor` already."""
     return [
         Occurrence(kind=kind, camera=event.camera, at_us=event.start_us, event=event)

@@ -9,6 +9,7 @@ import logging
 import random
 from functools import partial
 
+from kilocam.alerts.matcher import Matcher
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core import Clock, RetryDelay, SystemClock
 from kilocam.core.background import in_background
@@ -166,7 +167,9 @@ class OutputRunner:
 
     def _source(self, stream: StreamSettings) -> ChangeSource:
         if stream.alerts:
-            searches = SavedSearchStore(self._database, self._events)
+            zone = self._installation.settings.site.zone
+            matcher = Matcher(self._database, zone, self._plates)
+            searches = SavedSearchStore(self._database, self._events, matcher=matcher)
             return AlertSource(searches, stream.tenant, stream.classes, plates=self._plates)
         return EventChangeSource(self._events, stream.tenant, stream.classes, plates=self._plates)
 

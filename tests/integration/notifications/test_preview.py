@@ -44,7 +44,7 @@ async def test_preview_counts_what_the_rule_sends_of_the_cameras_of_its_user(api
     for zone, count in ((ZONE, 2), (ZONE | corner, 0)):  # drawn after the events
         ok(await ann.put("/v1/cameras/gate/rules/door", json=zone))
         assert (await ask(ann, quiet_s=0, zones=["door"]))["messages"] == count
-    monkeypatch.setattr(preview, "_PAGE", 2)
+    monkeypatch.setattr("kilocam.alerts.past._PAGE", 2)
     monkeypatch.setattr(preview, "_MAX_EVENTS", 2)
     assert (await ask(ann))["since"]
     assert await ask(ben, quiet_s=0) == {"messages": 1, "since": None, "silent_regions": []}

@@ -16,7 +16,7 @@ from tests.integration.notifications.test_service import inbox, put_rule
 from tests.integration.roles.api.test_camera_health import RECORDING
 
 from kilocam.accounts import user_id
-from kilocam.alerts.types import SavedSearch
+from kilocam.alerts.released_searches import ReleasedSearch, from_released
 from kilocam.api.catalogue import Caller
 from kilocam.api.regions.notification_feed import _RegionCursor
 from kilocam.api.regions.search_copies import drop_copies
@@ -101,7 +101,7 @@ async def test_rules_and_searches_fire_once_and_no_content_is_stored(linked):
     await north.connect()
     await follow(linked)
     [copy] = await north.api.stores.searches.of_central.list_searches("default")
-    assert (copy.name, copy.cameras) == ("late", ("gate",))
+    assert (copy.name, copy.condition.cameras) == ("late", ("gate",))
     await drop_copies(north.api.stores.searches, "default", delay_s=0)
     assert await north.api.stores.searches.of_central.list_searches("default") == ()
     assert [each["query"] for each in ok(await there.get("/v1/searches"))["items"]] == ["person"]
@@ -195,6 +195,6 @@ async def test_frozen_region_holds_up_no_other(postgres, tmp_path, ten_seconds, 
 
 @pytest.mark.full
 async def test_copy_with_a_broken_pattern_is_refused(api):
-    broken = SavedSearch(name="a", query="a", cameras=(), labels=(), words="", patterns=("(",))
+    broken = ReleasedSearch(name="a", query="a", cameras=(), labels=(), words="", patterns=("(",))
     with pytest.raises(InvalidEventRequest):
-        await api.stores.searches.of_central.add("default", broken)
+        await api.stores.searches.of_central.add("default", from_released(broken))

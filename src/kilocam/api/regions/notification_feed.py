@@ -15,6 +15,8 @@ from typing import Annotated
 
 from pydantic import BaseModel, Field
 
+from kilocam.alerts.checks import is_parked
+from kilocam.alerts.match import Watch
 from kilocam.alerts.types import Alert
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Nothing
@@ -30,7 +32,8 @@ from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import CameraFaultStore, ChangeCursor
 from kilocam.fleet import Document, Principal, Role
 from kilocam.notifications import NotificationRule, NotificationService, Occurrence, RuleConditions
-from kilocam.notifications.service import alert_occurrence
+from kilocam.notifications.rules import alert_occurrence, match_occurrence
+from kilocam.notifications.service import fault_occurrences
 
 _BATCH = 500
 _NEWS_S, _FAULTS_S, _REGIONS_S = 1.0, 5.0, 5.0
@@ -53,7 +56,7 @@ class _RegionCursor(Document):
 
 class _Wanted(BaseModel):
     after: _Position
-    conditions: Annotated[list[RuleConditions], Field(max_length=NotificationRule.MAX_COUNT)]
+    conditions: Annotated[list[RuleConditions], Field(max_length=500)]
 
 
 class _News(BaseModel):
@@ -120,14 +123,17 @@ class RegionFollower:
         if service.health_lock is not None and not service.health_lock.is_held:
             return
         while site := (await self._sites(tenant)).get(region):
-            caller, rules = _server(tenant), await documents.list(tenant, NotificationRule)
+            caller, rules = (
+                _server(tenant),
+                [e.condition for e in (await service.rules(tenant)).all],
+            )
             cursor = await documents.get_or(tenant, _RegionCursor(id=region))
             wanted = _Wanted(after=cursor.after, conditions=_conditions(rules, site))
             news = await self._news.at(caller, site, wanted)
             alerts = [each for each in news.alerts if _is_valid(alert_occurrence(each), site)]
             found = [each for each in news.occurrences if _is_valid(each, site)]
             await service.searches.add_references(tenant, alerts)
-            await service.apply(tenant, rules, [*found, *map(alert_occurrence, alerts)], region)
+            await service.apply(tenant, [*found, *map(alert_occurrence, alerts)], region)
             if news.after != cursor.after:
                 await documents.put(tenant, cursor.replace(after=news.after))
             await self._copies.update(caller, site, news.searches_hash)
@@ -171,9 +177,22 @@ class RegionFollower:
         alerts, last_alert = await self._alerts_after(tenant, given.after.alerts)
         events = await service.events.changes(tenant, after, limit=_BATCH)
         visible = await self._cameras.redact_events(caller, events)
-        found = await service.find_occurrences(tenant, visible)
+        watches = [
+            Watch(name=e.name, condition=e) for e in given.conditions if e.trigger == "event"
+        ]
+        matches = await service.matcher.match(tenant, watches, visible, from_us=now_us() - DAY_US)
+        # The central server matches them again, and cannot know when a parked thing has moved.
+        moved = {
+            e.event.id: replace(e, event=replace(e.event, still=False, end_us=e.at_us))
+            if is_parked(e.event)
+            else e
+            for e in matches
+        }
+        faults = [
+            e for e in fault_occurrences(visible) if any(c.wants_fault(e) for c in given.conditions)
+        ]
         return _News(
-            occurrences=[e for e in found if any(c.matches(e, ()) for c in given.conditions)],
+            occurrences=[*map(match_occurrence, moved.values()), *faults],
             alerts=list(await visible_alerts(copies, self._cameras, caller, alerts)),
             after=_Position(events=str(events[-1].changed if events else after), alerts=last_alert),
             has_more=_BATCH in (len(events), len(alerts)),

@@ -6,7 +6,7 @@ from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller
 from kilocam.api.sites.regions import Regions
 from kilocam.core.units import find_timezone
-from kilocam.events import Event, RuleHitStore
+from kilocam.events import Event
 from kilocam.notifications import NotificationRule, NotificationService, Occurrence
 from kilocam.notifications.preview import RuleTrial, count_messages
 
@@ -30,11 +30,10 @@ class RulePreviews:
     """Groups, lists of plates and the time zone are those of this server."""
 
     def __init__(
-        self, service: NotificationService, hits: RuleHitStore, cameras: CameraLookup,
+        self, service: NotificationService, cameras: CameraLookup,
         regions: Regions,
     ) -> None:  # fmt: skip
         self._service = service
-        self._hits = hits
         self._cameras = cameras
         self._call = regions.share("try_rule", _Trial, _Matches, self._try, longest_s=30)
 
@@ -64,7 +63,7 @@ class RulePreviews:
         if caller.is_forwarded:
             searches, zone = searches.of_central, find_timezone(given.timezone)
         trial = RuleTrial(
-            self._service, self._hits, searches, caller.principal, zone,
+            self._service, searches, caller.principal, zone,
             caller.narrow(given.cameras), given.drawn_us,
         )  # fmt: skip
         found, since_us = await trial.run(given.rule.replace(plates=""))

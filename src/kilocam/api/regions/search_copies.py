@@ -9,7 +9,13 @@ from typing import Annotated
 from pydantic import BaseModel, Field
 from pydantic_core import to_json
 
-from kilocam.alerts.saved_searches import MAX_SAVED_SEARCHES, SavedSearchStore
+from kilocam.alerts.released_searches import (
+    ReleasedSearch,
+    from_released,
+    released_part,
+    to_released,
+)
+from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import SavedSearch
 from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.sites.camera_ids import site_camera_id
@@ -17,13 +23,14 @@ from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError
 from kilocam.core.languages import translate
-from kilocam.core.units import find_timezone
 from kilocam.events import EventsNotFound
 from kilocam.fleet import hash_secret
 
+_MAX_RELEASED = 100
+
 
 class _Searches(BaseModel):
-    items: Annotated[list[SavedSearch], Field(max_length=MAX_SAVED_SEARCHES)]
+    items: Annotated[list[ReleasedSearch], Field(max_length=_MAX_RELEASED)]
 
 
 class SearchCopies:
@@ -53,9 +60,9 @@ class SearchCopies:
         """Send a region its searches, unless `present_hash` says that it has them."""
         wanted = [
             replace(each, cameras=tuple(sorted(site.cameras.intersection(each.cameras))))
-            for each in await self._searches.list_searches(caller.tenant)
-            if not each.cameras or not site.cameras.isdisjoint(each.cameras)
-        ]
+            for each in map(to_released, await self._searches.list_searches(caller.tenant))
+            if each and (not each.cameras or not site.cameras.isdisjoint(each.cameras))
+        ][:_MAX_RELEASED]
         there = [
             replace(each, cameras=tuple(site_camera_id(id_, site) for id_ in each.cameras))
             for each in wanted
@@ -65,20 +72,19 @@ class SearchCopies:
 
     async def present_hash(self, tenant: str) -> str:
         """At a region: the hash of its copies."""
-        return _hash(await self._searches.of_central.list_searches(tenant))
+        return _hash([*map(released_part, await self._searches.of_central.list_searches(tenant))])
 
     async def _store(self, caller: Caller, given: _Searches) -> Nothing:
         copies = self._searches.of_central
         present = await copies.list_searches(caller.tenant)
+        wanted = [from_released(each) for each in given.items]
         for search in present:
-            if search not in given.items:
+            if search not in wanted:
                 with suppress(EventsNotFound):  # a parallel call has removed it
                     await copies.delete(caller.tenant, search.name)
                     caller.audit("remove_search", detail=_audited(search))
-        for search in given.items:
+        for search in wanted:
             if search not in present:
-                if search.hours:
-                    find_timezone(search.timezone)  # an unknown one would stop all searches
                 await copies.add(caller.tenant, search)
                 caller.audit("save_search", detail=_audited(search))
         return Nothing()
@@ -92,8 +98,9 @@ async def drop_copies(searches: SavedSearchStore, tenant: str, delay_s: float = 
             await searches.of_central.delete(tenant, search.name)
 
 
-def _hash(searches: Sequence[SavedSearch]) -> str:
-    return hash_secret(repr(sorted(repr(replace(each, created_us=0)) for each in searches)))
+def _hash(searches: Sequence[ReleasedSearch]) -> str:
+    texts = (repr(replace(each, created_us=0)).replace("Released", "Saved", 1) for each in searches)
+    return hash_secret(repr(sorted(texts)))
 
 
 def _audited(search: SavedSearch) -> str:

@@ -5,6 +5,7 @@ from collections.abc import Collection, Sequence
 from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.problems import Problem
 from kilocam.api.sites.regions import Regions
+from kilocam.core.types.camera_rules import KINDS, KINDS_WITHOUT_HITS
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
 
 
@@ -15,6 +16,7 @@ class AllZones:
         self._rules = rules
         self._regions = regions
         self._call = regions.share("list_zones", Nothing, list[CameraZone], self._visible)
+        self._drawn = regions.share("list_drawn_rules", Nothing, list[CameraZone], self._with_hits)
 
     async def load(
         self, caller: Caller, cameras: Collection[str] = ()
@@ -32,6 +34,14 @@ class AllZones:
         sites = await self._regions.concerned(caller, cameras)
         answers = await self._call.gather(caller, Nothing(), cameras) if sites else {}
         return [e for site in sites for e in answers.get(site.name, ()) if e.camera in site.cameras]
+
+    async def drawn_rules(self, caller: Caller) -> list[CameraZone]:
+        """The rules with hits, of the cameras that the caller sees."""
+        return [e for own in (await self._drawn.gather(caller, Nothing())).values() for e in own]
+
+    async def _with_hits(self, caller: Caller, _given: Nothing) -> list[CameraZone]:
+        _, rules = await self._rules.zones(caller.tenant, [*KINDS.keys() - KINDS_WITHOUT_HITS])
+        return [each for each in rules if caller.principal.sees(each.camera)]
 
     async def _visible(self, caller: Caller, _given: Nothing) -> list[CameraZone]:
         _, zones = await self._rules.zones(caller.tenant)

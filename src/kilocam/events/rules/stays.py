@@ -33,18 +33,23 @@ class StayCondition:
 
     def fits(self, event: str, whole: Stay, visits: ZoneVisits, active_us: int) -> bool:
         """Whether a stay is long enough at some moment within the hours, up to `active_us`."""
-        stays = [stay for zone in self.zones for stay in visits.get((event, zone), ())]
-        return any(self._stay_fits(*stay, active_us) for stay in stays or [whole])
+        return self.last_fit_us(event, whole, visits, active_us) is not None
 
-    def _stay_fits(self, from_us: int, to_us: int, active_us: int) -> bool:
+    def last_fit_us(
+        self, event: str, whole: Stay, visits: ZoneVisits, active_us: int
+    ) -> int | None:
+        """The last such moment."""
+        stays = [stay for zone in self.zones for stay in visits.get((event, zone), ())]
+        moments = (at for stay in stays or [whole] for at in self._moments(*stay, active_us))
+        hours, zone = self.hours, self.timezone
+        return max((at for at in moments if hours is None or hours.include(at, zone)), default=None)
+
+    def _moments(self, from_us: int, to_us: int, active_us: int) -> Sequence[int]:
         reached_us = from_us + self.min_seconds * SECOND_US
         if reached_us > to_us:
-            return False
-        if self.hours is None:
-            return True
+            return ()
         last_us = max(reached_us, min(to_us, active_us))
-        moments = (last_us, *range(max(reached_us, self.since_us), last_us, _STEP_US))
-        return any(self.hours.include(each, self.timezone) for each in moments)
+        return last_us, *range(max(reached_us, self.since_us), last_us, _STEP_US)
 
 
 async def load_zone_visits(

@@ -291,14 +291,6 @@ class EventQueries(EventSearch):
             found[row["camera"]].append(span)
         return found
 
-    async def last_movements(
-        self, tenant: str, ids: Sequence[str], since_us: int
-    ) -> dict[str, int]:
-        """Return when the objects of events last moved, for those that did since a time."""
-        async with self._for(tenant) as transaction:
-            rows = await transaction.fetch(_SQL["last_movements"], tenant, list(ids), since_us)
-        return {row["id"]: row["at_us"] for row in rows}
-
     async def latest_cursor(self, tenant: str) -> ChangeCursor:
         """Return the cursor after all committed changes."""
         async with self._for(tenant) as transaction:

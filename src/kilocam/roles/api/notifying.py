@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 
+from kilocam.alerts.past import PastMatcher
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.catalogue import Caller
@@ -36,6 +37,7 @@ from kilocam.notifications import (
     PushSender,
 )
 from kilocam.notifications.apprise_services import ServiceSender
+from kilocam.notifications.stored_rules import StoredRules
 from kilocam.retention.storage_reports import StorageReport, is_short_of_space
 from kilocam.roles.api.camera_health import CameraHealthMonitor
 from kilocam.roles.api.machine_admin import MachineAdmin
@@ -78,8 +80,7 @@ def build_notifying(
     )  # fmt: skip
     operations: Sequence[OperationGroup] = (
         NotificationRuleOperations(
-            notifications, stores.fleet.rules, stores.cameras,
-            RuleHitStore(stores.database, load_camera_rules), stores.regions, actions=actions,
+            notifications, stores.fleet.rules, stores.cameras, stores.regions, actions=actions,
         ),
         InboxOperations(notifications.sender, notified),
     )  # fmt: skip
@@ -112,8 +113,11 @@ def _notification_service(
         public_url=settings.http.public_url,
     )  # fmt: skip
     lock = ExclusiveLock(installation.database_url, installation.database_secrets, "health checks")
+    hits = RuleHitStore(stores.database, load_camera_rules)
     return NotificationService(
         documents=documents, users=stores.users, events=stores.events, searches=stores.searches,
+        feed=stores.feed, stored_rules=StoredRules(stores.database, stores.searches),
+        past=PastMatcher(stores.searches.matcher, stores.events, hits),
         health=HealthMonitor(
             stores.fleet, stores.events, stores.statuses.figures,
             partial(is_short_of_space, report_reader(StorageReport, installation, stores)),

@@ -13,6 +13,7 @@ from kilocam.api.app import PROBLEMS
 from kilocam.api.operations.accounts.sign_in_links import SignInLinkOperations
 from kilocam.api.operations.accounts.tokens import TokenOperations
 from kilocam.api.operations.alerts.alerts_in_words import AlertPlanOperations
+from kilocam.api.operations.alerts.condition_targets import ConditionTargets
 from kilocam.api.operations.alerts.saved_searches import SavedSearchOperations
 from kilocam.api.operations.ask.ask import AskOperations
 from kilocam.api.operations.ask.reads import AnswerSources
@@ -192,6 +193,7 @@ async def event_operations(
             remove_rules=notifications.remove_alert_rules,
             regions=stores.regions,
             zones=AllZones(fleet.rules, stores.regions),
+            targets=ConditionTargets(notifications, fleet.rules, cameras, stores.regions),
         ),
         AlertPlanOperations(notifications, fleet.rules, cameras, pictures, stores.regions),
         similarity,

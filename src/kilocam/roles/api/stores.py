@@ -9,6 +9,7 @@ from typing_extensions import override
 from kilocam.accounts import UserDirectory
 from kilocam.accounts.revocations import Revocations
 from kilocam.accounts.sessions import SessionManager
+from kilocam.alerts.matcher import Matcher
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import RedactionDetector, models_directory
 from kilocam.api import CameraLookup
@@ -126,6 +127,16 @@ async def open_stores(
     site_links = SiteLinks(SiteDirectory(database, users.refresh), masks)
     regions = Regions(site_links)
     classes = EventClasses(StoredClasses(database), regions)
+    cameras = CameraLookup(
+        statuses,
+        archive.keys,
+        fleet,
+        events.known_cameras,
+        masks,
+        streams=chooser,
+        stored_classes=classes.find_stored,
+    )
+    matcher = Matcher(database, installation.settings.site.zone, cameras.plates.load)
     return ApiStores(
         database=database,
         fleet=fleet,
@@ -136,19 +147,11 @@ async def open_stores(
         playback=playback,
         footage=ArchiveFootage(archive),
         events=events,
-        cameras=CameraLookup(
-            statuses,
-            archive.keys,
-            fleet,
-            events.known_cameras,
-            masks,
-            streams=chooser,
-            stored_classes=classes.find_stored,
-        ),
+        cameras=cameras,
         classes=classes,
         streams=streams,
         feed=feed,
-        searches=SavedSearchStore(database, events),
+        searches=SavedSearchStore(database, events, matcher=matcher),
         masks=masks,
         decoders=decoders,
         users=users,

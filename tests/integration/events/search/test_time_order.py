@@ -1,6 +1,5 @@
 """Search results in order of time, and cyclists."""
 
-from collections.abc import Sequence
 from contextlib import AsyncExitStack
 from dataclasses import replace
 
@@ -12,7 +11,6 @@ from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import Contribution, TimedBox
 from kilocam.database import Transaction
 from kilocam.events import Event, EventFilter
-from kilocam.events.search.cyclists import find_ridden
 
 pytestmark = pytest.mark.asyncio
 ALL = EventFilter()
@@ -108,14 +106,11 @@ async def test_cyclist_written_during_a_search_gives_an_alert(
     transaction = await writing.enter_async_context(env.control.all_tenants())
     await transaction.execute("update event set changed = default where class = 'bicycle'")
 
-    async def commit_meanwhile(
-        looking: Transaction, tenant: str, bicycles: Sequence[tuple[str, int]]
-    ) -> frozenset[str]:
-        ridden = await find_ridden(looking, tenant, bicycles)
+    async def commit_meanwhile(_looking: Transaction) -> None:
         await writing.aclose()
-        return ridden
 
-    monkeypatch.setattr("kilocam.alerts.saved_searches.find_ridden", commit_meanwhile)
+    # It is called after the search has found its place, and before it reads the events.
+    monkeypatch.setattr("kilocam.alerts.saved_searches.use_custom_plans", commit_meanwhile)
     await searches.alerts("default")
     alerts, _ = await searches.alerts("default")
     assert [each.event.start_us for each in alerts] == [T0 + 2_000_000]

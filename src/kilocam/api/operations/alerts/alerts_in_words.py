@@ -5,7 +5,7 @@ from typing import Annotated
 from pydantic import AfterValidator, Field
 
 from kilocam.alerts.checker import EventJudge
-from kilocam.alerts.types import SavedSearch
+from kilocam.alerts.released_searches import ReleasedSearch, from_released
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.operations.alerts.saved_searches import SavedOut, check_search_name, saved_out
@@ -79,7 +79,7 @@ class AlertPlanOperations:
         is_known = given.plan.language in language_codes()
         language = given.plan.language if is_known else self._service.language
         with use_language(language):
-            search = await self._checked_search(caller, given)
+            search = from_released(await self._checked_search(caller, given))
             note = "" if user else translate("Nobody is notified. For that, sign in as a person.")
         note = f"{search.note} {note}".strip()
         search, is_new = await self._searches.add(tenant, search)
@@ -90,14 +90,14 @@ class AlertPlanOperations:
                 await self._searches.delete(tenant, search.name)
             raise
         with use_language(language):
-            note = f"{note} {await self._copies.publish(caller, search.cameras)}".strip()
+            note = f"{note} {await self._copies.publish(caller, search.condition.cameras)}".strip()
         return CreatedAlert(**{**dict(saved_out(search)), "note": note}, rule=rule)
 
     async def _has_vision(self, _caller: Caller, _given: Nothing) -> bool:
         """Each region checks its pictures itself."""
         return bool((await self._judge.models()).vision)
 
-    async def _checked_search(self, caller: Caller, given: CreateAlert) -> SavedSearch:
+    async def _checked_search(self, caller: Caller, given: CreateAlert) -> ReleasedSearch:
         context = await self._cameras.query_context(caller)
         plan = from_public(given.plan, cameras=context.cameras, now_us=now_us())
         has_vision = await self._vision.gather(caller, Nothing(), given.plan.cameras)

@@ -2,26 +2,23 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Sequence
 from typing import Annotated, Literal
 
 from pydantic import AfterValidator, Field
 
+from kilocam.alerts.condition import Condition
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
+from kilocam.api.operations.alerts.condition_targets import ConditionTargets, check_places
 from kilocam.api.operations.alerts.rule_actions import ActionChanges, RuleActions
 from kilocam.api.operations.cameras.layouts import ChosenId
-from kilocam.api.operations.events.events import check_labels
 from kilocam.api.operations.footage.footage import Moment
 from kilocam.api.regions.rule_previews import RulePreviews
-from kilocam.api.regions.zones import AllZones, check_zones_known
 from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import ENGLISH, language_codes
 from kilocam.core.types.api_model import ApiModel
-from kilocam.events import RuleHitStore
 from kilocam.fleet import InvalidField, Principal, Role, missing_document
-from kilocam.fleet.plates.lists import PlateList
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
 from kilocam.notifications import (
     Notification,
@@ -81,8 +78,8 @@ class NotificationRuleOut(RuleLanguage, RuleConditions, OneNotificationRule):
     obstacle: Annotated[
         Obstacle | None,
         Field(
-            description="Why it cannot fire: none of its cameras or zones exists, its zones are "
-            "for other objects, or its saved search is gone."
+            description="Why it cannot fire: none of its cameras exists, none of its zones or "
+            "drawn rules (`no_zone`), these are for other objects, or its search is gone."
         ),
     ]
 
@@ -124,7 +121,10 @@ class PreviewNotificationRule(ApiModel):
 
 
 class RulePreviewOut(RegionalAnswer):
-    """The messages that you would have got in the last seven days, in either mode."""
+    """The messages that you would have got in the last seven days, in either mode.
+
+    No model looks at pictures for it, so a rule with a description gets the most that is possible.
+    """
 
     messages: int
     since: Annotated[
@@ -148,15 +148,14 @@ class NotificationRuleOperations:
         service: NotificationService,
         camera_rules: CameraRuleStore,
         cameras: CameraLookup,
-        hits: RuleHitStore,
         regions: Regions,
         *,
         actions: RuleActions,
     ) -> None:
         self._actions = actions
-        self._previews = RulePreviews(service, hits, cameras, regions)
+        self._previews = RulePreviews(service, cameras, regions)
         self._cameras = cameras
-        self._zones = AllZones(camera_rules, regions)
+        self._targets = ConditionTargets(service, camera_rules, cameras, regions)
         self._service = service
         self._documents = service.documents
 
@@ -205,7 +204,7 @@ class NotificationRuleOperations:
         rules = await self._documents.list(caller.tenant, NotificationRule)
         rules.sort(key=lambda rule: rule.name.casefold())
         rules = [rule for rule in rules if _may_change(caller, rule)]
-        targets = await self._targets(caller)
+        targets = await self._targets.load(caller, rules)
         fired = await self._service.inbox.last_fired(caller.tenant, [rule.id for rule in rules])
         return NotificationRuleList(
             items=[self._out(caller, rule, targets, fired.get(rule.id)) for rule in rules],
@@ -214,7 +213,7 @@ class NotificationRuleOperations:
 
     async def zones(self, caller: Caller, _given: Nothing) -> ZoneList:
         """The zones of the caller's cameras."""
-        targets = await self._targets(caller)
+        targets = await self._targets.load(caller)
         naming: defaultdict[CameraZone, list[NotificationRule]] = defaultdict(list)
         for rule in await self._documents.list(caller.tenant, NotificationRule):
             if rule.zones and rule.trigger != "health":
@@ -242,16 +241,10 @@ class NotificationRuleOperations:
         conditions = {name: getattr(given, name) for name in RuleConditions.model_fields}
         new = NotificationRule(id=given.id, owner=caller.actor, **conditions)
         before = _checked(caller, await self._documents.get_or(caller.tenant, new))
-        targets = await self._targets(caller)
+        targets = await self._targets.load(caller, [given])
         if given.services or given.user not in ("", caller.principal.user):
             caller.need(Role.ADMIN, "a rule with services or for another user")
-        searches = await self._cameras.visible_searches(caller, targets.searches)
-        # The events of a class from outside may all have expired.
-        added = [each for each in given.classes if before is new or each not in before.classes]
-        await check_labels(self._cameras, caller, "classes", added)
-        _check_conditions(caller, given, {each.name for each in searches})
-        lists = await self._documents.list(caller.tenant, PlateList, list(given.plate_lists))
-        _check_plates(given, {each.id for each in lists})
+        await self._check(caller, given, targets, Condition() if before is new else before)
         language = given.language or self._service.language
         if given.other_language and given.language in ("", ENGLISH):
             language = given.other_language
@@ -263,7 +256,7 @@ class NotificationRuleOperations:
         )
         # A rule whose zone was removed can still be paused or renamed.
         if before is new or _place(before) != _place(rule):
-            _check_zones(caller, rule, targets.zones_of(rule, self._owner(caller, rule)))
+            check_places(caller, rule, targets, self._owner(caller, rule))
         if given.services is not None:
             urls = [url.strip() for url in given.services]
             rule = rule.replace(
@@ -280,24 +273,22 @@ class NotificationRuleOperations:
         rule = NotificationRule(owner=caller.actor, **dict(given.rule))
         if rule.trigger == "health":
             raise InvalidField("rule.trigger", "not all faults are stored: choose event or search")
-        targets = await self._targets(caller)
-        searches = await self._cameras.visible_searches(caller, targets.searches)
-        await check_labels(self._cameras, caller, "classes", rule.classes)
-        _check_conditions(caller, rule, {each.name for each in searches})
+        targets = await self._targets.load(caller)
+        await self._check(caller, rule, targets, Condition(description=rule.description))
         user = caller.principal
         zones = [each for each in targets.zones_of(rule, user) if each.name in rule.zones]
         cameras = {each.camera for each in zones} if rule.zones else targets.cameras_of(rule, user)
         if not cameras:
             return RulePreviewOut(messages=0, since=None)
-        named = caller.narrow(sorted(cameras) if any(_place(rule)) else ())
+        named = caller.narrow(sorted(cameras) if rule.zones or rule.cameras or rule.groups else ())
         drawn_us = max((each.updated_us for each in zones), default=0)
         count, since_us = await self._previews.count(caller, rule, named, drawn_us)
         return RulePreviewOut(messages=count, since=format_time(since_us) if since_us else None)
 
     async def remove(self, caller: Caller, given: OneNotificationRule) -> RuleConditions:
-        """Remove a rule; its notifications stay. The result is for the audit log."""
+        """Remove a rule and its work; the inbox stays. The result is for the audit log."""
         rule = await self._get(caller, given.id)
-        await self._documents.remove(caller.tenant, NotificationRule, given.id)
+        await self._service.remove_rule(caller.tenant, rule)
         return RuleConditions(name=rule.name)
 
     async def send_test(self, caller: Caller, given: OneNotificationRule) -> DeliveryOut:
@@ -323,15 +314,15 @@ class NotificationRuleOperations:
         """The rule of a disabled user is judged by the caller's cameras."""
         return self._service.users.principal(caller.tenant, rule.user) or caller.principal
 
-    async def _targets(self, caller: Caller) -> RuleTargets:
-        tenant = caller.tenant
-        cameras, zones = await self._zones.load(caller)
-        details = self._service.users.cameras(tenant)
-        return RuleTargets(
-            cameras={id_: details[id_].groups if id_ in details else () for id_ in cameras},
-            zones=zones,
-            searches=await self._service.searches.list_searches(tenant),
-        )
+    async def _check(
+        self, caller: Caller, given: RuleConditions, targets: RuleTargets, before: Condition
+    ) -> None:
+        given.check()
+        await self._targets.check(caller, given, before)
+        if given.trigger == "search":
+            search = targets.searches.get(given.search)
+            if not (search and await self._cameras.visible_searches(caller, [search])):
+                raise InvalidField("search", "no saved search has this name: save one first")
 
     def _out(
         self, caller: Caller, rule: NotificationRule, targets: RuleTargets, fired_us: int | None
@@ -352,30 +343,8 @@ class NotificationRuleOperations:
         )
 
 
-def _check_conditions(caller: Caller, given: RuleConditions, searches: set[str]) -> None:
-    given.check()
-    for camera in given.cameras:
-        caller.for_camera(camera)
-    if given.trigger == "search" and given.search not in searches:
-        raise InvalidField("search", "no saved search has this name: save one first")
-
-
-def _check_plates(given: RuleConditions, lists: set[str]) -> None:
-    for id_ in sorted({*given.plate_lists} - lists):
-        raise InvalidField("plate_lists", f"no list of plates has the id {id_!r}: add it first")
-
-
-def _place(rule: RuleConditions) -> tuple[set[str], ...]:
-    return set(rule.zones), set(rule.cameras), set(rule.groups)
-
-
-def _check_zones(caller: Caller, rule: RuleConditions, zones: Sequence[CameraZone]) -> None:
-    known = sorted({zone.name for zone in zones})
-    for name in rule.zones:
-        if name not in known:
-            check_zones_known(caller)
-            remedy = f"choose from {', '.join(known[:20])}" if known else "draw it first"
-            raise InvalidField("zones", f"the cameras of this rule have no zone {name!r}: {remedy}")
+def _place(rule: RuleConditions) -> tuple[object, ...]:
+    return {*rule.zones}, {*rule.cameras}, {*rule.groups}, {*rule.rules}, rule.direction
 
 
 def _may_change(caller: Caller, rule: NotificationRule) -> bool:

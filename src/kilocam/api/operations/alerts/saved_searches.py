@@ -6,10 +6,13 @@ from typing import Annotated
 
 from pydantic import AfterValidator, Field
 
+from kilocam.alerts.condition import ALL_HOURS, Condition, check_condition
+from kilocam.alerts.released_searches import released_labels, released_words
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert, SavedSearch
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
+from kilocam.api.operations.alerts.condition_targets import ConditionTargets, check_places
 from kilocam.api.operations.events.events import Limit
 from kilocam.api.regions.alerts import AlertReader, resume_number
 from kilocam.api.regions.questions.inquiries import Inquiry
@@ -21,7 +24,7 @@ from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.zone_name import ZoneName
 from kilocam.events.public_event import EventOut, event_out
-from kilocam.fleet import Role
+from kilocam.fleet import InvalidField, Role
 
 _MAX_ALERTS = 500
 Name = Annotated[str, Field(min_length=1, max_length=100)]
@@ -41,12 +44,14 @@ class SaveSearch(ApiModel):
     query: Annotated[
         str,
         Field(
-            min_length=1,
             max_length=500,
             description="Query as for a search, without a time; or a request such as 'tell me when "
             "a person is at the gate'.",
         ),
-    ]
+    ] = ""
+    condition: Annotated[
+        Condition | None, Field(description="With it, `query` is not read, and may be left out.")
+    ] = None
 
 
 class SavedOut(ApiModel):
@@ -54,6 +59,7 @@ class SavedOut(ApiModel):
 
     name: str
     query: str
+    condition: Annotated[Condition, Field(description="All that it waits for.")]
     classes: list[str]
     cameras: list[str]
     words: Annotated[
@@ -131,6 +137,7 @@ class SavedSearchOperations:
         self, searches: SavedSearchStore, cameras: CameraLookup, *, has_captions: bool = False,
         remove_rules: Callable[[str, str], Awaitable[None]] | None = None,
         regions: Regions | None = None, zones: AllZones | None = None,
+        targets: ConditionTargets | None = None,
     ) -> None:  # fmt: skip
         """`has_captions`: a language model describes events, so alerts can match its words.
 
@@ -141,6 +148,7 @@ class SavedSearchOperations:
         self._searches = searches
         self._cameras = cameras
         self._zones = zones
+        self._targets = targets
         self._regions = regions = regions or Regions()
         self._copies = SearchCopies(searches, regions)
         self._reader = AlertReader(searches, cameras, regions)
@@ -171,17 +179,38 @@ class SavedSearchOperations:
 
     async def save(self, caller: Caller, given: SaveSearch) -> SavedOut:
         """Save a search."""
+        if given.condition is not None:
+            saved = await self._save_condition(caller, given, given.condition)
+        elif given.query:
+            saved = await self._save_query(caller, given)
+        else:
+            raise InvalidField("query", "say what to wait for, here or in `condition`")
+        late = await self._copies.publish(caller, saved.condition.cameras)
+        return saved_out(replace(saved, note=f"{saved.note} {late}".strip()))
+
+    async def _save_condition(
+        self, caller: Caller, given: SaveSearch, condition: Condition
+    ) -> SavedSearch:
+        check_condition(condition)
+        if condition.absence:
+            raise InvalidField("absence", "a saved search finds events: use a notification rule")
+        if self._targets:
+            await self._targets.check(caller, condition)
+            targets = await self._targets.load(caller, [condition])
+            check_places(caller, condition, targets, caller.principal)
+        search = SavedSearch(name=given.name, query=given.query, condition=condition)
+        return (await self._searches.add(caller.tenant, search))[0]
+
+    async def _save_query(self, caller: Caller, given: SaveSearch) -> SavedSearch:
         context = await self._cameras.query_context(caller)
         inquiry = Inquiry(caller, await self._regions.concerned(caller))
         context = replace(context, cameras=[inquiry.with_region(e) for e in context.cameras])
         if self._zones and (zones := await self._zones.of_regions(caller)):
             names = [(each.camera, ZoneName(each.name, each.title)) for each in zones]
             context = replace(context, region_zones=names)
-        saved = await self._searches.save(
+        return await self._searches.save(
             caller.tenant, given.name, given.query, context, has_captions=self._has_captions
         )
-        late = await self._copies.publish(caller, saved.cameras)
-        return saved_out(replace(saved, note=f"{saved.note} {late}".strip()))
 
     async def list(self, caller: Caller, given: Nothing) -> SavedList:
         """The saved searches, except those that name cameras that the caller may not see."""
@@ -221,17 +250,19 @@ def alert_out(alert: Alert) -> AlertOut:
 
 def saved_out(search: SavedSearch) -> SavedOut:
     """A saved search in the form of the API."""
+    condition = search.condition
     return SavedOut(
         name=search.name,
         query=search.query,
-        classes=list(search.labels),
-        cameras=list(search.cameras),
-        words=[search.words] if " or " in search.words else search.words.split(),
-        zones=list(search.zones),
-        hours=search.hours,
-        timezone=search.timezone,
-        min_seconds=search.min_seconds,
-        description=search.description,
+        condition=condition,
+        classes=list(released_labels(condition)),
+        cameras=list(condition.cameras),
+        words=released_words(condition),
+        zones=list(condition.zones),
+        hours=None if condition.hours == ALL_HOURS else condition.hours,
+        timezone=condition.timezone,
+        min_seconds=condition.min_seconds,
+        description=condition.description,
         created=format_time(search.created_us),
         note=search.note,
     )

@@ -18,7 +18,9 @@ export type InvitationOut = { id: string; name: string; kind: string; role: "adm
 export type ActiveHours = { start?: string; end?: string; days?: Array<number>; };
 export type PlanPart = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; };
 export type Plan = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; intent: "count" | "most at once" | "find" | "any" | "first" | "last" | "when" | "how long" | "which camera" | "colour" | "quote" | "summary" | "coverage" | "cameras" | "event" | "similar" | "alert" | "busiest" | "compare" | "look now"; words?: Array<string>; zones?: Array<string>; hours?: ActiveHours | null; min_seconds?: number; versus?: PlanPart | null; unit?: "hour" | "day" | "camera"; route?: "" | "after" | "before"; plates?: string; options?: Array<"now" | "present" | "newest" | "newest_first" | "one" | "fewest" | "away" | "unusual" | "asks_who" | "is_name" | "is_foreign">; event?: string | null; cited?: string | null; language?: string; };
-export type CreatedAlert = { name: string; query: string; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; rule: string | null; };
+export type Absence = { by?: string | null; since?: string; for_s?: number | null; };
+export type Condition = { cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; };
+export type CreatedAlert = { name: string; query: string; condition: Condition; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; rule: string | null; };
 export type KnownPlateOut = { plate: string; name: string; list_id: string; list_name: string; near: boolean; };
 export type EventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; };
 export type AlertOut = { id: number; search: string; at: string; event: EventOut; not_checked: boolean; };
@@ -28,7 +30,6 @@ export type NotificationList = { silent_regions?: Array<string>; items: Array<No
 export type PushKeyOut = { key: string; };
 export type ReviewedOut = { events: Array<string>; };
 export type MutedCameraList = { items: Array<string>; next_cursor?: null; };
-export type Absence = { by?: string | null; since?: string; for_s?: number | null; };
 export type PresetTurn = { camera: string; preset: string; name?: string; };
 export type NotificationRuleOut = { id: string; cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; other_language?: string; user: string; paused_until: string | null; service_names: Array<string>; webhook_host?: string; turn?: PresetTurn | null; last_fired: string | null; obstacle: "no_camera" | "no_zone" | "other_objects" | "no_search" | null; };
 export type NotificationRuleList = { mode: "home" | "away"; items: Array<NotificationRuleOut>; next_cursor?: null; };
@@ -38,7 +39,7 @@ export type RulePreviewOut = { silent_regions?: Array<string>; messages: number;
 export type ZoneOut = { camera: string; name: string; title: string; rules: Array<string>; other_rules: number; };
 export type ZoneList = { silent_regions?: Array<string>; items: Array<ZoneOut>; next_cursor?: null; };
 export type PresenceMode = { mode: "home" | "away"; };
-export type SavedOut = { name: string; query: string; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; };
+export type SavedOut = { name: string; query: string; condition: Condition; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; };
 export type SavedList = { items: Array<SavedOut>; next_cursor?: null; };
 export type CitationOut = { camera: string; start: string; end: string; event_id: string; clip_url: string; snapshot_url?: string; };
 export type StepOut = { did: string; given: Record<string, unknown>; came: string; };
@@ -252,7 +253,7 @@ export type Operations = {
   list_zones: [{ }, ZoneList];
   set_mode: [{ mode: "home" | "away"; }, PresenceMode];
   list_searches: [{ }, SavedList];
-  save_search: [{ name: string; query: string; }, SavedOut];
+  save_search: [{ name: string; query?: string; condition?: Condition | null; }, SavedOut];
   remove_search: [{ name: string; }, null];
   ask: [{ region?: string; timezone?: string; question?: string; plan?: Plan | null; previous?: Plan | null; language?: string; last_visit?: string | null; }, AskOut];
   list_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; merged?: boolean; cursor?: string | null; limit?: number; }, AuditList];

@@ -1,0 +1,155 @@
+"""Compares events with the fields of conditions; `matcher.py` has the order of these steps."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from kilocam.alerts.condition import ALL_HOURS, ANY_PLATE, Condition
+from kilocam.alerts.match import Check, Match, MatchScope, Watch
+from kilocam.core.types.plates import match_plate
+from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS, EventSource
+from kilocam.database.named_queries import load_queries
+from kilocam.events import Event
+from kilocam.events.phrases import phrase_of
+from kilocam.events.plates.disclosure import disclose_plate, load_for_events
+from kilocam.events.rules.stays import StayCondition, load_zone_visits
+from kilocam.events.search.cyclists import find_ridden
+from kilocam.events.search.query_parser import asks_for_cyclists
+
+_SQL = load_queries("kilocam.alerts")
+
+
+def is_parked(event: Event) -> bool:
+    """Whether it is an object other than a person that was not moving when it was last seen."""
+    return event.still and event.label != "person" and not event.text and not event.is_fault
+
+
+def mark_plate(event: Event, condition: Condition) -> Event:
+    """Note that an event was found by its plate, so that it is hidden with the plate."""
+    if not (event.plate and (condition.plate or condition.plates)):
+        return event
+    wanted = condition.plate
+    is_exact = wanted in ("", ANY_PLATE) or match_plate(wanted, event.plate) == "exact"
+    return replace(event, plate_match="exact" if is_exact else "near")
+
+
+def _has_plate(condition: Condition, event: Event) -> bool:
+    wanted = condition.plate
+    return bool(
+        wanted and event.plate and (wanted == ANY_PLATE or match_plate(wanted, event.plate))
+    )
+
+
+def _is_known_by_plate(condition: Condition, event: Event) -> bool:
+    """Then its class and its words do not matter: they describe a sign with the plate."""
+    return condition.is_plate_or_text and _has_plate(condition, event)
+
+
+def _fits_class(watch: Watch, event: Event) -> bool:
+    condition = watch.condition
+    if event.label in watch.excluded_labels:
+        return False
+    if event.label in watch.labels or _is_known_by_plate(condition, event):
+        return True
+    if condition.classes or event.is_unknown_thing:
+        return False
+    if condition.words:
+        return True
+    if condition.any_event or condition.phrases:
+        return event.label not in FAULT_LABELS
+    is_signal = event.label in SIGNAL_LABELS or event.source is EventSource.EXTERNAL
+    return not (is_signal or event.text or event.is_foreign_speech or event.is_fault)
+
+
+def _fits_zone(watch: Watch, event: Event) -> bool:
+    return not watch.condition.zones or any(e in watch.condition.zones for e in event.zones)
+
+
+def _fits_colour(watch: Watch, event: Event) -> bool:
+    return not watch.condition.colours or any(e in watch.condition.colours for e in event.colours)
+
+
+def _fits_plate(watch: Watch, event: Event) -> bool:
+    condition = watch.condition
+    return not condition.plate or condition.is_plate_or_text or _has_plate(condition, event)
+
+
+def _fits_phrases(watch: Watch, event: Event) -> bool:
+    phrases = map(phrase_of, watch.condition.phrases)
+    has_all = all(each and event.text and each.is_in(event.text) for each in phrases)
+    return has_all or _is_known_by_plate(watch.condition, event)
+
+
+FILTERS = (_fits_class, _fits_zone, _fits_colour, _fits_plate, _fits_phrases)
+"""Tests that need only the event."""
+
+
+async def _keep_listed(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
+    events = {each.event.id: each.event for each in matches}
+    known = await load_for_events(scope.plates, scope.tenant, list(events.values()))
+    named = {id_: disclose_plate(each, known) for id_, each in events.items()}
+    return [e for e in matches if (event := named[e.event.id]) and e.condition.accepts_plate(event)]
+
+
+async def _keep_words(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
+    """Words such as "the" are too common for full-text search, and do not count."""
+    starts = {each.event.id: each.event.start_us for each in matches}
+    wanted = {words for each in matches for words in each.condition.words}
+    rows = await scope.transaction.fetch(
+        _SQL["events_with_words"], scope.tenant, list(wanted), list(starts), list(starts.values())
+    )
+    having = {row["words"]: frozenset(row["events"]) for row in rows}
+
+    def has_words(match: Match) -> bool:
+        found = [match.event.id in having[e] for e in match.condition.words if e in having]
+        return bool(found) and all(found)
+
+    return [e for e in matches if has_words(e) or _is_known_by_plate(e.condition, e.event)]
+
+
+async def _keep_ridden(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
+    bicycles = {e.event.id: e.event.start_us for e in matches if e.event.label == "bicycle"}
+    ridden = await find_ridden(scope.transaction, scope.tenant, list(bicycles.items()))
+    return [each for each in matches if each.event.id not in bicycles or each.event.id in ridden]
+
+
+async def _keep_moved(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
+    """A parked thing counts at its last movement: a car that came at noon is no news at night."""
+    parked = {e.event.id: e.event.start_us for e in matches if is_parked(e.event)}
+    if not parked:
+        return list(matches)
+    rows = await scope.transaction.fetch(
+        _SQL["last_movements"], scope.tenant, list(parked), list(parked.values()), scope.from_us
+    )
+    moved = {row["event"]: row["at_us"] for row in rows}
+    return [
+        replace(each, at_us=moved[each.event.id]) if each.event.id in parked else each
+        for each in matches
+        if each.event.id not in parked or moved.get(each.event.id, -1) >= each.watch.since_us
+    ]
+
+
+async def _keep_in_time(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
+    in_zones = {e.event.id: e.event.start_us for e in matches if e.condition.zones}
+    visits = await load_zone_visits(scope.transaction, scope.tenant, in_zones)
+    kept = []
+    for match in matches:
+        condition, event = match.condition, match.event
+        zone = scope.zone_of(condition)
+        stay = StayCondition(
+            zones=condition.zones, min_seconds=condition.min_seconds, timezone=zone,
+            hours=None if condition.rules else condition.hours, since_us=match.watch.since_us,
+        )  # fmt: skip
+        active_us = event.end_us if event.is_fault else match.at_us
+        at_us = stay.last_fit_us(event.id, (event.start_us, event.end_us), visits, active_us)
+        if at_us is None or (condition.rules and not condition.hours.include(match.at_us, zone)):
+            continue
+        # A hit has its own time, and so has the start of a fault.
+        kept.append(match if condition.rules or event.is_fault else replace(match, at_us=at_us))
+    return kept
+
+
+PLATE_LISTS = Check(lambda condition: condition.plates, _keep_listed)
+WORDS = Check(lambda condition: condition.words, _keep_words)
+CYCLISTS = Check(lambda condition: asks_for_cyclists(condition.classes), _keep_ridden)
+PARKED = Check(lambda condition: not condition.rules, _keep_moved)
+TIMES = Check(lambda each: each.min_seconds or each.hours != ALL_HOURS, _keep_in_time)

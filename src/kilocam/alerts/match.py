@@ -1,0 +1,117 @@
+"""What the matcher and its checks work with."""
+
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import tzinfo
+from functools import cached_property
+from typing import Generic, TypeVar
+
+from kilocam.alerts.condition import Condition
+from kilocam.core.units import find_timezone
+from kilocam.database import Transaction
+from kilocam.events import Event, stored_labels
+from kilocam.events.plates.disclosure import LoadPlates
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class Watch:
+    """A condition in use, such as that of a notification rule or of a saved search."""
+
+    name: str
+    condition: Condition
+    title: str = ""
+    """Its name in Health, if that is another one."""
+    since_us: int = 0
+    """Earlier movements and hours do not count."""
+    since_change: int = 0
+    """Events count only if they have changed in this transaction, or in a later one."""
+    is_for_events: bool = True
+    """False for a rule that gets its occurrences from elsewhere."""
+
+    @cached_property
+    def labels(self) -> frozenset[str]:
+        """The labels of events in `classes`."""
+        return frozenset(stored_labels(self.condition.classes))
+
+    @cached_property
+    def excluded_labels(self) -> frozenset[str]:
+        """The same for `excluded_classes`."""
+        return frozenset(stored_labels(self.condition.excluded_classes))
+
+
+_Watch_co = TypeVar("_Watch_co", bound=Watch, covariant=True)
+
+
+class Watches(Generic[_Watch_co]):
+    """Watches with an index by camera and by group, so that an event meets only its own."""
+
+    def __init__(self, watches: Iterable[_Watch_co] = ()) -> None:
+        self.all: Sequence[_Watch_co] = list(watches)
+        self.by_name: Mapping[str, _Watch_co] = {each.name: each for each in self.all}
+        self._everywhere: list[_Watch_co] = []
+        self._by_camera = defaultdict[str, list[_Watch_co]](list)
+        self._by_group = defaultdict[str, list[_Watch_co]](list)
+        for watch in self.all:
+            for camera in watch.condition.cameras:
+                self._by_camera[camera].append(watch)
+            for group in watch.condition.groups:
+                self._by_group[group].append(watch)
+            if not watch.condition.cameras and not watch.condition.groups:
+                self._everywhere.append(watch)
+
+    @property
+    def has_groups(self) -> bool:
+        """Whether `at` needs the groups of a camera."""
+        return bool(self._by_group)
+
+    def at(self, camera: str, groups: Collection[str]) -> Collection[_Watch_co]:
+        """Those that watch a camera."""
+        by_group = (each for group in groups for each in self._by_group.get(group, ()))
+        return dict.fromkeys([*self._everywhere, *self._by_camera.get(camera, ()), *by_group])
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Match:
+    """An event that has passed the checks of a watch so far."""
+
+    watch: Watch
+    event: Event
+    at_us: int
+    """When the event fitted."""
+    key: str = ""
+    """Tells it apart if an event can match several times. Empty: the id of the event does."""
+    detail: Mapping[str, str] = field(default_factory=dict)
+    """What a message needs beside the event."""
+
+    @property
+    def condition(self) -> Condition:
+        """That of its watch."""
+        return self.watch.condition
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MatchScope:
+    """Where checks find their facts."""
+
+    transaction: Transaction
+    tenant: str
+    zone: tzinfo
+    """The present time zone of the tenant."""
+    plates: LoadPlates
+    from_us: int
+    """The caller drops earlier matches, so checks need not read further back."""
+
+    def zone_of(self, condition: Condition) -> tzinfo:
+        """The time zone of a condition's hours."""
+        return find_timezone(condition.timezone) if condition.timezone else self.zone
+
+
+@dataclass(frozen=True, slots=True)
+class Check:
+    """A test that may need the database, and so gets a whole batch."""
+
+    applies: Callable[[Condition], object]
+    """Whether a condition asks for it."""
+    run: Callable[[MatchScope, Sequence[Match]], Awaitable[Iterable[Match]]]
+    """Returns the matches that pass. It may change one, or make several of it."""

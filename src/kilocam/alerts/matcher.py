@@ -1,0 +1,175 @@
+"""Applies conditions to events, for notification rules, saved searches, previews and regions.
+
+It has no cursor and stores nothing. `description` is left to the caller, who has the queue.
+"""
+
+import asyncio
+import logging
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from datetime import UTC, tzinfo
+
+from kilocam.alerts import checks
+from kilocam.alerts.condition import Condition
+from kilocam.alerts.match import Match, MatchScope, Watch, Watches
+from kilocam.alerts.watch_cache import report_condition
+from kilocam.core import KilocamError
+from kilocam.core.cache import Cache
+from kilocam.core.units import MINUTE_US, find_timezone
+from kilocam.database import DatabaseUnavailable, StatementTimeout, TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
+from kilocam.events import Event
+from kilocam.events.errors import map_event_errors
+from kilocam.events.plates.disclosure import LoadPlates
+from kilocam.fleet import CameraDetails, DocumentStore, FleetUnavailable
+from kilocam.fleet.documents import list_documents
+from kilocam.fleet.plates.lists import PlateDirectory
+from kilocam.fleet.time_zone import ChosenTimeZone
+
+_SQL = load_queries("kilocam.alerts")
+
+CHECKS = (
+    checks.PLATE_LISTS,
+    checks.WORDS,
+    checks.CYCLISTS,
+    checks.PARKED,
+    # Checks that give a match another time come before this one.
+    checks.TIMES,
+)
+"""They follow `checks.FILTERS`, the cheap ones first."""
+_WITHOUT_CHECK = ("absence", "rules", "with_classes", "min_count")
+"""No single event fits a condition with one of these fields."""
+_OUTAGES = (DatabaseUnavailable, FleetUnavailable)
+_MAX_SLOW_CONDITIONS = 2
+"""If more time out, the database is at fault. The caller tries again, and loses nothing."""
+_log = logging.getLogger(__name__)
+
+
+class Matcher:
+    """A condition whose check fails is reported, and left out for a minute; the others go on.
+
+    Args:
+        database: has the events, and the groups and time zones of the tenants.
+        zone: of tenants that have chosen none.
+        plates: the lists of plates, if the process has loaded them anyway.
+    """
+
+    def __init__(
+        self, database: TenantDatabase, zone: tzinfo = UTC, plates: LoadPlates | None = None
+    ) -> None:
+        self._database = database
+        self._default_zone = zone
+        self._plates = plates or PlateDirectory(DocumentStore(database)).load
+        self._failed = Cache[Watch, bool](10_000)
+
+    async def match(
+        self, tenant: str, watches: Watches[Watch] | Iterable[Watch], events: Sequence[Event], *,
+        from_us: int = 0, at_first_sight: bool = False,
+    ) -> list[Match]:  # fmt: skip
+        """The matches, in the order of the events; raises `EventsUnavailable`.
+
+        Their time is the newest one of the event, which is when an object has just entered a zone.
+        With `at_first_sight` it is the first one since `from_us`, as suits events that are over.
+        """
+        watches = watches if isinstance(watches, Watches) else Watches(watches)
+        if not events or not any(each.is_for_events for each in watches.all):
+            return []
+        with map_event_errors():
+            async with self._database.for_tenant(tenant) as transaction:
+                return await self.match_in(
+                    transaction, tenant, watches, events, from_us=from_us,
+                    at_first_sight=at_first_sight,
+                )  # fmt: skip
+
+    async def match_in(
+        self, transaction: Transaction, tenant: str, watches: Watches[Watch],
+        events: Sequence[Event], *, from_us: int = 0, at_first_sight: bool = False,
+    ) -> list[Match]:  # fmt: skip
+        """The same in a transaction of the caller."""
+        groups = {}
+        if watches.has_groups:
+            cameras = list({each.camera for each in events})
+            details = await list_documents(transaction, tenant, CameraDetails, cameras)
+            groups = {each.id: each.groups for each in details}
+        matches: list[Match] = []
+        for event in events:
+            # A fault that lasts for days must not become news again.
+            at_us = event.start_us if event.is_fault else event.end_us
+            at_us = max(event.start_us, from_us) if at_first_sight else at_us
+            matches += [
+                Match(watch=each, event=event, at_us=at_us)
+                for each in watches.at(event.camera, groups.get(event.camera, ()))
+                if _passes_filters(each, event) and each not in self._failed
+            ]
+            await asyncio.sleep(0)  # thousands of conditions may watch every camera
+        if not matches:
+            return []
+        scope = MatchScope(
+            transaction=transaction, tenant=tenant, zone=await self._zone(transaction, tenant),
+            plates=self._plates, from_us=from_us,
+        )  # fmt: skip
+        places = {each.id: at for at, each in enumerate(events)}
+        matches = await self._check_apart_on_failure(scope, matches)
+        matches.sort(key=lambda each: (places.get(each.event.id, 0), each.watch.name))
+        return [replace(e, event=checks.mark_plate(e.event, e.condition)) for e in matches]
+
+    async def zone_of(self, tenant: str, condition: Condition) -> tzinfo:
+        """The time zone of a condition's hours."""
+        if condition.timezone:
+            return find_timezone(condition.timezone)
+        with map_event_errors():
+            async with self._database.for_tenant(tenant) as transaction:
+                return await self._zone(transaction, tenant)
+
+    async def _zone(self, transaction: Transaction, tenant: str) -> tzinfo:
+        chosen = await list_documents(transaction, tenant, ChosenTimeZone)
+        return chosen[0].zone_or(self._default_zone) if chosen else self._default_zone
+
+    async def _check_apart_on_failure(self, scope: MatchScope, matches: list[Match]) -> list[Match]:
+        await scope.transaction.execute(_SQL["before_checks"])
+        if isinstance(result := await _try_checks(scope, matches), list):
+            return result
+        by_watch = defaultdict[Watch, list[Match]](list)
+        for match in matches:
+            by_watch[match.watch].append(match)
+        kept: list[Match] = []
+        errors: dict[Watch, Exception] = {}
+        for watch, own in by_watch.items():
+            if isinstance(result := await _try_checks(scope, own), list):
+                kept += result
+                continue
+            errors[watch] = result
+            if sum(isinstance(e, StatementTimeout) for e in errors.values()) > _MAX_SLOW_CONDITIONS:
+                raise result
+        for watch, error in errors.items():
+            name = watch.title or watch.name
+            _log.error("tenant %s: alert %r failed", scope.tenant, name, exc_info=error)
+            cause = str(error) if isinstance(error, KilocamError) else "the log has the traceback"
+            report_condition(scope.tenant, name, f"it misses events, as its check failed: {cause}")
+            self._failed.put(watch, True, lifetime_us=MINUTE_US)
+        return kept
+
+
+def _passes_filters(watch: Watch, event: Event) -> bool:
+    return (
+        watch.is_for_events
+        and event.changed.transaction >= watch.since_change
+        and all(fits(watch, event) for fits in checks.FILTERS)
+        and not any(getattr(watch.condition, field) for field in _WITHOUT_CHECK)
+    )
+
+
+async def _try_checks(scope: MatchScope, matches: list[Match]) -> list[Match] | Exception:
+    """The matches that pass all checks; or the error, with the transaction usable again."""
+    try:
+        for check in CHECKS:
+            if asking := [each for each in matches if check.applies(each.condition)]:
+                others = [each for each in matches if not check.applies(each.condition)]
+                matches = [*others, *await check.run(scope, asking)]
+    except _OUTAGES:
+        raise
+    except Exception as error:  # noqa: BLE001 - the edge of one condition
+        await scope.transaction.execute(_SQL["undo_checks"])
+        return error
+    return matches

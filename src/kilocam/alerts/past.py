@@ -1,0 +1,92 @@
+"""Gives stored events to the matcher, to tell what a condition would have found."""
+
+from collections.abc import AsyncIterator, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import tzinfo
+from itertools import groupby
+
+from kilocam.alerts.condition import ALL_HOURS, Condition
+from kilocam.alerts.match import Match, Watch
+from kilocam.alerts.matcher import Matcher
+from kilocam.core.types.active_hours import ActiveHours
+from kilocam.core.units import MINUTE_US
+from kilocam.events import EventFilter, EventQueries, RuleHitStore
+
+_PAGE = 500
+_TRACK_COST = 3
+"""An event whose track is read counts as this many further ones."""
+
+
+@dataclass(frozen=True, slots=True)
+class PastPage:
+    """The matches among some events. An event that spans a pause of the hours comes twice."""
+
+    matches: Sequence[Match]
+    cost: int
+    """The work for it, in events."""
+    since_us: int
+    """All later events have been judged."""
+
+
+@dataclass(frozen=True, slots=True)
+class PastMatcher:
+    """Reads only a condition's hours: one for nights reads no busy day."""
+
+    matcher: Matcher
+    events: EventQueries
+    hits: RuleHitStore
+
+    async def pages(
+        self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int,
+        *, drawn_us: int = 0,
+    ) -> AsyncIterator[PastPage]:  # fmt: skip
+        """The matches in [from, to) at some cameras or at any, newest first.
+
+        Events before `drawn_us` lack the condition's zones, so their tracks decide.
+        """
+        zone = await self.matcher.zone_of(tenant, condition)
+        words = "" if condition.plate else " ".join(e for e in condition.words if " or " not in e)
+        for start_us, end_us in _active_times(condition.hours, from_us, to_us, zone):
+            watch = Watch(name="preview", condition=condition, since_us=start_us)
+            wanted = EventFilter(
+                cameras=tuple(cameras or (() if condition.groups else condition.cameras)),
+                labels=() if condition.is_plate_or_text else condition.classes,
+                zones=condition.zones if drawn_us < start_us else (),
+                text=words, from_us=start_us, to_us=end_us,
+            )  # fmt: skip
+            async for page in self._pages(tenant, watch, wanted, range(start_us, end_us), drawn_us):
+                yield page
+
+    async def _pages(
+        self, tenant: str, watch: Watch, wanted: EventFilter, span: range, drawn_us: int
+    ) -> AsyncIterator[PastPage]:
+        cursor, has_more = None, True
+        while has_more:
+            page = await self.events.events(tenant, wanted, cursor=cursor, limit=_PAGE)
+            earlier = [each for each in page.items if each.end_us < drawn_us]
+            events = [each for each in page.items if each.end_us >= drawn_us]
+            events += await self.hits.try_zones(tenant, earlier, watch.condition.zones)
+            matches = await self.matcher.match(
+                tenant, [watch], events, from_us=span.start, at_first_sight=True
+            )
+            cursor, has_more = page.next_cursor, page.next_cursor is not None
+            last_us = page.items[-1].start_us if page.items else span.stop
+            yield PastPage(
+                [each for each in matches if each.at_us in span],
+                cost=len(page.items) + _TRACK_COST * len(earlier),
+                since_us=max(span.start, last_us) if has_more else span.start,
+            )
+
+
+def _active_times(
+    hours: ActiveHours, from_us: int, to_us: int, zone: tzinfo
+) -> Iterator[tuple[int, int]]:
+    """The parts of a time that lie within the hours, newest first."""
+    if hours == ALL_HOURS:
+        yield from_us, to_us
+        return
+    minutes = range((to_us - 1) // MINUTE_US * MINUTE_US, from_us - MINUTE_US, -MINUTE_US)
+    for is_active, group in groupby(minutes, lambda at_us: hours.include(at_us, zone)):
+        if is_active:
+            times = list(group)
+            yield max(from_us, times[-1]), min(to_us, times[0] + MINUTE_US)

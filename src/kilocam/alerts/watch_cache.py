@@ -1,0 +1,87 @@
+"""Keeps the stored conditions of each tenant in memory, and reads them again when one changes."""
+
+import json
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Generic, TypeVar
+
+from kilocam.alerts.condition import CONDITION_VERSION
+from kilocam.alerts.match import Watch, Watches
+from kilocam.core import ConfigError
+from kilocam.core.cache import Cache
+from kilocam.core.failures import TASK_FAILING, LastingFailure
+from kilocam.core.units import find_timezone
+from kilocam.database import Transaction
+
+_MAX_WATCHES = 100_000
+"""Of all tenants."""
+_REPORT_S = 120
+_Watch = TypeVar("_Watch", bound=Watch)
+Json = Mapping[str, Any]
+"""`Any`: stored JSON."""
+
+
+def report_condition(tenant: str, name: str, problem: str) -> None:
+    """Show in Health for a while that an alert does not work."""
+    subject = f"checking the alert {name}"
+    failure = LastingFailure(TASK_FAILING, "outputs", subject, tenant=tenant, after_s=0)
+    failure.report(problem, valid_s=_REPORT_S)
+
+
+def known_fields(stored: Json, fields: Collection[str]) -> dict[str, Any]:
+    """The fields of a stored condition, without empty ones that a later release has added.
+
+    Raises:
+        ConfigError: this release would fire on only a part of the condition.
+    """
+    unknown = [name for name, value in stored.items() if value and name not in (*fields, "version")]
+    if stored.get("version", 1) > CONDITION_VERSION:
+        unknown.append(f"version {stored['version']}")
+    if unknown:
+        raise ConfigError(f"this release does not know its {', '.join(unknown)}: upgrade Kilocam")
+    find_timezone(stored.get("timezone", ""))
+    return {name: value for name, value in stored.items() if name in fields}
+
+
+@dataclass(frozen=True, slots=True)
+class _Loaded(Generic[_Watch]):
+    version: str | None = None
+    by_text: Mapping[str, _Watch] = field(default_factory=dict)
+    problems: Mapping[str, str] = field(default_factory=dict)
+    watches: Watches[_Watch] = field(default_factory=Watches)
+
+
+class WatchCache(Generic[_Watch]):
+    """Parses each row once. A row that cannot be read is left out, and shows in Health.
+
+    Args:
+        version_sql: gives a text that changes with the rows of the tenant $1.
+        rows_sql: gives the `name` of each row, and its content as the JSON `text`.
+        parse: raises `ConfigError` or `ValueError`.
+    """
+
+    def __init__(self, version_sql: str, rows_sql: str, parse: Callable[[Json], _Watch]) -> None:
+        self._version_sql = version_sql
+        self._rows_sql = rows_sql
+        self._parse = parse
+        self._tenants = Cache[str, _Loaded[_Watch]](_MAX_WATCHES)
+
+    async def load(self, transaction: Transaction, tenant: str) -> Watches[_Watch]:
+        """The present watches; the same object while none changes."""
+        loaded = self._tenants.get(tenant) or _Loaded()
+        version = await transaction.fetchval(self._version_sql, tenant)
+        if version != loaded.version:
+            by_text, problems = {}, {}
+            for row in await transaction.fetch(self._rows_sql, tenant):
+                text = row["text"]
+                try:
+                    by_text[text] = loaded.by_text.get(text) or self._parse(json.loads(text))
+                except ConfigError as error:
+                    problems[row["name"]] = str(error)
+                except (ValueError, TypeError):  # their text may quote a secret
+                    problems[row["name"]] = "it cannot be read: upgrade Kilocam, or remove it"
+            loaded = _Loaded(version, by_text, problems, Watches(by_text.values()))
+            self._tenants.put(tenant, loaded, size=1 + len(by_text))
+        for name, problem in loaded.problems.items():
+            report_condition(tenant, name, f"it is switched off, as {problem}")
+        return loaded.watches
