@@ -99,7 +99,7 @@ def main() -> None:
         if module := COMMANDS.get(next(iter(sys.argv[1:]), "")):
             import_program(module)
         if built_in := os.environ.get("KILOCAM_BUILT_IN_CACHE"):
-            from kilocam.analysis.models.built_in import use_built_in_cache
+            from kilocam.model_catalogue.built_in import use_built_in_cache
 
             use_built_in_cache(Path(built_in))
         cli(prog_name="kilocam")

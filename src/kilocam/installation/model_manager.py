@@ -1,15 +1,15 @@
 """Adds and removes models of the catalogue for the API, on every machine that uses models.
 
 Among several machines, each API server and each analyst has a manager. Their heartbeats say which
-models their machine has. An order reaches the managers that run at that moment. The operation
-`add_model` repeats it after a restart.
+models their machine has. An order reaches the running managers at once, and the others
+through the database (`model_orders.py`).
 """
 
 import asyncio
 import logging
 import sys
-from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -18,17 +18,22 @@ from typing import Self
 from pydantic import TypeAdapter, ValidationError
 
 from kilocam import model_catalogue
+from kilocam.analysis.models.install_state import InstallFiles
 from kilocam.analysis.models.manifest import is_installed, models_directory
 from kilocam.bus import Bus, PeerGroup
+from kilocam.core import KilocamError, now_us
 from kilocam.core.background import cancel_tasks
 from kilocam.core.child_process import start_process
+from kilocam.core.failures import task_failure
 from kilocam.core.types.model_states import CatalogueStatus, MachineModels
+from kilocam.fleet import DocumentStore
+from kilocam.installation.model_orders import ModelOrder, ModelOrders
 from kilocam.model_catalogue.entries import CATALOGUE
 from kilocam.model_catalogue.installer import ModelInstaller
 from kilocam.model_catalogue.status import catalogue_status, is_writable
 
 _EVERY_S = 1.0
-_FETCH_AGAIN_S = 600.0
+_CHECK_S = 5.0
 _log = logging.getLogger(__name__)
 
 
@@ -37,10 +42,12 @@ def model_group(bus: Bus) -> PeerGroup:
     return bus.peers("model-catalogue")
 
 
-async def manage_models(bus: Bus, machine: str) -> None:
-    """Report this machine's models and follow the orders of API servers, until cancelled."""
-    async with ModelManager(machine, model_group(bus)):
-        await asyncio.Event().wait()
+@asynccontextmanager
+async def manage_models(bus: Bus, machine: str, documents: DocumentStore) -> AsyncIterator[None]:
+    """Report this machine's models and follow the orders of API servers."""
+    async with ModelManager(machine, documents, model_group(bus)) as manager:
+        manager.keep_orders(is_shared=True)
+        yield
 
 
 class ModelManager:
@@ -48,19 +55,27 @@ class ModelManager:
 
     Args:
         machine: the name of this machine.
+        documents: they hold the orders.
         group: see `model_group`; None on a single machine.
         directory: this machine's folder of models; by default that of `KILOCAM_CACHE`.
     """
 
     def __init__(
-        self, machine: str, group: PeerGroup | None = None, directory: Path | None = None
+        self,
+        machine: str,
+        documents: DocumentStore,
+        group: PeerGroup | None = None,
+        directory: Path | None = None,
     ) -> None:
         self._machine = machine
+        self._orders = ModelOrders(documents)
         self._group = group
         self._directory = directory or models_directory()
         self._json = TypeAdapter(MachineModels)
         self._background: list[asyncio.Task[None]] = []
         self._installs: dict[str, asyncio.Task[None]] = {}
+        self._written: set[str] | None = None
+        """The models that `_write_orders` has last stored."""
 
     async def __aenter__(self) -> Self:
         if (group := self._group) is not None:
@@ -87,25 +102,48 @@ class ModelManager:
 
     async def add(self, name: str) -> None:
         """Begin to install a model of the catalogue wherever it is missing or damaged."""
+        await self._orders.put(name, is_wanted=True)
         await self._add_here(name)
         if self._group is not None:
             await self._group.ask("add", name.encode())
 
+    def keep_orders(self, *, is_shared: bool) -> None:
+        """Begin to follow the stored orders. A single machine writes them instead.
+
+        So when it becomes the first of several, the others get its models, however they were added.
+        """
+        work = self._follow_orders if is_shared else self._write_orders
+        self._background.append(asyncio.create_task(_repeat(work, "following orders for models")))
+
     def require(self, name: str) -> None:
         """Begin to install a model that the settings name, here; a failure is tried again."""
-        self._background.append(asyncio.create_task(self._fetch(name)))
+        order = ModelOrder(id=name, is_wanted=True, at_us=now_us())
 
-    async def _fetch(self, name: str) -> None:
-        while not is_installed(name, self._directory):
-            await self._add_here(name)
-            if not self._is_installing(name):
-                _log.warning("model %s is missing, and the folder of models is read-only", name)
-                return
-            _log.info("model %s is being downloaded", name)
-            await asyncio.wait([install := self._installs[name]])
-            if install.cancelled() or is_installed(name, self._directory):
-                return
-            await asyncio.sleep(_FETCH_AGAIN_S)
+        async def follow() -> None:
+            await self._follow([order], await self._own_models())
+
+        self._background.append(asyncio.create_task(_repeat(follow, f"adding model {name}")))
+
+    async def _follow_orders(self) -> None:
+        here = await self._own_models()  # first, so that no order is older than this state
+        await self._follow(await self._orders.list(), here)
+
+    async def _follow(self, orders: Iterable[ModelOrder], here: MachineModels) -> None:
+        statuses = {each.name: each for each in here.models if here.is_writable}
+        for order in (each for each in orders if each.id in statuses):
+            files = InstallFiles(order.id, self._directory)
+            if order.is_due(statuses[order.id], await asyncio.to_thread(files.changed_us)):
+                await (self._add_here if order.is_wanted else self._remove_here)(order.id)
+
+    async def _write_orders(self) -> None:
+        names = {
+            each.name
+            for each in (await self._own_models()).models
+            if each.state == "installed" and not CATALOGUE[each.name].is_retired
+        }
+        if names != self._written:
+            await self._orders.want_exactly(names)
+            self._written = names
 
     async def remove(self, name: str) -> None:
         """Remove a model of the catalogue from all machines, or stop its installation.
@@ -113,12 +151,14 @@ class ModelManager:
         Raises:
             SetupError: this machine still has it.
         """
+        await self._orders.put(name, is_wanted=False)
         if self._group is not None:
             await self._group.ask("remove", name.encode())
         await self._remove_here(name)
 
     async def stop(self, name: str) -> None:
         """Stop an installation and delete its downloads; machines that have the model keep it."""
+        await self._orders.withdraw(name)
         if self._group is not None:
             await self._group.ask("stop", name.encode())
         await self._stop_here(name)
@@ -131,6 +171,7 @@ class ModelManager:
 
     async def _add_here(self, name: str) -> None:
         if await asyncio.to_thread(is_writable, self._directory) and not self._is_installing(name):
+            _log.info("model %s is being added", name)
             self._installs[name] = asyncio.create_task(self._install(name))
 
     async def _remove_here(self, name: str) -> None:
@@ -167,7 +208,7 @@ class ModelManager:
 
         def current(status: CatalogueStatus) -> CatalogueStatus:
             if status.name in begun and status.state in ("available", "failed"):
-                return replace(status, state="installing", step="checking", problem="")
+                return replace(status, state="installing", step="checking")
             return status
 
         def read() -> MachineModels:
@@ -183,6 +224,18 @@ class ModelManager:
         while True:
             group.state = self._json.dump_json(await self._own_models())
             await asyncio.sleep(_EVERY_S)
+
+
+async def _repeat(work: Callable[[], Awaitable[None]], task: str) -> None:
+    failure = task_failure(task, "models")
+    while True:
+        try:
+            await work()
+        except KilocamError as error:
+            failure.report(str(error))
+        else:
+            failure.clear()
+        await asyncio.sleep(_CHECK_S)
 
 
 async def _receive(follow: Callable[[str], Awaitable[None]], body: bytes) -> None:

@@ -18,17 +18,22 @@ from dataclasses import astuple, replace
 from pathlib import Path
 
 from kilocam.analysis.errors import ModelError, SetupError
-from kilocam.analysis.models.built_in import note_removal, undo_removal
 from kilocam.analysis.models.install_state import InstallFiles
 from kilocam.analysis.models.manifest import ModelManifest, is_installed, load_manifest, load_model
 from kilocam.core.files import sync_directory, write_atomic
 from kilocam.core.types.model_states import INTERRUPTED
 from kilocam.model_catalogue import preparation
+from kilocam.model_catalogue.built_in import note_removal, undo_removal
 from kilocam.model_catalogue.download.download_retries import DownloadRetries
 from kilocam.model_catalogue.download.http_download import PATIENCE_S
 from kilocam.model_catalogue.entries import CatalogueEntry
 from kilocam.model_catalogue.progress import SetupProgress, ShowProgress
-from kilocam.model_catalogue.sources import check_space, download_sources, find_sources
+from kilocam.model_catalogue.sources import (
+    check_space,
+    download_sources,
+    find_sources,
+    installed_sources,
+)
 
 MAX_PREPARATION_S = 3600.0
 """For a conversion or a trial. They take seconds, but get only the CPU time that others leave."""
@@ -131,7 +136,11 @@ class ModelInstaller:
                 time.sleep(_POLL_S)
             for kind in ("cancel", "progress"):
                 self._files.file(kind).unlink(missing_ok=True)
-            yield file.fileno()
+            os.utime(file.fileno())
+            try:
+                yield file.fileno()
+            finally:
+                os.utime(file.fileno())
 
     def _install_and_record(self, source: Path | None, lock: int, *, is_optional: bool) -> None:
         # Written first, because a process that is killed writes nothing.
@@ -145,6 +154,7 @@ class ModelInstaller:
             failure = self._failure(_describe(error))
             with suppress(OSError):  # the disk may be full
                 self._write("problem", str(failure))
+                self._write("earlier", str(failure))
             raise failure from None
         finally:
             shutil.rmtree(self._staging, ignore_errors=True)
@@ -153,12 +163,15 @@ class ModelInstaller:
     def _install(self, source: Path | None, lock: int, *, is_optional: bool) -> None:
         shutil.rmtree(self._staging, ignore_errors=True)
         self._staging.mkdir(parents=True)
+        self._report("checking")
         if source is None:
-            sources = self._download(is_optional=is_optional)
+            sources = installed_sources(self._entry, self._directory)
         else:
-            self._report("checking")
             sources = find_sources(self._entry, source)
+        if sources:
             check_space(self._staging, self._entry.installed_bytes)
+        else:
+            sources = self._download(is_optional=is_optional)
         self._prepare("converting", ["convert", self._name, self._staging, *sources], lock)
         self._prepare("trying", ["try", self._name, self._staging], lock)
         manifest = load_manifest(self._name, self._staging)
@@ -203,18 +216,24 @@ class ModelInstaller:
             raise SetupError(_preparation_failure(step, child.returncode, output))
 
     def _move_into_place(self, manifest: ModelManifest) -> None:
-        folder = self._staging / self._name
-        for file in folder.iterdir():
-            with file.open("rb") as content:
+        files = [Path(each) for each in (manifest.file, *manifest.others)]
+        for file in files:
+            with (self._staging / file).open("rb") as content:
                 os.fsync(content.fileno())
-        sync_directory(folder)
+        sync_directory(self._staging / self._name)
         self._delete_model()
-        folder.rename(self._directory / self._name)
+        for part in {file.parts[0] for file in files}:
+            (self._staging / part).rename(self._directory / part)
         write_atomic(self._directory / f"{self._name}.json", manifest.to_json(), mode=0o644)
 
     def _delete_model(self) -> None:
         """The manifest first. Processes that have loaded the model keep its open files."""
+        file = ""
+        with suppress(ModelError):
+            file = load_manifest(self._name, self._directory).file
         (self._directory / f"{self._name}.json").unlink(missing_ok=True)
+        if file == f"{self._name}.onnx":  # some networks lie beside their manifest
+            (self._directory / file).unlink(missing_ok=True)
         folder = self._directory / self._name
         if folder.is_symlink():
             folder.unlink()
@@ -223,7 +242,7 @@ class ModelInstaller:
 
     def _delete_work(self) -> None:
         shutil.rmtree(self._files.work, ignore_errors=True)
-        for kind in ("problem", "progress"):
+        for kind in ("problem", "earlier", "progress"):
             self._files.file(kind).unlink(missing_ok=True)
 
     def _report(

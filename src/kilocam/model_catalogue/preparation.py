@@ -20,15 +20,19 @@ from kilocam.model_catalogue.entries import CATALOGUE, CatalogueEntry
 
 NO_MEMORY = "this machine has too little free memory for it"
 _SIGNS_OF_NO_MEMORY = ("MemoryError", "bad_alloc", "allocate memory", "failed to map segment")
+_SMALL_BYTES = 50_000_000
+"""Such a model takes seconds and the first start waits for it, so it keeps its priority."""
 
 
 def convert_model(entry: CatalogueEntry, directory: Path, sources: Sequence[Path]) -> None:
-    """Write a model's files and its manifest into `directory`."""
+    """Write a model's files and its manifest into the empty `directory`."""
     folder = directory / entry.name
     folder.mkdir()
-    converter = import_module(f"{__package__}.conversion.{entry.converter}")
-    layout: ModelLayout = converter.convert(sources, folder)
-    hashes = {f"{entry.name}/{file.name}": file_digest(file) for file in sorted(folder.iterdir())}
+    module, function = entry.converter.split(".")
+    convert = getattr(import_module(f"{__package__}.conversion.{module}"), function)
+    layout: ModelLayout = convert(sources, folder)
+    files = sorted(filter(Path.is_file, directory.rglob("*")))
+    hashes = {str(file.relative_to(directory)): file_digest(file) for file in files}
     sha256 = hashes.pop(layout.file)
     manifest = ModelManifest(
         name=entry.name,
@@ -54,7 +58,8 @@ def try_model(entry: CatalogueEntry, directory: Path) -> None:
 
 def main(action: str, name: str, directory: str, *sources: str) -> int:
     """Returns the exit status."""
-    os.nice(19)
+    if CATALOGUE[name].download_bytes > _SMALL_BYTES:
+        os.nice(19)
     with suppress(OSError):  # without memory, Linux ends this process and not a recorder
         Path("/proc/self/oom_score_adj").write_text("1000")
     try:

@@ -14,7 +14,8 @@ from kilocam.model_catalogue.progress import SetupProgress
 
 def catalogue_status(directory: Path) -> list[CatalogueStatus]:
     """The state of every entry. It reads no weights, so it does not notice changed ones."""
-    return [entry_status(entry, directory) for entry in CATALOGUE.values()]
+    statuses = (entry_status(entry, directory) for entry in CATALOGUE.values())
+    return [e for e in statuses if e.state != "available" or not CATALOGUE[e.name].is_retired]
 
 
 def entry_status(entry: CatalogueEntry, directory: Path) -> CatalogueStatus:
@@ -24,7 +25,7 @@ def entry_status(entry: CatalogueEntry, directory: Path) -> CatalogueStatus:
     progress = SetupProgress(entry.name, "")
     state: InstallState
     if files.is_locked():
-        state, progress = "installing", _read_progress(files)
+        state, progress, problem = "installing", _read_progress(files), files.read("earlier")
     elif is_installed(entry.name, directory):
         try:
             source, version = _installed_source(entry.name, directory)

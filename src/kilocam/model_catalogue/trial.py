@@ -8,7 +8,7 @@ from importlib import resources
 from typing import cast
 
 import numpy as np
-from PIL import Image
+from PIL import Image, ImageDraw
 
 from kilocam.analysis.detection.detector import THRESHOLD, Pixels
 from kilocam.analysis.detection.detr import DetrDetector
@@ -23,6 +23,8 @@ from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core.types.geometry import iou
 from kilocam.enrichments.audio.audio_reader import AudioSegment
+from kilocam.enrichments.audio.loudness import SAMPLE_RATE
+from kilocam.enrichments.audio.sound_classifier import SoundClassifier
 from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
 from kilocam.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.enrichments.embeddings.types import TextEmbeddingTask
@@ -48,6 +50,39 @@ def try_detector(model: Model) -> None:
 def try_strong_detector(model: Model) -> None:
     """DETR finds the man."""
     _expect_man(DetrDetector(model))
+
+
+def try_likeness_model(model: Model) -> None:
+    """The picture is nearer to its mirror image than to itself upside down."""
+    embedder = ObjectEmbedder(model, PictureReader())
+    pixels = known_picture(embedder.width, embedder.height)
+    picture, mirrored, inverted = (
+        embedder.vector(each.copy()) for each in (pixels, pixels[:, ::-1], pixels[::-1])
+    )
+    if not picture @ mirrored > picture @ inverted + _MIN_LEAD:
+        raise ModelError("it does not tell similar pictures from others")
+
+
+def try_ocr_model(model: Model) -> None:
+    """The model finds a sign, and reads it."""
+    from kilocam.enrichments.ocr.engine import OcrEngine  # slow to import
+
+    sign = Image.new("RGB", (320, 96), "white")
+    ImageDraw.Draw(sign).text((40, 20), "GATE 42", "black", font_size=48)
+    engine, pixels = OcrEngine(model, PictureReader()), np.array(sign)
+    texts = (engine.recognise_line(pixels, each)[0] for each in engine.locate_lines(pixels))
+    if not any("GATE" in text for text in texts):
+        raise ModelError("it does not read a known sign")
+
+
+def try_sound_model(model: Model) -> None:
+    """The model recognises a siren: a tone with two overtones that rises and falls."""
+    seconds = np.arange(6 * SAMPLE_RATE) / SAMPLE_RATE
+    phase = 2 * np.pi * np.cumsum(1050 + 450 * np.sin(np.pi * seconds / 2)) / SAMPLE_RATE
+    wail = 0.4 * np.sin(phase) + 0.2 * np.sin(2 * phase) + 0.12 * np.sin(3 * phase)
+    found = SoundClassifier(model).classify(AudioSegment(0, wail.astype(np.float32)), 6_000_000)
+    if all(each.label != "siren" for each in found):
+        raise ModelError("it does not recognise a known sound")
 
 
 def try_joint_model(model: Model) -> None:

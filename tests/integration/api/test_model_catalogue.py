@@ -91,7 +91,7 @@ async def test_operation_continues_after_a_restart_until_it_is_cancelled(api, mi
 
 async def test_operation_waits_for_a_machine_that_restarts(api, monkeypatch):
     link_model(STRONG_MODEL, models_directory())
-    [here] = await ModelManager("a").machines()
+    [here] = await ModelManager("a", api.stores.fleet.documents).machines()
     running, orders = [here, replace(here, machine="b")], AsyncMock()
     monkeypatch.setattr(ModelManager, "machines", AsyncMock(return_value=running))
     monkeypatch.setattr(ModelManager, "add", orders)
@@ -155,7 +155,9 @@ async def test_refusals_name_their_cause(api, mirror, monkeypatch):
     assert not mirror.requests
 
 
-async def test_orders_reach_other_machines_and_each_reports_its_own_state(tmp_path, monkeypatch):
+async def test_orders_reach_other_machines_and_each_reports_its_own_state(
+    api, tmp_path, monkeypatch
+):
     monkeypatch.setattr("kilocam.bus.peers._GONE_US", 60_000_000)
     monkeypatch.setattr("kilocam.installation.model_manager._EVERY_S", 0.05)
     link_model(STRONG_MODEL, tmp_path / "a")
@@ -166,7 +168,9 @@ async def test_orders_reach_other_machines_and_each_reports_its_own_state(tmp_pa
 
         async def start(name: str) -> ModelManager:
             bus = await stack.enter_async_context(Bus(nats.target, (), name=name))
-            manager = ModelManager(name, model_group(bus), tmp_path / name)
+            manager = ModelManager(
+                name, api.stores.fleet.documents, model_group(bus), tmp_path / name
+            )
             return await stack.enter_async_context(manager)
 
         async def wait_for_states(**expected: str) -> None:
@@ -188,10 +192,10 @@ async def test_orders_reach_other_machines_and_each_reports_its_own_state(tmp_pa
     assert not is_installed(STRONG_MODEL, tmp_path / "a")
 
 
-async def test_model_of_the_settings_is_fetched_in_the_background(mirror):
+async def test_model_of_the_settings_is_fetched_in_the_background(api, mirror):
     async def is_requested() -> bool:
         return any("SmolVLM" in each.path for each in mirror.requests)
 
-    async with ModelManager("here") as manager:
+    async with ModelManager("here", api.stores.fleet.documents) as manager:
         manager.require(VISION_MODEL)
         await until(is_requested)

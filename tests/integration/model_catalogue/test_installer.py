@@ -17,14 +17,26 @@ import numpy as np
 import onnx
 import pytest
 from onnx import helper, numpy_helper
-from tests.fakes.file_server import FileServer
+from tests.fakes.file_server import CLOSED_PORT, FileServer
 from tests.fakes.yolox import yolox_network
 
 from kilocam.analysis.errors import SetupError
-from kilocam.analysis.models.built_in import link_models
 from kilocam.analysis.models.install_state import install_problem
-from kilocam.analysis.models.manifest import STRONG_MODEL, YOLOX_MODEL, is_installed, load_model
+from kilocam.analysis.models.manifest import (
+    DETECTOR_MODEL,
+    EMBEDDING_MODEL,
+    FLOAT_DETECTOR_MODEL,
+    OCR_MODEL,
+    OPTIONAL_MODELS,
+    REQUIRED_MODELS,
+    STRONG_MODEL,
+    YOLOX_MODEL,
+    is_installed,
+    load_model,
+    models_directory,
+)
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.model_catalogue.built_in import link_models
 from kilocam.model_catalogue.download import download_retries
 from kilocam.model_catalogue.entries import CATALOGUE
 from kilocam.model_catalogue.installer import InstallCancelled, ModelInstaller
@@ -198,7 +210,7 @@ def test_other_export_is_accepted_only_if_it_passes_the_trial(tmp_path):
     assert load_model(YOLOX_MODEL, tmp_path / "models").manifest == manifest
 
     listed = json.loads(models("list", "--json", cache=tmp_path).stdout)["items"]
-    assert [each["state"] for each in listed] == ["installed", *["available"] * 6]
+    assert [each["state"] for each in listed] == ["installed", *["available"] * 11]
     assert listed[0]["source"] == manifest.source
 
 
@@ -212,6 +224,46 @@ def test_carried_files_must_be_complete_and_the_makers(tmp_path):
     (folder / "tokenizer.json").write_text("{}")
     with pytest.raises(SetupError, match="SHA-256"):
         installer.add(folder / "model.safetensors")
+
+
+def test_advice_for_a_missing_model_knows_the_whole_catalogue():
+    assert {name for name, each in CATALOGUE.items() if each.is_required} == REQUIRED_MODELS
+    assert set(CATALOGUE) - REQUIRED_MODELS == OPTIONAL_MODELS
+
+
+@pytest.mark.parametrize("name", [DETECTOR_MODEL, EMBEDDING_MODEL, OCR_MODEL])
+def test_model_of_setup_is_removed_and_added_again_without_a_download(name, tmp_path, monkeypatch):
+    monkeypatch.setenv("https_proxy", CLOSED_PORT)
+    monkeypatch.setenv("npm_config_registry", CLOSED_PORT)
+    for file in models_directory().glob(f"{FLOAT_DETECTOR_MODEL}.*"):
+        shutil.copy(file, tmp_path)
+    before = set(tmp_path.iterdir())
+    installer = ModelInstaller(CATALOGUE[name], tmp_path)
+    assert installer.add()
+    released = load_model(name, models_directory()).manifest
+    assert replace(installer.intact_manifest(), source=released.source) == released
+    assert installer.remove()
+    assert set(tmp_path.iterdir()) - before == {tmp_path / ".install"}
+
+
+def test_removal_leaves_the_file_from_which_a_model_was_added(tmp_path):
+    (carried := tmp_path / f"{YOLOX_MODEL}.onnx").write_bytes(passing_network())
+    installer = ModelInstaller(CATALOGUE[YOLOX_MODEL], tmp_path)
+    assert installer.add(carried)
+    assert installer.remove()
+    assert carried.exists()
+
+
+def test_problem_stays_during_the_next_attempt(entry, makers, tmp_path):
+    makers.status, problems = 403, set()
+    with pytest.raises(SetupError, match="403") as failure:
+        ModelInstaller(entry, tmp_path).add()
+    makers.status = 200
+    ModelInstaller(
+        entry, tmp_path, lambda _: problems.add(entry_status(entry, tmp_path).problem)
+    ).add()
+    assert problems == {str(failure.value)}
+    assert entry_status(entry, tmp_path).problem == ""
 
 
 def test_process_that_the_system_kills_is_reported_as_lack_of_memory(entry, tmp_path, monkeypatch):

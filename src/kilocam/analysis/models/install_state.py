@@ -1,8 +1,9 @@
 """The state of a model's installation, kept beside the models for every process to read.
 
-    .install/NAME.lock      locked by the process that adds or removes the model
+    .install/NAME.lock      locked by the process that adds or removes the model; its time says when
     .install/NAME.progress  how far it has come
     .install/NAME.problem   why the last attempt failed
+    .install/NAME.earlier   the same, while the next attempt runs
     .install/NAME.cancel    asks that process to stop
     .install/NAME.removed   the folder of a built-in model that is not wanted
     .install/NAME/          downloads, and the model until it has passed its trial
@@ -39,6 +40,13 @@ class InstallFiles:
             return self.file(kind).read_text(errors="replace").strip()
         except OSError:
             return ""
+
+    def changed_us(self) -> int:
+        """When the model was last added, tried or removed here; 0 if never."""
+        try:
+            return self.file("lock").stat().st_mtime_ns // 1000
+        except OSError:
+            return 0
 
     def is_locked(self) -> bool:
         """Whether a process is adding or removing the model now."""

@@ -25,7 +25,7 @@ SPEECH_MODEL = "whisper-base"
 """The speech model of new installations; `speech_models.py` chooses the one in use."""
 SMALL_SPEECH_MODEL, TINY_SPEECH_MODEL = "whisper-small", "whisper-tiny"
 ENGLISH_SPEECH_MODEL = "whisper-tiny-en"
-"""Earlier releases installed it. It is kept and repaired, but never added."""
+"""Earlier releases installed it. It is kept and repaired, but not offered."""
 SPEECH_MODELS = (SMALL_SPEECH_MODEL, SPEECH_MODEL, TINY_SPEECH_MODEL, ENGLISH_SPEECH_MODEL)
 """The best first."""
 SOUND_MODEL = "yamnet-sounds"
@@ -44,22 +44,11 @@ BUILT_IN_RUNTIME = "ssdlite"
 """Runtime of detectors whose network has the outputs of `tfjs_to_onnx.py`."""
 EMBEDDING_RUNTIME = "embedding"
 """Runtime of embedding models (`image_model.py`)."""
-DOWNLOADED_MODELS = frozenset(
-    {
-        DETECTOR_MODEL,
-        FLOAT_DETECTOR_MODEL,
-        OCR_MODEL,
-        ENGLISH_SPEECH_MODEL,
-        SOUND_MODEL,
-        EMBEDDING_MODEL,
-    }
+REQUIRED_MODELS = frozenset({DETECTOR_MODEL, FLOAT_DETECTOR_MODEL, OCR_MODEL, EMBEDDING_MODEL})
+OPTIONAL_MODELS = frozenset(
+    {YOLOX_MODEL, STRONG_MODEL, DESCRIPTION_MODEL, VISION_MODEL, SOUND_MODEL, *SPEECH_MODELS}
 )
-"""Models that `kilocam setup` downloads; all others were added by the user."""
-CATALOGUE_MODELS = (
-    frozenset({YOLOX_MODEL, STRONG_MODEL, DESCRIPTION_MODEL, VISION_MODEL, *SPEECH_MODELS})
-    - DOWNLOADED_MODELS
-)
-"""Models that `kilocam models add` downloads."""
+"""Both together are the catalogue; all other models are the user's own."""
 _T = TypeVar("_T")
 
 
@@ -226,11 +215,9 @@ def list_manifests(directory: Path) -> Iterator[ModelManifest | ModelError]:
 def repair_hint(reference: str, own_advice: str) -> str:
     """How to repair a model: download it, or for a user's own model the advice in `own`."""
     name = reference.partition("@")[0]
-    if name in CATALOGUE_MODELS:
+    if name in OPTIONAL_MODELS:
         return f"run kilocam models add {name} to fetch it"
-    if name not in DOWNLOADED_MODELS:
-        return own_advice
-    return f"run kilocam setup{' --sounds' if name == SOUND_MODEL else ''} to fetch it"
+    return "run kilocam setup to fetch it" if name in REQUIRED_MODELS else own_advice
 
 
 def file_digest(file: Path) -> str:

@@ -35,16 +35,16 @@ def models() -> None:
 @_cache
 @_json
 def list_models(*, cache: Path | None, as_json: bool) -> None:
-    """List the models that can be added, with state, size, licence and purpose."""
+    """List the models, with state, size, licence and purpose."""
     statuses = catalogue_status(_directory(cache))
     if as_json:
         items = [_as_json(status) for status in statuses]
         click.echo(json.dumps({"items": items, "next_cursor": None}, indent=2))
         return
-    click.echo(f"{'NAME':<16}{'STATE':<12}{'DOWNLOAD':>9}{'ON DISK':>10}  {'LICENCE':<12}PURPOSE")
+    click.echo(f"{'NAME':<27}{'STATE':<12}{'DOWNLOAD':>9}{'ON DISK':>10}  {'LICENCE':<12}PURPOSE")
     for each in statuses:
         sizes = f"{format_size(each.download_bytes):>9}{format_size(each.installed_bytes):>10}"
-        click.echo(f"{each.name:<16}{each.state:<12}{sizes}  {each.licence:<12}{each.purpose}")
+        click.echo(f"{each.name:<27}{each.state:<12}{sizes}  {each.licence:<12}{each.purpose}")
     for problem in filter(None, (each.problem for each in statuses)):
         click.echo(problem)
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import click
 
 from kilocam.analysis.errors import SetupError
-from kilocam.analysis.models.manifest import SPEECH_MODELS, cache_directory
+from kilocam.analysis.models.manifest import SOUND_MODEL, SPEECH_MODELS, cache_directory
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.progress_line import ProgressLine
 from kilocam.model_catalogue.entries import CATALOGUE, CatalogueEntry
@@ -26,19 +26,22 @@ from kilocam.model_catalogue.progress import SetupProgress, ShowProgress
 def setup(*, cache: Path | None, sounds: bool, no_footage: bool) -> None:
     """Download the default models and the footage of the demo. Existing files stay.
 
-    `kilocam models` adds the large models.
+    `kilocam models` adds and removes each model, also the large ones.
     """
     with ProgressLine() as progress:
         progress.show(SetupProgress("setup", "starting"))
         from kilocam.cli.footage_download import fetch_footage
-        from kilocam.model_catalogue.model_download import fetch_models
 
         directory = (cache or cache_directory()).absolute()
-        fetch_models(directory, progress.say, progress.show, sounds=sounds)
-        speech_model = SpeechModelChoice(directory / "models").name
+        models = directory / "models"
+        for entry in CATALOGUE.values():
+            if entry.is_required or (sounds and entry.name == SOUND_MODEL):
+                is_new = ModelInstaller(entry, models, progress.show).add()
+                progress.say(_success(entry, models, is_new=is_new))
+        speech_model = SpeechModelChoice(models).name
         for entry in CATALOGUE.values():
             if entry.is_default or entry.name == speech_model:
-                progress.say(_add_if_possible(entry, directory / "models", progress.show))
+                progress.say(_add_if_possible(entry, models, progress.show))
         if not no_footage:
             progress.show(SetupProgress("footage", "fetching"))
             fetch_footage(directory, progress.say)
@@ -53,4 +56,8 @@ def _add_if_possible(entry: CatalogueEntry, directory: Path, show: ShowProgress)
     except SetupError as error:
         loss = ", but analyses no sound" if entry.name in SPEECH_MODELS else ""
         return f"{error}. Kilocam works without it{loss}."
+    return _success(entry, directory, is_new=is_new)
+
+
+def _success(entry: CatalogueEntry, directory: Path, *, is_new: bool) -> str:
     return f"{entry.name}: {'installed in' if is_new else 'already in'} {directory}"

@@ -29,6 +29,7 @@ class CatalogueStatus:
     """While it is being installed; `done_bytes` of `download_bytes` have arrived."""
     done_bytes: int = 0
     problem: str = ""
+    """Why the last attempt failed; it stays during the next one."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -10,7 +10,7 @@ class ModelLayout:
     """The part of a manifest that depends on the conversion; see `ModelManifest`."""
 
     file: str
-    """The main network, as `NAME/FILE`."""
+    """The main network, as `NAME/FILE` or `NAME.onnx`."""
     runtime: str
     input: tuple[int, ...] = ()
     classes: dict[int, str] = field(default_factory=dict)

@@ -1,4 +1,4 @@
-"""Downloads packages from npm and PyPI; they are read and not installed."""
+"""Downloads packages with pip and other programs; they are read and not installed."""
 
 import hashlib
 import importlib.util
@@ -9,14 +9,12 @@ import tempfile
 import zipfile
 from pathlib import Path
 
-from kilocam.analysis.errors import DownloadError, SetupError
+from kilocam.analysis.errors import SetupError
 from kilocam.model_catalogue.download.download_retries import (
     DownloadRetries,
     FailureKind,
     TransferError,
 )
-from kilocam.model_catalogue.download.http_download import RemoteFile, download_file
-from kilocam.model_catalogue.download.npm_registry import npm_tarball
 
 FETCH_TIMEOUT_S = 300
 _PIP_FAILURES = {
@@ -50,20 +48,9 @@ def run(command: list[str], work: Path, what: str = "") -> bytes:
     return finished.stdout
 
 
-def download_npm_package(
-    name: str, version: str, *, sha256: str, size_bytes: int, work: Path
-) -> Path:
-    """Download an npm package and check its hash; returns the tarball."""
-    url, options = npm_tarball(name, version)
-    remote = RemoteFile(url=url, sha256=sha256, size_bytes=size_bytes)
-    try:
-        download_file(remote, work / remote.name, lambda _: None, options)
-    except DownloadError as error:
-        raise SetupError(f"{error}; check the network and npm's registry, retry") from None
-    return work / remote.name
-
-
-def download_wheel(requirement: str, sha256: str, work: Path) -> zipfile.ZipFile:
+def download_wheel(
+    requirement: str, sha256: str, work: Path, retries: DownloadRetries | None = None
+) -> zipfile.ZipFile:
     """Download a wheel, check its hash and open it."""
     if importlib.util.find_spec("pip") is None:
         raise SetupError(
@@ -75,7 +62,7 @@ def download_wheel(requirement: str, sha256: str, work: Path) -> zipfile.ZipFile
     log = work / "pip.log"
     pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "--log", str(log)]
     pip += ["download", "--quiet", "--no-deps", "--require-hashes", "--dest", str(into)]
-    retries, wrong_hashes = DownloadRetries(), 0
+    retries, wrong_hashes = retries or DownloadRetries(), 0
     while True:
         log.write_text("")
         try:

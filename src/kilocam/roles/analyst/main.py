@@ -48,6 +48,7 @@ from kilocam.enrichments.runner import EnrichmentRunner
 from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
 from kilocam.events.backfill.skipped_windows import load_objects
 from kilocam.events.store.enrichment_progress import EnrichmentProgress
+from kilocam.fleet import DocumentStore
 from kilocam.fleet.rules import find_cameras_with_rules, load_camera_rules
 from kilocam.installation.archive_footage import ArchiveFootage
 from kilocam.installation.archives import is_plain, open_archive, recorder_sockets
@@ -183,6 +184,9 @@ class _AnalystProcess:
         )
         async with database, self._bus, AsyncExitStack() as stack:
             await _wait_for_database(child, WindowWriter(database, PIPELINE_VERSION))
+            if self._installation.is_shared:  # before the workers, whose detector it may have to add
+                machine, documents = self._installation.machine_name, DocumentStore(database)
+                await stack.enter_async_context(manage_models(self._bus, machine, documents))
             workers = self._workers + self._limits.spare_workers
             options = PoolOptions(workers=workers, min_workers=_MIN_WORKERS)
             pool = await _start_pool(child, models, options)
@@ -215,7 +219,6 @@ class _AnalystProcess:
                 group.create_task(models.run(lambda: enrichments.problem_of("embeddings")))
                 if self._installation.is_shared:
                     group.create_task(share_models(self._bus, self._model_file))
-                    group.create_task(manage_models(self._bus, self._installation.machine_name))
                 group.create_task(_report(child, self._bus, analyst, problems))
 
     async def _enrichments(

@@ -133,8 +133,10 @@ async def build_application(
     )
     authors = LinkAuthors(documents, stores.users, stores.fleet.tokens)
     model_manager = await stack.enter_async_context(
-        ModelManager(installation.machine_name, server.model_group)
+        ModelManager(installation.machine_name, documents, server.model_group)
     )
+    if server.is_first:
+        model_manager.keep_orders(is_shared=installation.is_shared)
     if installation.settings.llm.is_local and server.is_first:
         model_manager.require(VISION_MODEL)
     on_events, judge = await event_operations(

@@ -6,6 +6,7 @@ import { formatBytes } from "../format";
 import { useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
+import { isOffered } from "./ModelSettings";
 import "./models.css";
 
 export const ANSWERED = "model-offer";
@@ -15,8 +16,7 @@ export function ModelOffer() {
   const [isAnswered, setAnswered] = useState(() => !!localStorage.getItem(ANSWERED));
   const wanted = !isAnswered && session.role === "admin" && !session.user;
   const { data } = useLoad(async () => (wanted ? await api("list_model_catalogue", {}) : null));
-  // Speech models replace each other, so each is a choice of its own.
-  const missing = data?.items.filter(({ name, state }) => state === "available" && !name.startsWith("whisper-")) ?? [];
+  const missing = data?.items.filter(({ name, state }) => state === "available" && isOffered(name)) ?? [];
   if (!wanted || !data?.may_change || data.read_only_machines.length || !missing.length) return null;
   const close = () => {
     localStorage.setItem(ANSWERED, "answered");

@@ -33,7 +33,15 @@ export const PURPOSES: Record<string, string> = {
   "whisper-base": t("Transcribes speech, and recognises speech in other languages."),
   "whisper-tiny": t("Transcribes speech in half the time of whisper-base, with more mistakes."),
   "whisper-small": t("Transcribes speech better than whisper-base, in three times the time."),
+  "ssdlite-mobilenet-v2": t("The built-in detector with 32 bits, for NVIDIA cards."),
+  "ssdlite-mobilenet-v2-int8": t("The built-in detector. It finds what to blur, and stands in for yolox-nano."),
+  "likeness-mobilenet-v2": t("Finds similar events, and searches by picture."),
+  "ppocr-v6-small": t("Reads text and licence plates."),
+  "yamnet-sounds": t("Recognises sounds, such as sirens, smoke alarms and barking."),
+  "whisper-tiny-en": t("Transcribes only English; whisper-base replaces it."),
 };
+/** The first run does not offer models that come with Kilocam, replace each other, or state no licence. */
+export const isOffered = (name: string): boolean => !/^(ssdlite|likeness|ppocr|whisper|yamnet)-/.test(name);
 
 export function ModelSettings() {
   const { data, trouble, reload } = useLoad(() => api("list_model_catalogue", {}), [], RENEW_MS);
@@ -88,7 +96,7 @@ const factsOf = (model: CatalogueModelOut): string =>
   [
     t("download {0}", formatBytes(model.download_bytes)),
     t("on disk {0}", formatBytes(model.installed_bytes)),
-    model.licence,
+    model.licence === "not stated" ? t("licence not stated") : model.licence,
     ...new Set(model.machines.map(({ source }) => source)),
   ].join(" · ");
 
@@ -107,7 +115,7 @@ export function MachineState({ model, here, said }: { model: CatalogueModelOut; 
         />
       )}
       {isDownload && <small>{Math.floor((100 * here.done_bytes) / model.download_bytes)} %</small>}
-      {!said.includes(here.problem) && <p class="trouble">{here.problem}</p>}
+      {here.state === "failed" && !said.includes(here.problem) && <p class="trouble">{here.problem}</p>}
     </div>
   );
 }
