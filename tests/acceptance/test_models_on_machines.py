@@ -51,7 +51,7 @@ def test_models_reach_a_machine_that_joins_and_a_removal_one_that_returns():
 
         wait_until(lambda: has(second, OCR_MODEL) and detects(), 120, "analysis on the second")
         health = lambda: str(first.call("GET", "/v1/health"))  # noqa: E731
-        wait_until(lambda: f"machine second: {STRONG_MODEL}" in health(), 120, "its failure")
+        wait_until(lambda: f"{STRONG_MODEL}, second" in health(), 120, "its failure")
 
         second.stop()
         for name in (OCR_MODEL, STRONG_MODEL):

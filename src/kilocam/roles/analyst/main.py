@@ -184,7 +184,9 @@ class _AnalystProcess:
         )
         async with database, self._bus, AsyncExitStack() as stack:
             await _wait_for_database(child, WindowWriter(database, PIPELINE_VERSION))
-            if self._installation.is_shared:  # before the workers, whose detector it may have to add
+            if (
+                self._installation.is_shared
+            ):  # before the workers, whose detector it may have to add
                 machine, documents = self._installation.machine_name, DocumentStore(database)
                 await stack.enter_async_context(manage_models(self._bus, machine, documents))
             workers = self._workers + self._limits.spare_workers
