@@ -38,7 +38,7 @@ serviceAccountName: ""
 
 models:
   # An existing PersistentVolumeClaim (ReadWriteMany) for models that you add in the web UI. Without
-  # it, each pod downloads its own, and loses them when it is replaced.
+  # it, each pod downloads its own, and again when it is replaced.
   claim: ""
 
 # Each role also takes nodeSelector, tolerations, affinity, podAnnotations, priorityClassName,

@@ -258,7 +258,7 @@ _ENTRIES = (
         purpose="Finds similar events, and searches by picture.",
         installed_bytes=90_000,
         converter="ssdlite.cut",
-        trial="try_likeness_model",
+        trial="try_embedding_model",
         base=FLOAT_DETECTOR_MODEL,
     ),
     CatalogueEntry(

@@ -52,7 +52,7 @@ def try_strong_detector(model: Model) -> None:
     _expect_man(DetrDetector(model))
 
 
-def try_likeness_model(model: Model) -> None:
+def try_embedding_model(model: Model) -> None:
     """The picture is nearer to its mirror image than to itself upside down."""
     embedder = ObjectEmbedder(model, PictureReader())
     pixels = known_picture(embedder.width, embedder.height)

@@ -19,7 +19,7 @@ from kilocam.model_catalogue.conversion.layout import ModelLayout
 _GRAPH = "package/models/coco-ssd/"
 _FLOAT_SHA256 = "c274a201fd9f13ee75723fde40cd32b483b61702dbaf8eadd0dee415382ee64d"
 _INT8_SHA256 = "17cb99626bc2e4f1c569023d7360fb482b779650c70e2eaa15a468d678fd4d03"
-_LIKENESS_SHA256 = "55d2fa314c0c903436ab6be3267161c80bfdd6584c47e3f5650b2a299ddbeb80"
+_EMBEDDING_SHA256 = "55d2fa314c0c903436ab6be3267161c80bfdd6584c47e3f5650b2a299ddbeb80"
 """The versions of the entries end with the beginnings of these three."""
 
 
@@ -41,7 +41,7 @@ def cut(sources: Sequence[Path], folder: Path) -> ModelLayout:
     scales, side = embedding_model.read_scales(), embedding_model.SIDE
     network = embedding_model.embedding_network(_read_network(sources), scales)
     return ModelLayout(
-        file=_write(network, _LIKENESS_SHA256, folder),
+        file=_write(network, _EMBEDDING_SHA256, folder),
         runtime=EMBEDDING_RUNTIME,
         input=(1, side, side, 3),
         vectors=EmbeddingFormat(dimensions=embedding_model.DIMENSIONS),
