@@ -264,7 +264,7 @@ _ENTRIES = (
     CatalogueEntry(
         name=OCR_MODEL,
         version="rapidocr-3.10.0",
-        purpose="Reads text and licence plates.",
+        purpose="Reads text and number plates.",
         licence="Apache-2.0",
         source="PyPI rapidocr",
         files=(

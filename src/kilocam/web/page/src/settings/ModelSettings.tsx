@@ -36,7 +36,7 @@ export const PURPOSES: Record<string, string> = {
   "ssdlite-mobilenet-v2": t("The built-in detector with 32 bits, for NVIDIA cards."),
   "ssdlite-mobilenet-v2-int8": t("The built-in detector. It finds what to blur, and stands in for yolox-nano."),
   "likeness-mobilenet-v2": t("Finds similar events, and searches by picture."),
-  "ppocr-v6-small": t("Reads text and licence plates."),
+  "ppocr-v6-small": t("Reads text and number plates."),
   "yamnet-sounds": t("Recognises sounds, such as sirens, smoke alarms and barking."),
   "whisper-tiny-en": t("Transcribes only English; whisper-base replaces it."),
 };
@@ -50,7 +50,7 @@ export function ModelSettings() {
   if (!data) return <Trouble text={trouble} />;
   return (
     <>
-      <p class="dim">{t("Kilocam downloads each model from its makers. Your pictures stay here, and recording goes on.")}</p>
+      <p class="dim">{t("Each model comes from the source that is shown with it. Your pictures stay here, and recording goes on.")}</p>
       <ChangeLimits catalogue={data} />
       <Trouble text={trouble || problem || ""} />
       <ul class="rows models">
