@@ -172,7 +172,7 @@ async def build_application(
         ),
         *notifying.operations,
         EventAddressOperations(stores.fleet),
-        PlateListOperations(documents, stores.cameras.plates, stores.users.zone),
+        PlateListOperations(documents, stores.cameras.plates, stores.users.zone, stores.searches),
         servers,
         SiteListOperations(stores.site_links),
     )  # fmt: skip

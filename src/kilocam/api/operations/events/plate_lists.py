@@ -8,6 +8,7 @@ from typing import Annotated
 
 from pydantic import Field
 
+from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.api.catalogue import Body, Caller, Catalogue, Nothing, Operation
 from kilocam.api.operations.cameras.layouts import ChosenId
 from kilocam.core import now_us
@@ -156,8 +157,10 @@ class PlateListOperations:
     """The operations. They are for operators, from whom no mask hides a plate."""
 
     def __init__(
-        self, documents: DocumentStore, directory: PlateDirectory, zone_of: Callable[[str], tzinfo]
-    ) -> None:
+        self, documents: DocumentStore, directory: PlateDirectory, zone_of: Callable[[str], tzinfo],
+        searches: SavedSearchStore,
+    ) -> None:  # fmt: skip
+        self._searches = searches
         self._zone_of = zone_of
         self._documents = documents
         self._directory = directory
@@ -240,13 +243,16 @@ class PlateListOperations:
         return PlateImport(**dict(_details(saved, dates)), columns=columns, left_out=left_out)
 
     async def remove(self, caller: Caller, given: OnePlateList) -> Nothing:
-        """Remove a list that no rule names: for such a rule, all plates would become unknown."""
+        """Remove a list that no alert names: for such an alert, all plates would become unknown."""
         await self._documents.get(caller.tenant, PlateList, given.id)
         for rule in await self._documents.list(caller.tenant, NotificationRule):
             if given.id in rule.plate_lists:
                 raise FleetConflict(
                     f"a notification rule of {rule.user!r} names this list: change it first"
                 )
+        for search in await self._searches.list_searches(caller.tenant):
+            if given.id in search.condition.plate_lists:
+                raise FleetConflict(f"the search {search.name!r} names this list: remove it first")
         await self._documents.remove(caller.tenant, PlateList, given.id)
         self._directory.refresh(caller.tenant)
         return Nothing()
