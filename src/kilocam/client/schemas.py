@@ -289,6 +289,9 @@ class NotificationOut(TypedDict):
     kind: str
     camera: str
     label: str
+    problem_kind: str
+    is_over: bool
+    cause: str
     event_id: str
     at: str
     count: int

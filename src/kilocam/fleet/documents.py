@@ -44,6 +44,12 @@ class DocumentStore:
     def __init__(self, database: TenantDatabase) -> None:
         self._database = database
 
+    async def list_owned(self, tenant: str, kind: type[_D], owners: Sequence[str]) -> list[_D]:
+        """The documents of a kind whose field `owner` is one of these subjects."""
+        async with tenant_transaction(self._database, tenant) as transaction:
+            rows = await transaction.fetch(_SQL["owned_documents"], tenant, kind.KIND, owners)
+        return [kind.model_validate(row["data"]) for row in rows]
+
     async def list(self, tenant: str, kind: type[_D], ids: Sequence[str] | None = None) -> list[_D]:
         """All documents of a kind, or those of `ids` that exist."""
         async with tenant_transaction(self._database, tenant) as transaction:

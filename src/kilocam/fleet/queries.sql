@@ -206,6 +206,10 @@ where tenant = $1 and aggregate = $2 and version = $3 and kind <> 'camera_remove
 select data from document
 where tenant = $1 and kind = $2 and ($3::text[] is null or id = any($3)) order by id;
 
+-- name: owned_documents
+-- The documents of a kind that belong to some users.
+select data from document where tenant = $1 and kind = $2 and data->>'owner' = any($3) order by id;
+
 -- name: hold_document
 -- One document, held until the transaction ends.
 select data from document where tenant = $1 and kind = $2 and id = $3 for update;

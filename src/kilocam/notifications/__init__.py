@@ -1,4 +1,4 @@
-"""Notifications for users about events and about the health of cameras.
+"""Notifications for users about events and about the problems that Health shows.
 
 Owns: notification rules, each user's inbox and reviewed events, web push, Apprise.
 Never does: tell a user more than the user may see in the page.
@@ -6,7 +6,6 @@ Start reading at: `rules.py`, then `service.py`.
 """
 
 from kilocam.notifications.apprise_services import check_service_url
-from kilocam.notifications.health import HealthMonitor
 from kilocam.notifications.inbox import Inbox, Notification
 from kilocam.notifications.rules import NotificationRule, Occurrence, Presence, RuleConditions
 from kilocam.notifications.sender import NotificationSender
@@ -14,7 +13,6 @@ from kilocam.notifications.service import NotificationService
 from kilocam.notifications.web_push import PushDevice, PushSender
 
 __all__ = [
-    "HealthMonitor",
     "Inbox",
     "Notification",
     "NotificationRule",

@@ -36,7 +36,8 @@ def load_apprise() -> Any:
 def deliver(url: str, title: str, body: str, picture_file: str) -> bool:
     """Send plain text, and a JPEG if there is one and the service takes it; return success."""
     apprise = load_apprise()
-    service = apprise.Apprise.instantiate(url)
+    # With a time limit of its own, Apprise sends in a small pool that silent services would fill.
+    service = apprise.Apprise.instantiate(url, apprise.AppriseAsset(service_timeout=0))
     if service is None:
         return False
     service.retry, service.wait = 0, 0.0  # Kilocam repeats by itself, and holds nothing meanwhile

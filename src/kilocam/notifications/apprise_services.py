@@ -5,25 +5,25 @@ import json
 import os
 import re
 import sys
-from collections import defaultdict
 from collections.abc import Awaitable, Callable
-from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 from subprocess import DEVNULL
 from tempfile import TemporaryDirectory
 from typing import Any
 from urllib.parse import unquote
+from weakref import WeakValueDictionary
 
 from kilocam.core.child_process import start_process
 from kilocam.core.network.network_rule import AddressClosed, NetworkRule
 from kilocam.fleet import DEFAULT_TENANT, InvalidField
 from kilocam.notifications import apprise_delivery
 from kilocam.notifications.apprise_delivery import EXIT_CLOSED, TIMEOUT_S, deliver, load_apprise
+from kilocam.record.disk_timeout import start_in_thread
 
 _MEMORY = "/dev/shm"  # noqa: S108 - each message gets a private folder in it
 """Apprise's plug-ins want a file, and the picture of a region must not reach a disk."""
-_OWNER_THREADS = 8
-_PROCESSES_PER_TENANT = 2
+_PROCESSES_PER_TENANT, _PROCESSES_PER_HOST = 8, 2
 _OPTION = re.compile(r"[?&;]([^=&;?]*)=")
 _FILE_WORD = re.compile("file|template|pgp|path|cert")
 _NO_FILES = frozenset({"file_url", "filename", "path", "pgp", "profile", "template"})
@@ -58,19 +58,21 @@ def _names_file(apprise: Any, url: str) -> bool:
     return bool(doubtful - declared.keys()) or ("template" in doubtful and is_template_file)
 
 
-class ServiceSender:
-    """Sends so that no tenant waits for another.
+def messages_at_once(tenant: str) -> int:
+    """How many messages may be under way to one URL: threads cost less than processes."""
+    return 4 if tenant == DEFAULT_TENANT else 1
 
-    The owner's messages have threads of their own. Each message of a further tenant has a process,
+
+class ServiceSender:
+    """Sends so that no tenant or service waits for another.
+
+    Each message of the owner has a thread. Each message of a further tenant has a process,
     which keeps to the tenant's network rule and can be ended when its time is over.
     """
 
     def __init__(self, rule_of: Callable[[str], Awaitable[NetworkRule]]) -> None:
         self._rule_of = rule_of
-        self._threads = ThreadPoolExecutor(_OWNER_THREADS, "apprise")
-        self._turns: dict[str, asyncio.Semaphore] = defaultdict(
-            lambda: asyncio.Semaphore(_PROCESSES_PER_TENANT)
-        )
+        self._turns = WeakValueDictionary[tuple[str, ...], asyncio.Semaphore]()
 
     async def send(self, tenant: str, url: str, title: str, body: str, picture: bytes) -> bool:
         """Send plain text, and a JPEG if there is one; return success.
@@ -86,13 +88,17 @@ class ServiceSender:
                 await asyncio.to_thread(Path(file).write_bytes, picture)
             async with asyncio.timeout(TIMEOUT_S):
                 if tenant == DEFAULT_TENANT:
-                    loop = asyncio.get_running_loop()
-                    return await loop.run_in_executor(
-                        self._threads, deliver, url, title, body, file
-                    )
-                async with self._turns[tenant]:
+                    sending = start_in_thread(partial(deliver, url, title, body, file), "apprise")
+                    return await asyncio.wrap_future(sending)
+                async with (
+                    self._turn(_PROCESSES_PER_HOST, tenant, *url.split("/")[:3]),
+                    self._turn(_PROCESSES_PER_TENANT, tenant),
+                ):
                     order = {"url": url, "title": title, "body": body, "picture_file": file}
                     return await _send_in_process(order, await self._rule_of(tenant))
+
+    def _turn(self, at_once: int, *key: str) -> asyncio.Semaphore:
+        return self._turns.setdefault(key, asyncio.Semaphore(at_once))
 
 
 async def _send_in_process(order: dict[str, str], rule: NetworkRule) -> bool:

@@ -1,8 +1,8 @@
 """Stores notifications, groups them, and remembers the events that each user has reviewed."""
 
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 
 from kilocam.database import Row, TenantDatabase
 from kilocam.database.named_queries import load_queries
@@ -73,21 +73,17 @@ class Inbox:
         self, tenant: str, by_key: Mapping[tuple[str, str], RuleMatch], region: str
     ) -> None:
         rules, keys = map(list, zip(*by_key, strict=True))
-        # The key of an event stays its own; that of another fault is free again when it ends.
-        is_reused = [each.is_fault and each.event is None for _, each in by_key.values()]
         async with tenant_transaction(self._database, tenant) as transaction:
             await transaction.execute(_SQL["hold_rules"], tenant, rules)
-            rows = await transaction.fetch(_SQL["count_once"], tenant, rules, keys, is_reused)
+            rows = await transaction.fetch(_SQL["count_once"], tenant, rules, keys)
             counted = {(row["rule"], row["key"]) for row in rows}
             new = [each for key, each in by_key.items() if key in counted]
-            faults = Counter(
-                (rule.id, e.kind) for rule, e in new if e.is_fault or (e.event and e.event.is_fault)
-            )
+            faults = Counter((rule.id, e.kind) for rule, e in new if e.event and e.event.is_fault)
             values = []
             for rule, each in new:
                 is_flood = faults[rule.id, each.kind] > _MAX_SINGLE_FAULTS
                 quiet_us = max(rule.quiet_s * 1_000_000, _FLOOD_QUIET_US if is_flood else 0)
-                label = each.event.label if each.event else each.machine
+                label = each.event.label if each.event else ""
                 values.append((
                     tenant, rule.owner, rule.id, rule.name, each.kind, each.camera,
                     "" if region else label, each.event.id if each.event else "", each.at_us,
@@ -104,10 +100,6 @@ class Inbox:
         """Whether an API server of 0.1.0, which takes no lock, checks the tenant's cameras now."""
         return bool(await self._run("is_health_check_leased", tenant))
 
-    async def forget_faults(self, tenant: str, lasting: Collection[str]) -> None:
-        """Let all faults but those with these keys notify again."""
-        await self._run("forget_faults", tenant, list(lasting))
-
     async def newest(
         self, tenant: str, user: Principal, before: int | None, limit: int
     ) -> list[Notification]:
@@ -123,21 +115,6 @@ class Inbox:
     async def acknowledge(self, tenant: str, owner: str, ids: Sequence[int]) -> None:
         """Mark notifications of a user as seen."""
         await self._run("acknowledge", tenant, owner, ids)
-
-    async def claim_due(self, tenant: str, limit: int, region: str = "") -> list[Notification]:
-        """Notifications that the caller has to send, and then to `settle`."""
-        return [Notification(**row) for row in await self._run("claim_due", tenant, limit, region)]
-
-    async def correct(self, tenant: str, stored: Notification) -> Notification | None:
-        """With the class that a user has given its only event since; None if that is dismissed."""
-        if stored.event and stored.count == 1:
-            for row in await self._run("correction", tenant, stored.camera, stored.event):
-                return replace(stored, label=row["label"]) if row["label"] else None
-        return stored
-
-    async def settle(self, tenant: str, sent: Notification, retry_s: float | None) -> None:
-        """Store the result of an attempt."""
-        await self._run("settle", tenant, sent.id, sent.reached, sent.problem, retry_s)
 
     async def prune(self, tenant: str) -> None:
         """Delete notifications after 30 days, and marks of reviewed events after 90."""

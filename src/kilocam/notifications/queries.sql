@@ -20,12 +20,8 @@ select true from health_checker where tenant = $1 and until >= now();
 -- name: count_once
 -- Those keys that their rules have not counted before.
 insert into notified (tenant, rule, key, is_fault)
-select $1, each.* from unnest($2::text[], $3::text[], $4::boolean[]) each
+select $1, each.*, false from unnest($2::text[], $3::text[]) each
 on conflict do nothing returning rule, key;
-
--- name: forget_faults
--- Faults that are over notify again when they return.
-delete from notified where tenant = $1 and is_fault and key <> all($2::text[]);
 
 -- name: add
 -- Count an occurrence in the newest notification that it follows within $13 microseconds, or begin a
@@ -58,7 +54,7 @@ select id, rule, rule_name, kind, n.camera, coalesce(c.label, n.label) as label,
   n.at as at_us, count, acknowledged, attempts, reached, problem, not_checked, region, detail
 from notification n
   left join correction c on c.tenant = $1 and c.camera = n.camera and c.event::text = n.event
-where n.tenant = $1 and owner = $2 and ($3::text[] is null or n.camera = any($3))
+where n.tenant = $1 and owner = $2 and ($3::text[] is null or n.camera = any($3 || ''::text))
   and ($4::bigint is null or id < $4) and (c.event is null or c.label is not null or count > 1)
 order by id desc limit $5;
 
@@ -71,25 +67,6 @@ select each.rule, newest.last from unnest($2::text[]) each (rule), lateral (
 -- name: acknowledge
 -- Mark notifications of a user.
 update notification set acknowledged = true where tenant = $1 and owner = $2 and id = any($3);
-
--- name: claim_due
--- Take notifications to send, new ones first. If this process dies, they are due again after two minutes.
-update notification set due = now() + interval '2 minutes', attempts = attempts + 1
-where tenant = $1 and id in (
-  select id from notification where tenant = $1 and due <= now() and region = $3
-  order by attempts > 0, due limit $2 for update skip locked
-)
-returning id, rule, rule_name, kind, camera, label, event, at as at_us, count, acknowledged,
-  attempts, reached, problem, not_checked, region, detail;
-
--- name: correction
--- The class that a user has given an event; null if it is dismissed, and no row if it is neither.
-select label from correction where tenant = $1 and camera = $2 and event::text = $3;
-
--- name: settle
--- The result of an attempt; without a wait there is no further one.
-update notification set reached = $3, problem = $4, due = now() + make_interval(secs => $5)
-where tenant = $1 and id = $2;
 
 -- name: prune
 -- Delete old rows.

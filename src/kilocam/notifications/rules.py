@@ -10,6 +10,7 @@ from kilocam.alerts.condition import CONDITION_VERSION, Condition, check_conditi
 from kilocam.alerts.match import Match
 from kilocam.alerts.types import Alert
 from kilocam.core import now_us
+from kilocam.core.problem_kinds import PROBLEM_KINDS
 from kilocam.core.types.api_model import ApiModel, Ids
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.reported_events import FAULT_LABELS, FaultLabel
@@ -17,8 +18,6 @@ from kilocam.events import Event
 from kilocam.fleet import DisplayName, Document, InvalidField, OptionalName
 
 FaultKind = Literal["offline", "disk", "no_analysis"]
-_NAMED_AS = {"retention": "disk", "machine_away": "offline"}
-"""Rules name these faults by another kind, because clients know only those of `FaultKind`."""
 _FIELDS_OF_ALL_TRIGGERS = ("cameras", "groups", "zones", "classes", "hours", "timezone")
 
 
@@ -85,10 +84,9 @@ class RuleConditions(Condition):
     per_camera: Annotated[bool, Field(description="Never combine different cameras.")] = False
 
     def wants_fault(self, occurrence: Occurrence) -> bool:
-        """Whether it is a rule for such faults; cameras and hours are not compared."""
-        fault = _NAMED_AS.get(occurrence.kind, occurrence.kind)
+        """Whether a region sends this fault event for it; the central server compares the rest."""
         chosen = {*self.faults, *(each for each in self.classes if each in FAULT_LABELS)}
-        return self.trigger == "health" and occurrence.is_fault and (not chosen or fault in chosen)
+        return self.trigger == "health" and (not chosen or occurrence.kind in chosen)
 
     def wants_alert(self, occurrence: Occurrence) -> bool:
         """The same for the match of a saved search."""
@@ -106,6 +104,11 @@ class RuleConditions(Condition):
         for name in self.filled_fields():
             if name not in allowed:
                 raise InvalidField(name, "only rules with the trigger `event` can have it")
+        for kind in self.problems:
+            if kind not in PROBLEM_KINDS:
+                raise InvalidField(
+                    "problems", f"{kind!r} is no kind of problem: see GET /v1/problem-kinds"
+                )
         check_condition(Condition(timezone=self.timezone))
 
 

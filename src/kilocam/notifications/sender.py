@@ -1,42 +1,48 @@
 """Sends notifications to the devices of a user and to the services of a rule."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+import logging
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 
 from kilocam.accounts import UserDirectory
 from kilocam.core import KilocamError
-from kilocam.core.failures import LastingFailure
+from kilocam.core.background import cancel_tasks
+from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.retry import backoff
 from kilocam.core.types.plates import PLATE_LABELS
+from kilocam.database import TenantDatabase
 from kilocam.events import Event, stored_labels
 from kilocam.events.public_event import describe_plate
 from kilocam.fleet import AddressCipher, DecryptionFailed, DocumentStore, Principal, hash_secret
 from kilocam.ingest.tenant_networks import TenantNetworks
-from kilocam.notifications.apprise_services import ServiceSender
+from kilocam.notifications.apprise_services import ServiceSender, messages_at_once
+from kilocam.notifications.delivery.queue import DeliveryQueue
+from kilocam.notifications.delivery.receivers import Receiver, ReceiverLines
 from kilocam.notifications.inbox import Inbox, Notification
-from kilocam.notifications.message import NotificationMessage, Receiver, compose_message
+from kilocam.notifications.message import NotificationMessage, compose_message
 from kilocam.notifications.rules import NotificationRule
 from kilocam.notifications.web_push import GONE, PushDevice, PushSender
 
-_AT_ONCE = 8
 _MAX_ATTEMPTS = 12
 """They take about an hour."""
 _FAILURE_VALID_S = 3600.0
 """A rule may have nothing more to send, or be removed."""
+_log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NotificationSender:
-    """Sends at least once.
+    """Sends at least once. Each message is a task, and waits only for its own receivers.
 
     `picture` gives a camera's JPEG of a moment, and `event` a camera's event, as a user may see
     them. Both ask the region, if the camera has one.
     """
 
+    database: TenantDatabase
     documents: DocumentStore
     users: UserDirectory
     inbox: Inbox
@@ -52,64 +58,135 @@ class NotificationSender:
         default=lambda *_: {}
     )
     """Further receivers by id: the webhook and the camera of a rule."""
+    _lines: ReceiverLines = field(default_factory=ReceiverLines, init=False)
+    _queues: dict[tuple[str, str], DeliveryQueue] = field(default_factory=dict, init=False)
 
     def seal_service(self, tenant: str, url: str) -> str:
         """The stored form of a service's URL."""
         return self.cipher.seal(url, f"{tenant}/notification/service")
 
-    async def send_due(self, tenant: str, region: str = "") -> None:
-        """Send the new notifications of this server or a region, and those that are due again."""
-        while due := await self.inbox.claim_due(tenant, _AT_ONCE, region):
-            await asyncio.gather(*(self._attempt(tenant, each) for each in due))
+    def wake(self, tenant: str, region: str = "") -> None:
+        """Send now, because notifications were stored."""
+        self._queue(tenant, region).news.set()
 
-    async def _attempt(self, tenant: str, notification: Notification) -> None:
-        sent, waits_s = replace(notification, problem=""), [backoff(notification.attempts, 10, 900)]
-        corrected = await self.inbox.correct(tenant, notification)
-        for rule in await self.documents.list(tenant, NotificationRule, [notification.rule]):
-            user = self.users.principal(tenant, rule.user)
-            if corrected is None or not _still_fits(rule, notification.label, corrected.label):
-                break
-            if user and user.sees(notification.camera):
-                sent = await self.send(user, rule, corrected)
-                _report_to_health(tenant, rule, sent.problem)
-                if sent.problem:
-                    waits_s += map(self.push.wait_s, await self.devices(user))
+    async def keep_sending(self, tenant: str, region: str = "") -> None:
+        """One step of a loop: send all that is due, and wait for more."""
+        await self.send_due(tenant, region)
+        await self._queue(tenant, region).wait()
+
+    async def send_due(self, tenant: str, region: str = "") -> None:
+        """Send what is due of this server or a region, or becomes due, until all has ended."""
+        queue, attempts = self._queue(tenant, region), dict[int, asyncio.Task[None]]()
+        try:
+            while True:
+                try:
+                    await self._start_due(tenant, queue, attempts)
+                except KilocamError:
+                    if not queue.sending:  # an attempt that is cut off could be sent twice
+                        raise
+                await cancel_tasks(
+                    [attempts.pop(e) for e in attempts.keys() - queue.sending.keys()]
+                )
+                if queue.is_idle:
+                    return
+                await queue.wait()
+        finally:
+            await cancel_tasks(attempts.values())
+            queue.sending.clear()
+
+    def _queue(self, tenant: str, region: str) -> DeliveryQueue:
+        if (tenant, region) not in self._queues:
+            self._queues[tenant, region] = DeliveryQueue(self.database, tenant, region)
+        return self._queues[tenant, region]
+
+    async def _start_due(
+        self, tenant: str, queue: DeliveryQueue, attempts: dict[int, asyncio.Task[None]]
+    ) -> None:
+        if not (due := await queue.claim_due()):
+            return
+        ids = list({each.rule for each, _ in due})
+        rules = {e.id: e for e in await self.documents.list(tenant, NotificationRule, ids)}
+        owners = list({rule.owner for rule in rules.values()})
+        devices = await self.documents.list_owned(tenant, PushDevice, owners)
+        for stored, corrected in due:
+            rule = rules.get(stored.rule)
+            user = self.users.principal(tenant, rule.user) if rule else None
+            if rule and user and _is_still_wanted(user, rule, stored, corrected):
+                queue.sending[stored.id] = due_now = replace(
+                    stored, label=corrected or stored.label
+                )
+                attempt = self._attempt(queue, user, rule, due_now, _own(user, devices))
+                attempts[stored.id] = asyncio.create_task(attempt)
+            else:
+                queue.settle(replace(stored, problem=""), None)
+
+    async def _attempt(
+        self, queue: DeliveryQueue, user: Principal, rule: NotificationRule, due: Notification,
+        devices: Sequence[PushDevice],
+    ) -> None:  # fmt: skip
+        try:
+            sent = await self._send(user, rule, due, devices, queue.note_progress)
+        except Exception as error:  # noqa: BLE001 - the edge of a task
+            sent = replace(queue.sending.get(due.id, due), problem=_describe_unexpected(error))
+        if not due.kind.startswith(TASK_FAILING):  # or a dead receiver would report itself for ever
+            _report_to_health(user.tenant, rule, sent.problem)
         again = sent.problem not in ("", GONE) and sent.attempts < _MAX_ATTEMPTS
-        await self.inbox.settle(tenant, sent, max(waits_s) if again else None)
+        waits_s = [backoff(sent.attempts, 10, 900), *map(self.push.wait_s, devices)]
+        queue.settle(sent, max(waits_s) if again else None)
 
     async def devices(self, user: Principal) -> list[PushDevice]:
         """The devices on which a user has turned push on."""
-        devices = await self.documents.list(user.tenant, PushDevice)
-        return [each for each in devices if (each.owner, each.stamp) == (user.subject, user.stamp)]
+        return _own(user, await self.documents.list_owned(user.tenant, PushDevice, [user.subject]))
 
     async def send(
         self, user: Principal, rule: NotificationRule, notification: Notification
     ) -> Notification:
-        """Try all receivers that it has not reached; the result has `reached` and `problem`."""
+        """Try all receivers once, without the queue; the result has `reached` and `problem`."""
+        return await self._send(user, rule, notification, await self.devices(user), lambda _: None)
+
+    async def _send(
+        self, user: Principal, rule: NotificationRule, notification: Notification,
+        devices: Sequence[PushDevice], on_reached: Callable[[Notification], None],
+    ) -> Notification:  # fmt: skip
         details = self.users.cameras(user.tenant).get(notification.camera)
         camera_name = (details.name if details else "") or notification.camera
         zone = self.users.zone(user.tenant)
-        notification, plate = await self._read_event(user, notification)
+        sent, plate = await self._read_event(user, notification)
         language = rule.other_language or rule.language
-        message = compose_message(notification, camera_name, language, zone, plate)
-        picture = b""
-        if rule.services and notification.event:
-            with suppress(KilocamError):  # a message without a picture is better than none
-                picture = await self.picture(user, notification.camera, notification.at_us)
-        receivers: Mapping[str, Receiver]
-        receivers = {e.id: partial(self._to_device, e) for e in await self.devices(user)} | {
-            hash_secret(sealed)[:16]: partial(self._to_service, sealed, name, picture)
-            for sealed, name in zip(rule.services, rule.service_names, strict=True)
-        }
-        receivers = {**receivers, **self.actions(user, rule, notification)}
-        waiting = [id_ for id_ in receivers if id_ not in notification.reached]
-        problems = await asyncio.gather(*(receivers[id_](user.tenant, message) for id_ in waiting))
-        reached = [id_ for id_, problem in zip(waiting, problems, strict=True) if not problem]
-        return replace(
-            notification,
-            reached=[*notification.reached, *reached],
-            problem="; ".join(sorted(set(problems) - {""})),
+        message = compose_message(sent, camera_name, language, zone, plate)
+
+        async def send_to(id_: str, receiver: Receiver) -> str:
+            nonlocal sent
+            try:
+                problem = await self._lines.send(user.tenant, receiver, message)
+            except Exception as error:  # noqa: BLE001 - it must not end the other receivers
+                return f"{receiver.name}: {_describe_unexpected(error)}"
+            if not problem:
+                on_reached(sent := replace(sent, reached=[*sent.reached, id_]))
+            return problem
+
+        receivers = self._receivers(user, rule, sent, devices).items()
+        problems = await asyncio.gather(
+            *(send_to(id_, each) for id_, each in receivers if id_ not in notification.reached)
         )
+        return replace(sent, problem="; ".join(sorted(set(problems) - {""})))
+
+    def _receivers(
+        self, user: Principal, rule: NotificationRule, notification: Notification,
+        devices: Sequence[PushDevice],
+    ) -> dict[str, Receiver]:  # fmt: skip
+        tenant = user.tenant
+        found = {
+            e.id: Receiver("the push service", e.endpoint, partial(self._to_device, tenant, e))
+            for e in devices
+        }
+        for sealed, name in zip(rule.services, rule.service_names, strict=True):
+            url = ""
+            with suppress(DecryptionFailed):
+                url = self.cipher.unseal(sealed, f"{tenant}/notification/service")
+            send = partial(self._to_service, user, notification, url, name)
+            found[hash_secret(sealed)[:16]] = Receiver(name, url, send, messages_at_once(tenant))
+        return found | self.actions(user, rule, notification)
 
     async def _read_event(self, user: Principal, stored: Notification) -> tuple[Notification, str]:
         """The notification with its label, and the plate, which expires too soon to be stored."""
@@ -120,7 +197,7 @@ class NotificationSender:
         return replace(stored, label=stored.subject), ""
 
     async def _to_device(
-        self, device: PushDevice, tenant: str, message: NotificationMessage
+        self, tenant: str, device: PushDevice, message: NotificationMessage
     ) -> str:
         problem = await self.push.send(device, message)
         if problem == GONE:
@@ -128,14 +205,18 @@ class NotificationSender:
         return problem
 
     async def _to_service(
-        self, sealed: str, name: str, picture: bytes, tenant: str, message: NotificationMessage
-    ) -> str:
+        self, user: Principal, about: Notification, url: str, name: str,
+        message: NotificationMessage,
+    ) -> str:  # fmt: skip
         link = f"\n{self.public_url.rstrip('/')}{message.link}" if self.public_url else ""
-        with suppress(DecryptionFailed, OSError):  # also the timeout
-            url = self.cipher.unseal(sealed, f"{tenant}/notification/service")
+        picture = b""
+        if about.event:
+            with suppress(KilocamError):  # a message without a picture is better than none
+                picture = await self.picture(user, about.camera, about.at_us)
+        with suppress(OSError):  # also the timeout
             try:
-                if await self.services.send(
-                    tenant, url, message.title, message.body + link, picture
+                if url and await self.services.send(
+                    user.tenant, url, message.title, message.body + link, picture
                 ):
                     return ""
             except AddressClosed as error:
@@ -143,16 +224,32 @@ class NotificationSender:
         return f"{name} did not take the message: check its address in the rule"
 
 
-def _still_fits(rule: NotificationRule, detected: str, label: str) -> bool:
-    """Whether a rule asks for an event whose class may be corrected. A saved search may not."""
-    if label == detected:
+def _own(user: Principal, devices: Sequence[PushDevice]) -> list[PushDevice]:
+    return [each for each in devices if (each.owner, each.stamp) == (user.subject, user.stamp)]
+
+
+def _is_still_wanted(
+    user: Principal, rule: NotificationRule, stored: Notification, corrected: str | None
+) -> bool:
+    """Permissions may have changed, and so may the class of the event. A saved search may not."""
+    if corrected == "" or (stored.camera and not user.sees(stored.camera)):
+        return False
+    if corrected in (None, stored.label):
         return True
-    return rule.trigger == "event" and (not rule.classes or label in stored_labels(rule.classes))
+    is_chosen = not rule.classes or corrected in stored_labels(rule.classes)
+    is_excluded = corrected in stored_labels(rule.excluded_classes)
+    return rule.trigger == "event" and is_chosen and not is_excluded
+
+
+def _describe_unexpected(error: Exception) -> str:
+    if isinstance(error, KilocamError):
+        return str(error)
+    _log.error("sending a notification failed", exc_info=error)
+    return f"{type(error).__name__}; the log has the traceback"
 
 
 def _report_to_health(tenant: str, rule: NotificationRule, problem: str) -> None:
-    subject = f"alert {rule.name}"
-    failure = LastingFailure("task_failing", "outputs", subject, tenant=tenant)
+    failure = LastingFailure(TASK_FAILING, "outputs", f"alert {rule.name}", tenant=tenant)
     if problem in ("", GONE):
         failure.clear()
     else:

@@ -31,9 +31,9 @@ from kilocam.fleet import (
     Principal,
     hash_secret,
 )
-from kilocam.notifications.health import HealthMonitor
 from kilocam.notifications.inbox import Inbox, RuleMatch
 from kilocam.notifications.muted_cameras import load_muted_cameras
+from kilocam.notifications.problems.notifier import ProblemNotifier
 from kilocam.notifications.rules import (
     NotificationRule,
     Occurrence,
@@ -80,7 +80,7 @@ class NotificationService:
     searches: SavedSearchStore
     stored_rules: StoredRules
     past: PastMatcher
-    health: HealthMonitor
+    problems: ProblemNotifier
     inbox: Inbox
     sender: NotificationSender
     visible: Callable[[Principal, Sequence[Event]], Awaitable[Sequence[Event]]]
@@ -103,8 +103,8 @@ class NotificationService:
         steps = {
             _APPLYING: (self.check_events, _APPLY_S),
             "waiting for events to notify of": (self._wake_on_changes, 1),
-            "checking the health of cameras": (self.check_health, 10),
-            _SENDING: (self.sender.send_due, 1),
+            "notifying of problems": (self.check_health, 10),
+            _SENDING: (self.sender.keep_sending, 0),
             "deleting old notifications": (self.inbox.prune, 3600),
         }
         started: dict[str, list[asyncio.Task[None]]] = {}
@@ -126,7 +126,7 @@ class NotificationService:
     async def run_sender(self, tenant: str, region: str) -> None:
         """Send the notifications of a region until cancelled; no others wait for its pictures."""
         await self._repeat(
-            tenant, _sending(region), partial(self.sender.send_due, region=region), 5
+            tenant, _sending(region), partial(self.sender.keep_sending, region=region), 0
         )
 
     async def _repeat(
@@ -272,25 +272,22 @@ class NotificationService:
         return self.health_lock.is_held and not await self.inbox.is_health_check_leased(tenant)
 
     async def check_health(self, tenant: str) -> None:
-        """Apply the rules to the present faults."""
-        if any(each.condition.trigger == "health" for each in (await self.rules(tenant)).all):
-            if not await self.checks_health(tenant):
-                return
-            present, lasting = await self.health.check(tenant, self.clock.wall_us())
-            await self.inbox.forget_faults(tenant, present)
-            await self.apply(tenant, lasting)
+        """Apply the rules to the present problems."""
+        await self.problems.check(tenant, self.clock.wall_us(), self.checks_health)
 
     async def apply(self, tenant: str, found: Sequence[Occurrence], region: str = "") -> None:
         """Give faults, alerts, and the events that an older region sends to the rules for them."""
         if not found:
             return
+        oldest_us = self.clock.wall_us() - _MAX_AGE_US
+        await self.problems.add_faults(tenant, [e for e in found if e.at_us > oldest_us])
         rules, cameras = await self.rules(tenant), self.users.cameras(tenant)
         events = [each.event for each in found if each.event and each.kind == "event"]
         matches = await self._match(tenant, rules, events)
         for each in found:
             groups = cameras[each.camera].groups if each.camera in cameras else ()
             for rule in (watch.condition for watch in rules.at(each.camera, groups)):
-                if rule.wants_fault(each) or rule.wants_alert(each):
+                if rule.wants_alert(each):
                     zone = (
                         find_timezone(rule.timezone) if rule.timezone else self.users.zone(tenant)
                     )
@@ -317,7 +314,7 @@ class NotificationService:
         presence = await self.documents.get_or(tenant, Presence())
         by_user = defaultdict[str, list[RuleMatch]](list)
         for rule, each in recent:
-            if rule.is_active(each.at_us, presence) and (each.is_fault or each.camera not in muted):
+            if rule.is_active(each.at_us, presence) and each.camera not in muted:
                 by_user[rule.user].append((rule, each))
         allowed: list[RuleMatch] = []
         for user_id, own in by_user.items():
@@ -325,7 +322,7 @@ class NotificationService:
                 allowed += await self.select_visible(user, own)
         if allowed:
             await self.inbox.add(tenant, allowed, region)
-            self.wake(tenant, _sending(region))
+            self.sender.wake(tenant, region)
 
     async def select_visible(
         self, user: Principal, matches: Sequence[RuleMatch]
@@ -372,7 +369,7 @@ def _belongs_to(rule: NotificationRule, search: str) -> bool:
 
 
 def fault_occurrences(events: Sequence[Event]) -> list[Occurrence]:
-    """Faults for `health` rules. These know of offline cameras from `HealthMonitor` already."""
+    """Faults for `health` rules. These know of offline cameras from Health."""
     return [
         Occurrence(kind=kind, camera=event.camera, at_us=event.start_us, event=event)
         for event in events

@@ -8,6 +8,7 @@ import base64
 import hmac
 import logging
 import re
+import ssl
 from collections.abc import AsyncIterator
 from dataclasses import asdict
 from urllib.parse import unquote, urlsplit
@@ -66,6 +67,7 @@ class PushSender:
         """By origin, with the time of signing."""
         self._not_before_us: dict[str, int] = {}
         """By endpoint, after an answer with `Retry-After`."""
+        self._tls: ssl.SSLContext | None = None
 
     @property
     def public_key(self) -> str:
@@ -147,9 +149,10 @@ class PushSender:
         try:
             url, headers, body = self.prepare(device, message)
             headers["accept-encoding"] = "identity"  # the limit counts bytes as they arrive
+            self._tls = self._tls or httpx2.create_ssl_context()  # it takes many milliseconds
             async with (
                 asyncio.timeout(_TIMEOUT_S),
-                await asyncio.to_thread(httpx2.AsyncClient, timeout=_TIMEOUT_S) as client,
+                httpx2.AsyncClient(timeout=_TIMEOUT_S, verify=self._tls) as client,
                 client.stream("POST", url, headers=headers, content=body) as answer,
             ):
                 if answer.status_code in (404, 410):

@@ -15,6 +15,7 @@ import hashlib
 import hmac
 import json
 import logging
+import ssl
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from typing import Self
@@ -166,12 +167,14 @@ async def map_http_errors(receiver: str, answer_s: float) -> AsyncIterator[None]
         raise OutputUnavailable(text) from None
 
 
-def open_client(answer_s: float = ANSWER_S, *, proxy: str = "") -> httpx2.AsyncClient:
-    """Create an HTTP client; the caller closes it."""
+def open_client(
+    answer_s: float = ANSWER_S, *, proxy: str = "", context: ssl.SSLContext | None = None
+) -> httpx2.AsyncClient:
+    """Create an HTTP client; the caller closes it. Without a `context` that takes milliseconds."""
     logging.getLogger("httpx2").setLevel(
         logging.WARNING
     )  # it logs complete addresses, which may be secret
-    context = create_client_context()
+    context = context or create_client_context()
     to_proxy = context if proxy.startswith("https:") else None
     return httpx2.AsyncClient(
         headers={"User-Agent": "kilocam"},

@@ -18,6 +18,7 @@ class DiskTimeout(OSError):
 def start_in_thread(work: Callable[[], T], name: str) -> "Future[T]":
     """Start a call. A hanging thread does not keep the process from ending."""
     future: Future[T] = Future()
+    future.set_running_or_notify_cancel()  # a waiter that gives up cannot cancel it
     threading.Thread(target=_work, args=(future, work), name=name, daemon=True).start()
     return future
 

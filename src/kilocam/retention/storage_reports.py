@@ -10,7 +10,7 @@ from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.database import SYSTEM, ControlDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet.documents import Document, DocumentStore
-from kilocam.fleet.reports import Report, ReportReader
+from kilocam.fleet.reports import Report
 from kilocam.retention.forecast import forecast_retention
 from kilocam.retention.rule_store import CameraRetention
 from kilocam.retention.store_reports import StoreReport
@@ -67,11 +67,6 @@ class FootageAge(Document):
     oldest_us: int
     until_us: int
     """When all footage there has expired, if the place never reports again."""
-
-
-async def is_short_of_space(reports: ReportReader[StorageReport]) -> bool:
-    """Whether footage goes, or will go, earlier than promised on any machine."""
-    return any(each.warning for each in await reports.current())
 
 
 async def forget_reports(documents: DocumentStore, machine: str) -> None:

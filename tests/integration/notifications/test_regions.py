@@ -146,8 +146,8 @@ async def test_only_the_faults_that_the_region_has_reach_the_central_server(link
     await north.report()
     [fault] = (await application.health.figures())["default", "north-gate"].faults
     assert fault.label == "covered"
-    present, _ = await application.notifications.health.check("default", T0)
-    assert [key for key in present if "north" in key] == ["no_analysis/north-yard"]
+    analysis = (await application.overview.report("default", ["analysis"])).findings
+    assert [each.camera for each in analysis if "north" in each.camera] == ["north-yard"]
 
 
 @pytest.mark.full

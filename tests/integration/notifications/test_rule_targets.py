@@ -4,8 +4,9 @@ from dataclasses import replace
 
 import pytest
 from bench.harness.clock import FakeClock
-from tests.fakes.whole_api import T0, S, ok, refused_field
+from tests.fakes.whole_api import GATE, T0, S, ok, refused_field
 from tests.integration.notifications.test_service import inbox, put_rule
+from tests.integration.roles.api.test_health_overview import DEAD, report, start_server
 
 from kilocam.accounts import user_id
 from kilocam.core import now_us, parse_time
@@ -75,6 +76,8 @@ async def test_new_administrator_hears_of_faults_until_the_rule_is_removed(api):
     ann, ben = await api.user("Ann", role="admin"), await api.user("Ben", role="viewer")
     clock = FakeClock(now_us())
     service = replace(api.application.notifications, clock=clock)
+    service.problems.read_report = start_server(api, clock).report
+    report(api, {GATE: DEAD})
     for _ in range(2):
         await service.check_health("default")
         clock.advance(40 * S)

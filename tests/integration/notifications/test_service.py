@@ -2,19 +2,15 @@
 
 import base64
 import json
-from dataclasses import replace
 from functools import partial
-from types import SimpleNamespace
 
 import pytest
-from bench.harness.clock import FakeClock
 from tests.fakes.push_receiver import push_receiver
-from tests.fakes.whole_api import GATE, T0, YARD, S, ok, refused_field
+from tests.fakes.whole_api import GATE, T0, YARD, ok, refused_field
 
 from kilocam.accounts import user_id
 from kilocam.core import format_time, now_us
 from kilocam.core.failures import LastingFailure, current_failures
-from kilocam.notifications import HealthMonitor
 
 pytestmark = pytest.mark.asyncio
 
@@ -145,32 +141,6 @@ async def test_unsuitable_receivers_are_refused_at_their_field(api, receiver):
     assert (await put_rule(ben, "door", services=[receiver.chat])).status_code == 403
     for url in ("nonsense", "syslog://", f"{receiver.chat}&%74emplate=notes.txt"):
         assert refused_field(await put_rule(ann, "door", services=[url])) == "services"
-
-
-async def test_lasting_fault_notifies_once_and_again_when_it_returns(api):
-    ann, clock = await api.user("Ann", role="viewer"), FakeClock(now_us())
-    ok(await put_rule(ann, "health", trigger="health", cameras=["gate"], quiet_s=0))
-    status = SimpleNamespace()
-
-    async def statuses():
-        return {GATE: status}
-
-    health = HealthMonitor(api.stores.fleet, api.stores.events, statuses)
-    service = replace(api.application.notifications, clock=clock, health=health)
-    expected = []
-    for status.state, status.reason, seconds, new in [
-        ("waiting", "refused", 20, []),
-        ("recording", "", 20, []),
-        ("waiting", "refused", 90, ["offline"]),
-        ("recording", "footage is in memory only: the disk is full", 40, ["disk"]),
-        ("waiting", "refused", 40, ["offline"]),
-        ("recording", "it sends no key frames", 200, ["no_analysis"]),
-    ]:
-        for _ in range(seconds // 10):
-            await service.check_health("default")
-            clock.advance(10 * S)
-        expected += new
-        assert [kind for (kind,) in await inbox(api, ann, "kind")] == sorted(expected)
 
 
 async def test_late_event_has_its_own_message_and_the_inbox_goes_with_its_user(api):

@@ -87,7 +87,8 @@ class RegionFollower:
         self._news = regions.share("read_news", _Wanted, _News, self._local_news, longest_s=60)
         self._lasting = regions.share("list_faults", Nothing, _Faults, self._local_faults)
         self._faults: dict[tuple[str, str], _Faults] = {}
-        service.health.unanalysed_at_regions = self._unanalysed
+        self.find_unanalysed: Callable[[str], Awaitable[Collection[str]]]
+        """Gives a tenant's cameras here that are not analysed; set it once Health exists."""
 
     async def run(self, tenants: Callable[[], Awaitable[Collection[str]]]) -> None:
         """Work until cancelled."""
@@ -158,7 +159,8 @@ class RegionFollower:
         """The lasting faults that the regions have last reported; they are only in memory."""
         return [fault for each in self._reported(tenant) for fault in each.lasting]
 
-    def _unanalysed(self, tenant: str) -> set[str]:
+    def unanalysed(self, tenant: str) -> set[str]:
+        """The cameras that the regions have last reported as not analysed."""
         return {camera for each in self._reported(tenant) for camera in each.unanalysed_cameras}
 
     def _reported(self, tenant: str) -> list[_Faults]:
@@ -212,7 +214,7 @@ class RegionFollower:
 
     async def _local_faults(self, caller: Caller, _given: Nothing) -> _Faults:
         lasting = await self._fault_store.lasting(caller.tenant)
-        unanalysed = await self._service.health.find_unanalysed(caller.tenant, now_us())
+        unanalysed = await self.find_unanalysed(caller.tenant)
         return _Faults(
             lasting=[each for each in lasting if caller.principal.sees(each.camera)],
             unanalysed_cameras=[*filter(caller.principal.sees, unanalysed)],

@@ -150,7 +150,7 @@ async def build_application(
     overview = health_operations(
         installation, stores, health, models=model_manager, efforts=server.efforts,
         model_report=lambda: read_model_status(installation.data.run, server.models),
-        notifications=notifications,
+        notifying=notifying,
     )  # fmt: skip
     subjects: Sequence[OperationGroup] = (
         *camera_operations(installation, stores, health, networks),

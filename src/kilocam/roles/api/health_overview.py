@@ -21,7 +21,6 @@ from kilocam.database.shard_health import shard_problem
 from kilocam.events.store.active_cameras import load_active_cameras
 from kilocam.fleet.reports import ReportReader
 from kilocam.installation.installation import Installation
-from kilocam.notifications import NotificationService
 from kilocam.notifications.problems.findings import (
     Audience,
     HealthFinding,
@@ -31,6 +30,7 @@ from kilocam.outputs.stored_outputs import StoredOutput
 from kilocam.retention.storage_reports import StorageReport
 from kilocam.retention.store_reports import StoreReport
 from kilocam.roles.api.machine_admin import MachineAdmin
+from kilocam.roles.api.notifying import Notifying
 from kilocam.roles.api.stores import ApiStores
 from kilocam.supervisor.status import read_failures, read_readiness
 
@@ -43,7 +43,7 @@ def health_operations(
     models: ModelSource,
     model_report: Callable[[], Awaitable[str | None]],
     efforts: EffortReports | None = None,
-    notifications: NotificationService | None = None,
+    notifying: Notifying | None = None,
     clock: Clock | None = None,
 ) -> HealthOperations:
     """The operation behind the page Health; `statuses` must have the cameras' faults."""
@@ -71,9 +71,13 @@ def health_operations(
     efforts_of = partial(list_efforts, statuses, efforts or EffortReports(clock))
     overview = HealthOperations(
         checks, failures, fleet, system.storage, clock, efforts=efforts_of,
-        is_checker=notifications.checks_health if notifications else None,
+        is_checker=notifying.service.checks_health if notifying else None,
     )  # fmt: skip
     overview.add(site_check(stores.regions, overview.health))
+    if notifying:
+        notifying.service.problems.read_report = overview.report
+        notifying.follower.find_unanalysed = cameras.find_unanalysed
+        cameras.unanalysed_at_regions = notifying.follower.unanalysed
     return overview
 
 

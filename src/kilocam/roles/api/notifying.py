@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import partial
 
 from kilocam.alerts.past import PastMatcher
 from kilocam.api import Catalogue
@@ -28,22 +27,19 @@ from kilocam.fleet import (
 )
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.installation import Installation
-from kilocam.machines import MachinesUnavailable
 from kilocam.notifications import (
-    HealthMonitor,
     Inbox,
     NotificationSender,
     NotificationService,
     PushSender,
 )
 from kilocam.notifications.apprise_services import ServiceSender
+from kilocam.notifications.delivery.receivers import share_calls
+from kilocam.notifications.problems.notifier import ProblemNotifier
 from kilocam.notifications.stored_rules import StoredRules
-from kilocam.retention.storage_reports import StorageReport, is_short_of_space
 from kilocam.roles.api.camera_health import CameraHealthMonitor
-from kilocam.roles.api.machine_admin import MachineAdmin
 from kilocam.roles.api.operation_groups import (
     OperationGroup,
-    report_reader,
 )
 from kilocam.roles.api.stores import ApiStores
 
@@ -67,7 +63,7 @@ def build_notifying(
     actions = RuleActions(
         catalogue=catalogue, documents=documents, cipher=AddressCipher(installation.keyring),
         networks=networks, audit_log=stores.audit_log, translator=ProblemTranslator(PROBLEMS),
-        event=notified.event,
+        event=share_calls(notified.event),
     )  # fmt: skip
     notifications = _notification_service(installation, stores, networks, notified, actions)
     stores.users.on_administrator = notifications.add_fault_rule
@@ -106,33 +102,21 @@ def _notification_service(
     settings, keyring = installation.settings, installation.keyring
     documents, inbox = stores.fleet.documents, Inbox(stores.database)
     sender = NotificationSender(
-        documents=documents, users=stores.users, inbox=inbox,
-        picture=notified.picture, event=notified.event, actions=actions.receivers,
+        database=stores.database, documents=documents, users=stores.users, inbox=inbox,
+        picture=share_calls(notified.picture), event=actions.event, actions=actions.receivers,
         push=PushSender(keyring, settings.push), cipher=AddressCipher(keyring),
         services=ServiceSender(networks.service_rule),
         public_url=settings.http.public_url,
     )  # fmt: skip
     lock = ExclusiveLock(installation.database_url, installation.database_secrets, "health checks")
     hits = RuleHitStore(stores.database, load_camera_rules)
+    rules = StoredRules(stores.database, stores.searches)
     return NotificationService(
         documents=documents, users=stores.users, events=stores.events, searches=stores.searches,
-        feed=stores.feed, stored_rules=StoredRules(stores.database, stores.searches),
+        feed=stores.feed, stored_rules=rules,
         past=PastMatcher(stores.searches.matcher, stores.events, hits),
-        health=HealthMonitor(
-            stores.fleet, stores.events, stores.statuses.figures,
-            partial(is_short_of_space, report_reader(StorageReport, installation, stores)),
-            partial(_away_machines, MachineAdmin(installation, documents)),
-        ),
+        problems=ProblemNotifier(stores.database, stores.users, rules, sender.wake),
         inbox=inbox, sender=sender, visible=visible, shows_picture=shows_picture,
         language=settings.site.language,
         health_lock=lock if installation.has_api_peers else None,
     )  # fmt: skip
-
-
-async def _away_machines(machines: MachineAdmin) -> list[str]:
-    """The machines that are away, except drained ones: an administrator has planned that."""
-    try:
-        states = await machines.states()
-    except MachinesUnavailable:
-        return []
-    return [each.name for each in states.machines if each.state == "away" and not each.is_drained]

@@ -15,6 +15,7 @@ from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import InvalidField, Role, hash_secret
 from kilocam.notifications import NotificationSender, PushDevice
+from kilocam.notifications.problems.names import problem_of
 
 _MAX_DEVICES = 20
 
@@ -34,12 +35,15 @@ class NotificationOut(ApiModel):
     kind: Annotated[
         str,
         Field(
-            description="`event`, `search`, `retention`, `machine_away`, or a fault that a rule "
-            "can name."
+            description="`event`, `search`, `retention`, `machine_away`, a fault that a rule "
+            "can name, or another kind of problem. At the end of a problem, `_over` is appended."
         ),
     ]
     camera: str
-    label: Annotated[str, Field(description="Class of the event, or name of the machine.")]
+    label: Annotated[str, Field(description="Class of the event, or subject of the problem.")]
+    problem_kind: Annotated[str, Field(description="As in `get_health`; empty for an event.")]
+    is_over: Annotated[bool, Field(description="It tells that the problem has ended.")]
+    cause: Annotated[str, Field(description="As in `get_health`.")]
     event_id: str
     at: str
     count: int
@@ -148,7 +152,8 @@ class InboxOperations:
                 id=each.id, rule_name=each.rule_name, kind=each.kind, camera=each.camera,
                 label=each.subject, event_id=each.event, at=format_time(each.at_us),
                 count=each.count, acknowledged=each.acknowledged, problem=each.problem,
-                not_checked=each.not_checked,
+                not_checked=each.not_checked, cause=each.detail.get("cause", ""),
+                problem_kind=problem_of(each.kind)[0], is_over=problem_of(each.kind)[1],
             )
             for each in (await self._events.with_labels(caller, page) if self._events else page)
         ]  # fmt: skip

@@ -6,10 +6,11 @@ run with the present permissions of the rule's user.
 
 import json
 import socket
+import ssl
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
+from functools import cached_property, partial
 from typing import Annotated
 
 from pydantic import BaseModel, Field
@@ -21,6 +22,7 @@ from kilocam.api.tenant_reach import NetworkGuard
 from kilocam.core import KilocamError, format_time, now_us, parse_timed_id
 from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.network.network_rule import AddressClosed
+from kilocam.core.network.outgoing import create_client_context
 from kilocam.core.units import SECOND_US
 from kilocam.events import Event
 from kilocam.events.public_event import event_out
@@ -36,7 +38,9 @@ from kilocam.fleet import (
     Role,
 )
 from kilocam.notifications import Notification, NotificationRule
-from kilocam.notifications.message import NotificationMessage, Receiver
+from kilocam.notifications.delivery.receivers import Receiver
+from kilocam.notifications.message import NotificationMessage
+from kilocam.notifications.problems.names import problem_of
 from kilocam.notifications.rules import PresetTurn
 from kilocam.outputs.errors import OutputError
 from kilocam.outputs.webhook import open_client, post_json, webhook_host
@@ -86,7 +90,7 @@ class _LastTurn(Document):
         return notification.at_us >= self.at_us and start_us <= self.at_us + _TURN_US
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, kw_only=True)
 class RuleActions:
     """Checks actions when a rule is saved, and runs them; `event` is as a user may see it."""
 
@@ -146,35 +150,45 @@ class RuleActions:
     def receivers(
         self, user: Principal, rule: NotificationRule, notification: Notification
     ) -> dict[str, Receiver]:
-        """The actions of a rule by id; each returns its problem, or an empty text."""
+        """The actions of a rule by id. The end of a problem turns no camera."""
         caller, found = self._caller(user), dict[str, Receiver]()
         if rule.webhook:
-            found["webhook"] = partial(self._call_webhook, caller, rule, notification)
-        if turn := rule.turn:
-            found["turn"] = lambda _tenant, _message: self._turn(caller, rule, turn, notification)
+            url = ""
+            with suppress(DecryptionFailed):
+                url = self.cipher.unseal(rule.webhook, _context(user.tenant))
+            call = partial(self._call_webhook, caller, rule, notification, url)
+            found["webhook"] = Receiver(f"webhook at {rule.webhook_host}", url, call)
+        if (turn := rule.turn) and not problem_of(notification.kind)[1]:
+            name = f"camera {turn.camera}"
+            found["turn"] = Receiver(
+                name, name, lambda _: self._turn(caller, rule, turn, notification)
+            )
         return found
 
+    @cached_property
+    def _tls(self) -> ssl.SSLContext:
+        return create_client_context()
+
     async def _call_webhook(
-        self, caller: Caller, rule: NotificationRule, notification: Notification, tenant: str,
+        self, caller: Caller, rule: NotificationRule, notification: Notification, url: str,
         message: NotificationMessage,
     ) -> str:  # fmt: skip
-        shown = f"webhook at {rule.webhook_host}"
+        shown, tenant = f"webhook at {rule.webhook_host}", caller.tenant
         if caller.principal.role is not Role.ADMIN:
             return f"{shown} was not called: this needs the role admin"
+        if not url:
+            return f"{shown}: the key of its address is lost: enter the address again"
         event = None
         if notification.event:
             with suppress(KilocamError):  # a call without details is better than none
                 event = await self.event(caller.principal, notification.camera, notification.event)
         limit = None if tenant == DEFAULT_TENANT else partial(self.networks.service_address, tenant)
         try:
-            url = self.cipher.unseal(rule.webhook, _context(tenant))
-            async with open_client(_ANSWER_S) as client:
+            async with open_client(_ANSWER_S, context=self._tls) as client:
                 body = _webhook_body(notification, message, event)
                 await post_json(client, url, body, {}, answer_s=_ANSWER_S, open_address=limit)
         except OutputError as error:
             return str(error)
-        except DecryptionFailed:
-            return f"{shown}: the key of its address is lost: enter the address again"
         except OSError as error:
             return f"{shown}: {error}"
         caller.audit("rule_called_webhook", detail=f"name={json.dumps(rule.name)}")
@@ -215,9 +229,12 @@ def _context(tenant: str) -> str:
 
 
 def _webhook_body(sent: Notification, message: NotificationMessage, event: Event | None) -> bytes:
+    kind, is_over = problem_of(sent.kind)
+    subject = "" if sent.camera else sent.label
     return json.dumps({
         "schema": "kilocam.notification", "version": 1, "id": message.tag, "rule": sent.rule,
         "title": message.title, "text": message.body, "kind": sent.kind, "camera": sent.camera,
         "at": format_time(sent.at_us),
         "event": event_out(event).model_dump(mode="json", by_alias=True) if event else None,
+        "problem": {"kind": kind, "subject": subject, "is_over": is_over} if kind else None,
     }).encode()  # fmt: skip

@@ -1,7 +1,7 @@
 """The checks of a tenant's cameras, of their analysis, and of its database."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Collection, Iterator
 from dataclasses import replace
 from functools import partial
 
@@ -28,6 +28,8 @@ from kilocam.notifications.problems.findings import (
 _FRESH_US = 2 * SECOND_US
 _DATABASE_S = 4.0
 _NOT_ANALYSED_US = 5 * MINUTE_US
+_REGION_REPORTS_US = 2 * MINUTE_US
+"""A region reports a camera after so long without analysis. The central server waits the rest."""
 _MIN_SKIPPED = 30
 """A minute of windows. A restart skips fewer."""
 _NEEDLESS = ("quiet", "camera")
@@ -38,7 +40,11 @@ _UNREPORTED = HealthFinding(
 
 
 class CameraChecks:
-    """`is_analysis_off` tells whether the installation runs without an analyst on purpose."""
+    """`is_analysis_off` tells whether the installation runs without an analyst on purpose.
+
+    Attributes:
+        unanalysed_at_regions: what the regions of a tenant have answered to `find_unanalysed`.
+    """
 
     def __init__(
         self,
@@ -48,6 +54,7 @@ class CameraChecks:
         is_analysis_off: Callable[[], Awaitable[bool]],
         clock: Clock,
     ) -> None:
+        self.unanalysed_at_regions: Callable[[str], Collection[str]] = lambda _: ()
         self._fleet = fleet
         self._statuses = statuses
         self._events = events
@@ -96,10 +103,22 @@ class CameraChecks:
                 found += _faults(camera, status)
         return found
 
+    async def find_unanalysed(self, tenant: str) -> list[str]:
+        """The cameras that this server reports as not analysed, if it is a region."""
+        found = await self._check_own_analysis(tenant, _REGION_REPORTS_US)
+        return [each.camera for each in found if each.kind in ("not_analysed", UNCHECKED)]
+
     async def _check_analysis(self, tenant: str) -> list[HealthFinding]:
+        rest_us = _NOT_ANALYSED_US - _REGION_REPORTS_US
+        return await self._check_own_analysis(tenant, _NOT_ANALYSED_US) + [
+            HealthFinding(kind="not_analysed", camera=camera, usual_for_us=rest_us)
+            for camera in sorted(self.unanalysed_at_regions(tenant))
+        ]
+
+    async def _check_own_analysis(self, tenant: str, within_us: int) -> list[HealthFinding]:
         if await self._is_analysis_off():
             return [HealthFinding(kind=OFF)]
-        recent_us = self._clock.wall_us() - _NOT_ANALYSED_US
+        recent_us = self._clock.wall_us() - within_us
         counts = {e.camera: e for e in await self._events.window_counts(tenant, since_us=recent_us)}
         found = []
         for key, status in (await self._statuses.figures()).items():

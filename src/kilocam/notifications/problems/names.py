@@ -1,0 +1,28 @@
+"""The names that rules and notifications have for the kinds of problems."""
+
+from kilocam.core.failures import TASK_FAILING
+from kilocam.core.problem_kinds import PROBLEM_KINDS
+
+_RELEASED = {"not_stored": "disk", "not_analysed": "no_analysis", "short_of_space": "retention"}
+"""Clients know these problems by another `kind` of notification."""
+_BY_RELEASED = {name: kind for kind, name in _RELEASED.items()}
+_OVER = "_over"
+KINDS_OF_FAULTS = {
+    "offline": ("offline", "machine_away"),
+    "disk": ("not_stored", "short_of_space"),
+    "no_analysis": ("not_analysed",),
+}
+"""What the `faults` of a rule stand for."""
+
+
+def notification_kind(problem: str, *, is_over: bool = False) -> str:
+    """A machine of a later version may report a problem for which there are no words here."""
+    known = problem if problem in PROBLEM_KINDS else TASK_FAILING
+    return _RELEASED.get(known, known) + _OVER * is_over
+
+
+def problem_of(kind: str) -> tuple[str, bool]:
+    """The problem behind a `kind` of notification, and whether it is over; empty for an event."""
+    name = kind.removesuffix(_OVER)
+    problem = _BY_RELEASED.get(name, name)
+    return (problem, name != kind) if problem in PROBLEM_KINDS else ("", False)

@@ -1,0 +1,40 @@
+-- name: hold_problems
+-- API servers tell of a tenant's problems one after the other.
+select pg_advisory_xact_lock(hashtext('notified problems'), hashtext($1));
+
+-- name: told
+-- What the rules have told.
+select rule, key, told from notified where tenant = $1 and is_fault;
+
+-- name: count_events
+-- Those fault events that a rule has not counted before.
+insert into notified (tenant, rule, key, is_fault) select $1, $2, unnest($3::text[]), false
+on conflict do nothing returning key;
+
+-- name: remember
+-- Store what a rule has told, by key.
+insert into notified (tenant, rule, key, is_fault, told)
+select $1, $2, key, true, value from jsonb_each($3)
+on conflict (tenant, rule, key) do update set told = excluded.told;
+
+-- name: forget
+-- Delete the rows of other rules than these, and those of problems that ended before a time.
+delete from notified where tenant = $1 and is_fault and (
+  rule <> all($2::text[]) or (told->'is_over')::boolean and (told->'at_us')::bigint < $3
+);
+
+-- name: tell
+-- Count problems in a recent notification of their kind, or else add one. A notification of the
+-- opposite kind ends a group, so that the last message of a problem is always true.
+with joined as (
+  update notification set count = count + $7, last = greatest(last, $8)
+  where tenant = $1 and kind = $3 and id = (
+    select max(id) from notification
+    where tenant = $1 and rule = $2 and kind in ($3, $4) and (not $5 or camera = $6)
+      and last > $9 and at > $8::timestamptz - interval '15 minutes'
+  )
+  returning id
+)
+insert into notification (tenant, rule, kind, camera, count, at, last, owner, rule_name, label,
+  event, detail)
+select $1, $2, $3, $6, $7, $8, $8, $10, $11, $12, $13, $14 where not exists (select from joined);
