@@ -106,3 +106,17 @@ def test_rule_and_saved_search_notify_once(region, horse):
     for rule in ({"classes": ["horse"]}, {"trigger": "search", "search": "red horse"}):
         given = {"rule": {"name": "trial", **rule}}
         assert whole(region.user.post("/v1/notification-previews", json=given))["messages"] == 1
+
+
+@pytest.mark.parametrize("older", ["north"], indirect=True)
+def test_older_region_checks_a_whole_condition_or_nothing(region):
+    user, rules = (
+        region.user,
+        {"red": {"colours": ["red"]}, "no-dog": {"excluded_classes": ["dog"]}},
+    )
+    for name, rule in rules.items():
+        given = {"name": name, "classes": ["sheep"], **rule}
+        saved = ok(user.put(f"/v1/notification-rules/{name}", json=given))
+        assert saved["outdated_regions"] == ([] if name == "red" else ["north"])
+    wait_until(lambda: region.see("sheep") and region.inbox("red"), 120, "a notification")
+    assert region.inbox("no-dog") == []

@@ -166,6 +166,12 @@ class SavedSearchStore:
             raise _name_taken(search.name)
         return replace(search, created_us=self._clock.wall_us()), True
 
+    async def change(self, tenant: str, search: SavedSearch) -> None:
+        """Give the search with this name another condition; its alerts stay."""
+        key = search_key(self._origin, search.name)
+        async with self._for(tenant) as transaction:
+            await transaction.execute(_SQL["change"], tenant, key, *search_columns(search))
+
     async def replace_all(self, tenant: str, wanted: Sequence[SavedSearch]) -> None:
         """Have exactly these searches; those that stay the same keep their alerts."""
         present = set(await self.list_searches(tenant))

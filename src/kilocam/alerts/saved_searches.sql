@@ -5,6 +5,13 @@ insert into saved_search (tenant, name, query, cameras, labels, words, phrases, 
 values ($1, $2, $3, $4, $5, $6, $7, $8, true, $9, $10, $11, $12, $13, $14)
 on conflict (tenant, name) do nothing returning true;
 
+-- name: change
+-- Like `save`, for a search that exists; rows may be inserted and deleted, but not updated.
+with old as (delete from saved_search where tenant = $1 and name = $2 returning created, since)
+insert into saved_search (tenant, name, query, cameras, labels, words, phrases, zones, has_checked_words,
+  plate_keys, hours, timezone, min_seconds, description, condition, created, since)
+select $1, $2, $3, $4, $5, $6, $7, $8, true, $9, $10, $11, $12, $13, $14, created, since from old;
+
 -- name: can_find
 -- Whether some of these words are not too common for full-text search.
 select numnode(websearch_to_tsquery('english', $1)) > 0;

@@ -365,6 +365,7 @@ class NotificationRuleOut(TypedDict):
     turn: NotRequired[PresetTurn | None]
     last_fired: str | None
     obstacle: Literal["no_camera", "no_zone", "other_objects", "no_search"] | None
+    outdated_regions: NotRequired[list[str]]
 
 
 class NotificationRuleList(TypedDict):

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 
 from kilocam.accounts import UserDirectory
+from kilocam.alerts.condition import Condition
 from kilocam.alerts.match import Watches
 from kilocam.alerts.matcher import Matcher
 from kilocam.alerts.past import PastMatcher
@@ -276,14 +277,13 @@ class NotificationService:
         await self.problems.check(tenant, self.clock.wall_us(), self.checks_health)
 
     async def apply(self, tenant: str, found: Sequence[Occurrence], region: str = "") -> None:
-        """Give faults, alerts, and the events that an older region sends to the rules for them."""
+        """Give faults and the alerts of saved searches to the rules for them."""
         if not found:
             return
         oldest_us = self.clock.wall_us() - _MAX_AGE_US
         await self.problems.add_faults(tenant, [e for e in found if e.at_us > oldest_us])
         rules, cameras = await self.rules(tenant), self.users.cameras(tenant)
-        events = [each.event for each in found if each.event and each.kind == "event"]
-        matches = await self._match(tenant, rules, events)
+        matches: list[RuleMatch] = []
         for each in found:
             groups = cameras[each.camera].groups if each.camera in cameras else ()
             for rule in (watch.condition for watch in rules.at(each.camera, groups)):
@@ -335,7 +335,7 @@ class NotificationService:
             (rule, each)
             for rule, each in matches
             if user.sees(each.camera)
-            and (not each.event or _may_know(rule, each.event, shown.get(_view_key(each.event))))
+            and (not each.event or may_know(rule, each.event, shown.get(_view_key(each.event))))
             and (
                 each.checked_box is None
                 or await self.shows_picture(user, each.camera, each.checked_box)
@@ -347,7 +347,7 @@ def _view_key(event: Event) -> tuple[str, str]:
     return event.id, event.plate_match
 
 
-def _may_know(rule: NotificationRule, event: Event, shown: Event | None) -> bool:
+def may_know(rule: Condition, event: Event, shown: Event | None) -> bool:
     """A match must not tell a user a plate or a caption that is hidden in the user's view."""
     if shown is None or not rule.accepts_plate(shown):
         return False

@@ -1,6 +1,6 @@
 """Follows each region for the notification rules, the alerts and the faults of this server.
 
-A region sends the occurrences that some rule may ask for. This server applies its rules to them in
+A region sends what fits the conditions. This server applies permissions and lists of plates in
 memory, stores references, and only then moves its cursor. A repeated step adds nothing.
 """
 
@@ -10,40 +10,33 @@ import re
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import replace
 from functools import partial
-from itertools import filterfalse
-from typing import Annotated
+from itertools import chain, filterfalse
 
-from pydantic import BaseModel, Field
+from pydantic import BaseModel
 
-from kilocam.alerts.checks import is_parked
-from kilocam.alerts.match import Watch
 from kilocam.alerts.types import Alert
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Nothing
-from kilocam.api.regions.alerts import AlertNumber, visible_alerts
-from kilocam.api.regions.search_copies import SearchCopies
+from kilocam.api.regions.alert_news import News, Position
+from kilocam.api.regions.condition_plans import RULE_PREFIX, RegionPlan
+from kilocam.api.regions.sent_conditions import RegionConditions
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import RetryDelay, now_us
 from kilocam.core.errors import skip_partial_outage
+from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.types.reported_status import CameraFault
-from kilocam.core.units import DAY_US, HOUR_US
-from kilocam.events import CameraFaultStore, ChangeCursor
+from kilocam.core.units import DAY_US
+from kilocam.events import CameraFaultStore
 from kilocam.fleet import Document, Principal, Role
-from kilocam.notifications import NotificationRule, NotificationService, Occurrence, RuleConditions
-from kilocam.notifications.rules import alert_occurrence, match_occurrence
-from kilocam.notifications.service import fault_occurrences
+from kilocam.notifications import NotificationService, Occurrence
+from kilocam.notifications.rules import alert_occurrence
 
-_BATCH = 500
 _NEWS_S, _FAULTS_S, _REGIONS_S = 1.0, 5.0, 5.0
 _EVENT_ID = re.compile(r"[0-9a-f-]{36}")
+_SHORT_TEXT = re.compile(r"[^\x00]{0,1000}")
 _log = logging.getLogger(__name__)
-
-
-class _Position(BaseModel):
-    events: Annotated[str, Field(pattern=r"^[0-9a-f-]{0,60}$")] = ""
-    alerts: AlertNumber = 0
 
 
 class _RegionCursor(Document):
@@ -51,20 +44,7 @@ class _RegionCursor(Document):
 
     KIND = "region cursor"
 
-    after: _Position = _Position()
-
-
-class _Wanted(BaseModel):
-    after: _Position
-    conditions: Annotated[list[RuleConditions], Field(max_length=500)]
-
-
-class _News(BaseModel):
-    occurrences: Annotated[list[Occurrence], Field(max_length=3 * _BATCH)]
-    alerts: Annotated[list[Alert], Field(max_length=_BATCH)]
-    after: _Position
-    has_more: bool
-    searches_hash: str
+    after: Position = Position()
 
 
 class _Faults(BaseModel):
@@ -77,14 +57,13 @@ class RegionFollower:
 
     def __init__(
         self, service: NotificationService, faults: CameraFaultStore, cameras: CameraLookup,
-        regions: Regions,
+        regions: Regions, conditions: RegionConditions,
     ) -> None:  # fmt: skip
         self._service = service
         self._fault_store = faults
         self._cameras = cameras
         self._regions = regions
-        self._copies = SearchCopies(service.searches, regions)
-        self._news = regions.share("read_news", _Wanted, _News, self._local_news, longest_s=60)
+        self._conditions = conditions
         self._lasting = regions.share("list_faults", Nothing, _Faults, self._local_faults)
         self._faults: dict[tuple[str, str], _Faults] = {}
         self.find_unanalysed: Callable[[str], Awaitable[Collection[str]]]
@@ -124,27 +103,56 @@ class RegionFollower:
         if service.health_lock is not None and not service.health_lock.is_held:
             return
         while site := (await self._sites(tenant)).get(region):
-            caller, rules = (
-                _server(tenant),
-                [e.condition for e in (await service.rules(tenant)).all],
+            caller, cursor = (
+                server_caller(tenant),
+                await documents.get_or(tenant, _RegionCursor(id=region)),
             )
-            cursor = await documents.get_or(tenant, _RegionCursor(id=region))
-            wanted = _Wanted(after=cursor.after, conditions=_conditions(rules, site))
-            news = await self._news.at(caller, site, wanted)
-            alerts = [each for each in news.alerts if _is_valid(alert_occurrence(each), site)]
-            found = [each for each in news.occurrences if _is_valid(each, site)]
-            await service.searches.add_references(tenant, alerts)
-            await service.apply(tenant, [*found, *map(alert_occurrence, alerts)], region)
+            plan = await self._conditions.plan(caller, site)
+            _report_unchecked(site, plan)
+            news = await self._conditions.read_news(caller, site, plan, cursor.after)
+            await self._deliver(site, news)
             if news.after != cursor.after:
                 await documents.put(tenant, cursor.replace(after=news.after))
-            await self._copies.update(caller, site, news.searches_hash)
             if not news.has_more:
                 return
+
+    async def _deliver(self, site: LinkedSite, news: News) -> None:
+        service, tenant = self._service, site.tenant
+        rules = (await service.rules(tenant)).by_name
+        matches = [
+            (rules[id_].condition, each.occurrence)
+            for each in news.matches
+            if each.occurrence.kind == "event" and _is_valid(each.occurrence, site)
+            for id_ in each.rules
+            if id_ in rules
+        ]
+        await service.deliver(tenant, matches, site.name)
+        alerts = [each for each in news.alerts if _is_valid(alert_occurrence(each), site)]
+        of_rules = [
+            replace(each, search=each.search.removeprefix(RULE_PREFIX))
+            for each in alerts
+            if each.search.startswith(RULE_PREFIX)
+        ]
+        await service.deliver_checked(tenant, of_rules, site.name)
+        alerts = await self._with_listed_plates(tenant, alerts)
+        await service.searches.add_references(tenant, alerts)
+        faults = [each for each in news.faults if each.is_fault and _is_valid(each, site)]
+        await service.apply(tenant, [*faults, *map(alert_occurrence, alerts)], site.name)
+
+    async def _with_listed_plates(self, tenant: str, alerts: Sequence[Alert]) -> list[Alert]:
+        """The alerts of present searches whose plate fits the lists of this server."""
+        searches = await self._service.searches.list_searches(tenant) if alerts else ()
+        conditions = {each.name: each.condition for each in searches}
+        return [
+            each
+            for each in await self._cameras.redact_results(server_caller(tenant), alerts)
+            if each.search in conditions and conditions[each.search].accepts_plate(each.event)
+        ]
 
     async def read_faults(self, tenant: str, region: str) -> None:
         """Ask a region what is wrong with its cameras now."""
         if site := (await self._sites(tenant)).get(region):
-            found = await self._lasting.at(_server(tenant), site, Nothing())
+            found = await self._lasting.at(server_caller(tenant), site, Nothing())
             lasting = [
                 replace(each, of_site=True)
                 for each in found.lasting
@@ -167,50 +175,8 @@ class RegionFollower:
         return [faults for (owner, _), faults in self._faults.items() if owner == tenant]
 
     async def _sites(self, tenant: str) -> dict[str, LinkedSite]:
-        sites = await self._regions.concerned(_server(tenant))
+        sites = await self._regions.concerned(server_caller(tenant))
         return {each.name: each for each in sites if each.allow != "none"}
-
-    async def _local_news(self, caller: Caller, given: _Wanted) -> _News:
-        service, tenant, copies = self._service, caller.tenant, self._service.searches.of_central
-        # The cursor may be ahead, if this region was restored or installed again.
-        after = await service.events.latest_cursor(tenant)
-        if given.after.events:
-            after = min(after, ChangeCursor.parse(given.after.events))
-        alerts, last_alert = await self._alerts_after(tenant, given.after.alerts)
-        events = await service.events.changes(tenant, after, limit=_BATCH)
-        visible = await self._cameras.redact_events(caller, events)
-        watches = [
-            Watch(name=e.name, condition=e) for e in given.conditions if e.trigger == "event"
-        ]
-        matches = await service.matcher.match(tenant, watches, visible, from_us=now_us() - DAY_US)
-        # The central server matches them again, and cannot know when a parked thing has moved.
-        moved = {
-            e.event.id: replace(e, event=replace(e.event, still=False, end_us=e.at_us))
-            if is_parked(e.event)
-            else e
-            for e in matches
-        }
-        faults = [
-            e for e in fault_occurrences(visible) if any(c.wants_fault(e) for c in given.conditions)
-        ]
-        return _News(
-            occurrences=[*map(match_occurrence, moved.values()), *faults],
-            alerts=list(await visible_alerts(copies, self._cameras, caller, alerts)),
-            after=_Position(events=str(events[-1].changed if events else after), alerts=last_alert),
-            has_more=_BATCH in (len(events), len(alerts)),
-            searches_hash=await self._copies.present_hash(tenant),
-        )
-
-    async def _alerts_after(self, tenant: str, after: int) -> tuple[Sequence[Alert], int]:
-        copies = self._service.searches.of_central
-        _, newest = await copies.alerts(tenant, limit=1)
-        if newest == after:
-            return (), after
-        if newest > after:
-            return await copies.alerts(tenant, after, limit=_BATCH)
-        # A search was removed, or a restore has set the numbers back. Repeats do no harm.
-        alerts, newest = await copies.alerts(tenant, limit=_BATCH)
-        return [each for each in alerts if each.at_us > now_us() - HOUR_US], newest
 
     async def _local_faults(self, caller: Caller, _given: Nothing) -> _Faults:
         lasting = await self._fault_store.lasting(caller.tenant)
@@ -221,7 +187,7 @@ class RegionFollower:
         )
 
 
-def _server(tenant: str) -> Caller:
+def server_caller(tenant: str) -> Caller:
     """This server itself. It sees as much of a region as any of its users may."""
     principal = Principal(
         tenant=tenant, role=Role.OPERATOR, subject="server/notifications", name="Notifications"
@@ -229,18 +195,11 @@ def _server(tenant: str) -> Caller:
     return Caller(tenant=tenant, principal=principal)
 
 
-def _conditions(rules: Sequence[NotificationRule], site: LinkedSite) -> list[RuleConditions]:
-    """What the rules ask for, without their users, places and times."""
-    kinds = {
-        (each.trigger, each.classes, each.zones, each.faults)
-        for each in rules
-        if each.groups or not each.cameras or not site.cameras.isdisjoint(each.cameras)
-    }
-    return [
-        RuleConditions(name=trigger, trigger=trigger, classes=classes, zones=zones, faults=faults)
-        for trigger, classes, zones, faults in kinds
-        if trigger != "search"
-    ]
+def _report_unchecked(site: LinkedSite, plan: RegionPlan) -> None:
+    if titles := sorted(plan.unchecked.values()):
+        subject = f"checking alerts in region {site.name}"
+        failure = LastingFailure(TASK_FAILING, "sites", subject, tenant=site.tenant, after_s=0)
+        failure.report(f"upgrade it: it cannot check {', '.join(titles)}", valid_s=_REGIONS_S)
 
 
 def _is_valid(found: Occurrence, site: LinkedSite) -> bool:
@@ -250,6 +209,7 @@ def _is_valid(found: Occurrence, site: LinkedSite) -> bool:
         and found.event.camera == found.camera in site.cameras
         and found.kind in ("event", "search", *FAULT_LABELS)
         and found.at_us < now_us() + DAY_US
+        and all(map(_SHORT_TEXT.fullmatch, (found.match_key, *chain(*found.detail.items()))))
         and bool(_EVENT_ID.fullmatch(found.event.id))
     )
 

@@ -141,7 +141,7 @@ async def build_application(
         model_manager.require(VISION_MODEL)
     on_events, judge = await event_operations(
         installation, stores, services, server, stack, notifications=notifications, health=health,
-        exports=exports,
+        conditions=notifying.conditions, exports=exports,
     )  # fmt: skip
     alerts = AlertChecker(
         queue=CheckQueue(stores.database), searches=stores.searches, events=stores.events,

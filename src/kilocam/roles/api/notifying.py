@@ -13,6 +13,7 @@ from kilocam.api.operations.alerts.rule_actions import RuleActions
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.regions.notification_feed import RegionFollower
 from kilocam.api.regions.notified_events import NotifiedEvents
+from kilocam.api.regions.sent_conditions import RegionConditions
 from kilocam.core.types.geometry import Box
 from kilocam.database.exclusive_work import ExclusiveLock
 from kilocam.events import (
@@ -50,6 +51,7 @@ class Notifying:
 
     service: NotificationService
     follower: RegionFollower
+    conditions: RegionConditions
     health: CameraHealthMonitor
     operations: Sequence[OperationGroup]
 
@@ -68,7 +70,8 @@ def build_notifying(
     notifications = _notification_service(installation, stores, networks, notified, actions)
     stores.users.on_administrator = notifications.add_fault_rule
     faults = CameraFaultStore(stores.database)
-    follower = RegionFollower(notifications, faults, stores.cameras, stores.regions)
+    conditions = RegionConditions(notifications, stores.cameras, stores.regions)
+    follower = RegionFollower(notifications, faults, stores.cameras, stores.regions, conditions)
     health = CameraHealthMonitor(
         stores.database, stores.statuses, tenants=stores.fleet.tenant_ids,
         footage=stores.playback.footage, is_checker=notifications.checks_health,
@@ -77,10 +80,11 @@ def build_notifying(
     operations: Sequence[OperationGroup] = (
         NotificationRuleOperations(
             notifications, stores.fleet.rules, stores.cameras, stores.regions, actions=actions,
+            conditions=conditions,
         ),
         InboxOperations(notifications.sender, notified),
     )  # fmt: skip
-    return Notifying(notifications, follower, health, operations)
+    return Notifying(notifications, follower, conditions, health, operations)
 
 
 def _notification_service(

@@ -53,6 +53,7 @@ from kilocam.api.operations.system.privacy import PrivacyOperations
 from kilocam.api.operations.system.time_zone import TimeZoneOperations
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.regions.questions.queries import SharedQueries
+from kilocam.api.regions.sent_conditions import RegionConditions
 from kilocam.api.regions.zones import AllZones
 from kilocam.camera_setup.discovery import discover_cameras, own_networks
 from kilocam.core import SystemClock
@@ -143,6 +144,7 @@ async def event_operations(
     stack: AsyncExitStack,
     *,
     notifications: NotificationService,
+    conditions: RegionConditions,
     health: CameraHealthMonitor,
     exports: ExportOperations,
 ) -> tuple[Sequence[OperationGroup], EventJudge]:
@@ -194,8 +196,11 @@ async def event_operations(
             regions=stores.regions,
             zones=AllZones(fleet.rules, stores.regions),
             targets=ConditionTargets(notifications, fleet.rules, cameras, stores.regions),
+            conditions=conditions,
         ),
-        AlertPlanOperations(notifications, fleet.rules, cameras, pictures, stores.regions),
+        AlertPlanOperations(
+            notifications, fleet.rules, cameras, pictures, stores.regions, conditions=conditions
+        ),
         similarity,
         AnalysisOperations(events, cameras, backfills, stores.regions),
         backfill := BackfillOperations(backfills, cameras),

@@ -10,7 +10,7 @@ from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.operations.alerts.saved_searches import SavedOut, check_search_name, saved_out
 from kilocam.api.operations.typed_times import TypedTimes
-from kilocam.api.regions.search_copies import SearchCopies
+from kilocam.api.regions.sent_conditions import RegionConditions
 from kilocam.api.regions.zones import AllZones, check_zones_known
 from kilocam.api.sites.regions import Regions
 from kilocam.ask.alert_plans import check_alert_plan, search_of_plan
@@ -51,13 +51,12 @@ class AlertPlanOperations:
 
     def __init__(
         self, service: NotificationService, camera_rules: CameraRuleStore, cameras: CameraLookup,
-        judge: EventJudge, regions: Regions | None = None,
+        judge: EventJudge, regions: Regions, *, conditions: RegionConditions,
     ) -> None:  # fmt: skip
         self._service = service
         self._searches = service.searches
-        regions = regions or Regions()
         self._zones = AllZones(camera_rules, regions)
-        self._copies = SearchCopies(service.searches, regions)
+        self._conditions = conditions
         self._vision = regions.share("has_vision_model", Nothing, bool, self._has_vision)
         self._cameras = cameras
         self._judge = judge
@@ -90,7 +89,7 @@ class AlertPlanOperations:
                 await self._searches.delete(tenant, search.name)
             raise
         with use_language(language):
-            note = f"{note} {await self._copies.publish(caller, search.condition.cameras)}".strip()
+            note = f"{note} {await self._conditions.publish(caller, search)}".strip()
         return CreatedAlert(**{**dict(saved_out(search)), "note": note}, rule=rule)
 
     async def _has_vision(self, _caller: Caller, _given: Nothing) -> bool:

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections import defaultdict
+from collections.abc import Mapping
 from typing import Annotated, Literal
 
 from pydantic import AfterValidator, Field
@@ -13,7 +14,9 @@ from kilocam.api.operations.alerts.condition_targets import ConditionTargets, ch
 from kilocam.api.operations.alerts.rule_actions import ActionChanges, RuleActions
 from kilocam.api.operations.cameras.layouts import ChosenId
 from kilocam.api.operations.footage.footage import Moment
+from kilocam.api.regions.condition_plans import RegionPlan
 from kilocam.api.regions.rule_previews import RulePreviews
+from kilocam.api.regions.sent_conditions import RegionConditions
 from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import ENGLISH, language_codes
@@ -82,6 +85,10 @@ class NotificationRuleOut(RuleLanguage, RuleConditions, OneNotificationRule):
             "drawn rules (`no_zone`), these are for other objects, or its search is gone."
         ),
     ]
+    outdated_regions: Annotated[
+        tuple[str, ...],
+        Field(description="It does not fire for their cameras until they are upgraded."),
+    ] = ()
 
 
 class ZoneOut(ApiModel):
@@ -151,7 +158,9 @@ class NotificationRuleOperations:
         regions: Regions,
         *,
         actions: RuleActions,
+        conditions: RegionConditions,
     ) -> None:
+        self._conditions = conditions
         self._actions = actions
         self._previews = RulePreviews(service, cameras, regions)
         self._cameras = cameras
@@ -206,8 +215,9 @@ class NotificationRuleOperations:
         rules = [rule for rule in rules if _may_change(caller, rule)]
         targets = await self._targets.load(caller, rules)
         fired = await self._service.inbox.last_fired(caller.tenant, [rule.id for rule in rules])
+        plans = await self._conditions.plans(caller)
         return NotificationRuleList(
-            items=[self._out(caller, rule, targets, fired.get(rule.id)) for rule in rules],
+            items=[self._out(caller, rule, targets, fired.get(rule.id), plans) for rule in rules],
             mode=(await self._documents.get_or(caller.tenant, Presence())).mode,
         )
 
@@ -266,7 +276,8 @@ class NotificationRuleOperations:
         rule = await self._actions.change(user, rule, given, is_new_user=rule.owner != before.owner)
         await self._service.put_rule(caller.tenant, rule)
         fired = await self._service.inbox.last_fired(caller.tenant, [rule.id])
-        return self._out(caller, rule, targets, fired.get(rule.id))
+        plans = await self._conditions.plans(caller)
+        return self._out(caller, rule, targets, fired.get(rule.id), plans)
 
     async def preview(self, caller: Caller, given: PreviewNotificationRule) -> RulePreviewOut:
         """Apply a rule to stored events, as the caller sees them."""
@@ -325,8 +336,9 @@ class NotificationRuleOperations:
                 raise InvalidField("search", "no saved search has this name: save one first")
 
     def _out(
-        self, caller: Caller, rule: NotificationRule, targets: RuleTargets, fired_us: int | None
-    ) -> NotificationRuleOut:
+        self, caller: Caller, rule: NotificationRule, targets: RuleTargets, fired_us: int | None,
+        plans: Mapping[str, RegionPlan],
+    ) -> NotificationRuleOut:  # fmt: skip
         is_paused = rule.active_from_us > now_us()
         obstacle = targets.find_obstacle(rule, self._owner(caller, rule))
         is_unknown = caller.silent_regions and obstacle in ("no_zone", "other_objects")
@@ -340,6 +352,7 @@ class NotificationRuleOperations:
             paused_until=format_time(rule.active_from_us) if is_paused else None,
             last_fired=None if fired_us is None else format_time(fired_us),
             obstacle=None if is_unknown else obstacle,
+            outdated_regions=tuple(sorted(name for name in plans if plans[name].lacks(rule))),
         )
 
 

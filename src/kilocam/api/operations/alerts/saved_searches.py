@@ -16,7 +16,7 @@ from kilocam.api.operations.alerts.condition_targets import ConditionTargets, ch
 from kilocam.api.operations.events.events import Limit
 from kilocam.api.regions.alerts import AlertReader, resume_number
 from kilocam.api.regions.questions.inquiries import Inquiry
-from kilocam.api.regions.search_copies import SearchCopies
+from kilocam.api.regions.sent_conditions import RegionConditions
 from kilocam.api.regions.zones import AllZones
 from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time
@@ -137,7 +137,7 @@ class SavedSearchOperations:
         self, searches: SavedSearchStore, cameras: CameraLookup, *, has_captions: bool = False,
         remove_rules: Callable[[str, str], Awaitable[None]] | None = None,
         regions: Regions | None = None, zones: AllZones | None = None,
-        targets: ConditionTargets | None = None,
+        targets: ConditionTargets | None = None, conditions: RegionConditions | None = None,
     ) -> None:  # fmt: skip
         """`has_captions`: a language model describes events, so alerts can match its words.
 
@@ -150,7 +150,7 @@ class SavedSearchOperations:
         self._zones = zones
         self._targets = targets
         self._regions = regions = regions or Regions()
-        self._copies = SearchCopies(searches, regions)
+        self._conditions = conditions
         self._reader = AlertReader(searches, cameras, regions)
 
     def register(self, catalogue: Catalogue) -> None:
@@ -185,7 +185,7 @@ class SavedSearchOperations:
             saved = await self._save_query(caller, given)
         else:
             raise InvalidField("query", "say what to wait for, here or in `condition`")
-        late = await self._copies.publish(caller, saved.condition.cameras)
+        late = await self._conditions.publish(caller, saved) if self._conditions else ""
         return saved_out(replace(saved, note=f"{saved.note} {late}".strip()))
 
     async def _save_condition(
@@ -224,7 +224,8 @@ class SavedSearchOperations:
         if self._remove_rules is not None:
             await self._remove_rules(caller.tenant, given.name)
         await self._searches.delete(caller.tenant, given.name)
-        await self._copies.publish(caller)
+        if self._conditions:
+            await self._conditions.publish(caller)
         return Nothing()
 
     async def alerts(self, caller: Caller, given: ListAlerts) -> AlertList:
