@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import Generic, TypeVar
 
 from kilocam.alerts.condition import Condition
+from kilocam.core import Span
 from kilocam.core.units import find_timezone
 from kilocam.database import Transaction
 from kilocam.events import Event, stored_labels
@@ -83,6 +84,8 @@ class Match:
     """Tells it apart if an event can match several times. Empty: the id of the event does."""
     detail: Mapping[str, str] = field(default_factory=dict)
     """What a message needs beside the event."""
+    times: Sequence[Span] = ()
+    """All times at which it fitted, if a check knows that these are not the whole event."""
 
     @property
     def condition(self) -> Condition:

@@ -11,8 +11,10 @@ from dataclasses import replace
 from datetime import UTC, tzinfo
 
 from kilocam.alerts import checks
+from kilocam.alerts.company import COMPANY
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.match import Match, MatchScope, Watch, Watches
+from kilocam.alerts.rule_hits import RULE_HITS
 from kilocam.alerts.watch_cache import report_condition
 from kilocam.core import KilocamError
 from kilocam.core.cache import Cache
@@ -34,12 +36,12 @@ CHECKS = (
     checks.WORDS,
     checks.CYCLISTS,
     checks.PARKED,
+    RULE_HITS,
+    COMPANY,
     # Checks that give a match another time come before this one.
     checks.TIMES,
 )
 """They follow `checks.FILTERS`, the cheap ones first."""
-_WITHOUT_CHECK = ("absence", "rules", "with_classes", "min_count")
-"""No single event fits a condition with one of these fields."""
 _OUTAGES = (DatabaseUnavailable, FleetUnavailable)
 _MAX_SLOW_CONDITIONS = 2
 """If more time out, the database is at fault. The caller tries again, and loses nothing."""
@@ -156,7 +158,7 @@ def _passes_filters(watch: Watch, event: Event) -> bool:
         watch.is_for_events
         and event.changed.transaction >= watch.since_change
         and all(fits(watch, event) for fits in checks.FILTERS)
-        and not any(getattr(watch.condition, field) for field in _WITHOUT_CHECK)
+        and watch.condition.absence is None
     )
 
 

@@ -298,6 +298,7 @@ class NotificationOut(TypedDict):
     acknowledged: bool
     problem: str
     not_checked: bool
+    detail: dict[str, str]
 
 
 class NotificationList(TypedDict):

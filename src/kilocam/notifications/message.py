@@ -9,6 +9,7 @@ from kilocam.core.languages import capitalise, translatable, translate, translat
 from kilocam.core.problem_kinds import PROBLEM_KINDS, describe_problem
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.notifications.details import describe_detail
 from kilocam.notifications.inbox import Notification
 from kilocam.notifications.problems.names import problem_of
 
@@ -45,7 +46,8 @@ def compose_message(
     )
     problem, is_over = problem_of(notification.kind)
     advice = ""
-    more = f" (+{notification.count - 1})" if notification.count > 1 else ""
+    others = notification.count - 1 + int(notification.detail.get("other_cameras", 0))
+    more = f" (+{others})" if others else ""
     with use_language(language):
         what: str = translate_noun(subject, subject.replace("_", " "))
         if subject in _SUBJECTS and source_of_event(notification.event) is not EventSource.EXTERNAL:
@@ -53,6 +55,8 @@ def compose_message(
         if problem:
             what, advice, _ = describe_problem(problem, notification.detail.get("cause", ""))
             camera_name = camera_name or notification.label
+        else:
+            what = describe_detail(what, notification.detail, at_us, zone)
         if is_over:
             what, advice = translate("Resolved: {problem}", problem=what), ""
         doubt = translate("not checked") if notification.not_checked else ""

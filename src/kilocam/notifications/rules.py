@@ -136,6 +136,7 @@ class Presence(Document):
 
     id: str = "presence"
     mode: Literal["home", "away"] = "home"
+    since_us: int = 0
 
 
 class NotificationRule(Document, RuleConditions, RuleLanguage):
@@ -169,4 +170,7 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
 
     def is_active(self, at_us: int, presence: Presence) -> bool:
         """Whether pause and mode allow a notification."""
-        return at_us >= self.active_from_us and self.mode in ("always", presence.mode)
+        # A hit is found again while its object stays, and must not count in a later mode.
+        is_earlier = bool(self.rules or self.absence) and at_us < presence.since_us
+        fits_mode = self.mode == "always" or (self.mode == presence.mode and not is_earlier)
+        return fits_mode and at_us >= self.active_from_us

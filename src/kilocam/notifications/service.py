@@ -46,11 +46,12 @@ from kilocam.notifications.sender import NotificationSender
 from kilocam.notifications.stored_rules import RuleWatch, StoredRules
 
 _BATCH = 500
-_MAX_AGE_US = 6 * HOUR_US
+MAX_AGE_US = 6 * HOUR_US
 """Older events, such as those of a backfill, are no news."""
 _APPLY_S = 2
 """Changed events wake the rules. Only a picture check that is late ends without one."""
 _APPLYING, _SENDING = "applying notification rules", "sending notifications"
+_Step = Callable[[str], Awaitable[None]]
 _log = logging.getLogger(__name__)
 
 
@@ -91,6 +92,8 @@ class NotificationService:
     """Of rules that name none."""
     health_lock: ExclusiveLock | None = None
     clock: Clock = field(default_factory=SystemClock)
+    further_steps: dict[str, tuple[_Step, float]] = field(default_factory=dict)
+    """By name, with their pauses in seconds; `run` repeats them for each tenant."""
     _news: dict[tuple[str, str], asyncio.Event] = field(default_factory=dict, init=False)
     """By tenant and step; ends the pause before the step."""
 
@@ -107,6 +110,7 @@ class NotificationService:
             "notifying of problems": (self.check_health, 10),
             _SENDING: (self.sender.keep_sending, 0),
             "deleting old notifications": (self.inbox.prune, 3600),
+            **self.further_steps,
         }
         started: dict[str, list[asyncio.Task[None]]] = {}
         async with asyncio.TaskGroup() as tasks:
@@ -130,9 +134,7 @@ class NotificationService:
             tenant, _sending(region), partial(self.sender.keep_sending, region=region), 0
         )
 
-    async def _repeat(
-        self, tenant: str, name: str, step: Callable[[str], Awaitable[None]], every_s: float
-    ) -> None:
+    async def _repeat(self, tenant: str, name: str, step: _Step, every_s: float) -> None:
         news = self._news[tenant, name] = asyncio.Event()
 
         async def step_and_pause() -> None:
@@ -262,7 +264,7 @@ class NotificationService:
     async def _match(
         self, tenant: str, rules: Watches[RuleWatch], events: Sequence[Event]
     ) -> list[RuleMatch]:
-        oldest_us = self.clock.wall_us() - _MAX_AGE_US
+        oldest_us = self.clock.wall_us() - MAX_AGE_US
         matches = await self.matcher.match(tenant, rules, events, from_us=oldest_us)
         return [(rules.by_name[e.watch.name].condition, match_occurrence(e)) for e in matches]
 
@@ -280,7 +282,7 @@ class NotificationService:
         """Give faults and the alerts of saved searches to the rules for them."""
         if not found:
             return
-        oldest_us = self.clock.wall_us() - _MAX_AGE_US
+        oldest_us = self.clock.wall_us() - MAX_AGE_US
         await self.problems.add_faults(tenant, [e for e in found if e.at_us > oldest_us])
         rules, cameras = await self.rules(tenant), self.users.cameras(tenant)
         matches: list[RuleMatch] = []
@@ -307,7 +309,7 @@ class NotificationService:
 
     async def deliver(self, tenant: str, matches: Iterable[RuleMatch], region: str = "") -> None:
         """Notify of matches, as mode, pause and permissions allow; a repeat adds nothing."""
-        oldest_us = self.clock.wall_us() - _MAX_AGE_US
+        oldest_us = self.clock.wall_us() - MAX_AGE_US
         if not (recent := [(rule, each) for rule, each in matches if each.at_us > oldest_us]):
             return
         muted = await load_muted_cameras(self.documents, tenant)

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from kilocam.alerts.absence.lookout import LocalLookout
 from kilocam.alerts.past import PastMatcher
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
@@ -17,6 +18,7 @@ from kilocam.api.regions.sent_conditions import RegionConditions
 from kilocam.core.types.geometry import Box
 from kilocam.database.exclusive_work import ExclusiveLock
 from kilocam.events import (
+    BackfillRequestStore,
     CameraFaultStore,
     Event,
     RuleHitStore,
@@ -77,13 +79,13 @@ def build_notifying(
         footage=stores.playback.footage, is_checker=notifications.checks_health,
         region_faults=follower.faults,
     )  # fmt: skip
-    operations: Sequence[OperationGroup] = (
-        NotificationRuleOperations(
-            notifications, stores.fleet.rules, stores.cameras, stores.regions, actions=actions,
-            conditions=conditions,
-        ),
-        InboxOperations(notifications.sender, notified),
+    backfills = BackfillRequestStore(stores.database, installation.limits.shares.divide(1).backfill)
+    rules = NotificationRuleOperations(
+        notifications, stores.fleet.rules, stores.cameras, stores.regions, actions=actions,
+        conditions=conditions, lookout=LocalLookout(stores.database, notifications.past, backfills),
     )  # fmt: skip
+    notifications.further_steps["looking for absences"] = rules.absences.check, 2
+    operations: Sequence[OperationGroup] = (rules, InboxOperations(notifications.sender, notified))
     return Notifying(notifications, follower, conditions, health, operations)
 
 

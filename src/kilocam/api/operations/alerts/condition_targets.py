@@ -42,6 +42,21 @@ class ConditionTargets:
             drawn_rules=await self._zones.drawn_rules(caller) if has_drawn else (),
         )  # fmt: skip
 
+    async def watched_cameras(self, user: Principal, condition: Condition) -> list[str]:
+        """The cameras of a user at which an event can fit: those with its zones and drawn rules."""
+        if condition.cameras and not (condition.groups or condition.zones or condition.rules):
+            return [each for each in condition.cameras if user.sees(each)]
+        caller = Caller(tenant=user.tenant, principal=user)
+        targets = await self.load(caller, [condition])
+        cameras = targets.cameras_of(condition, user)
+        for names, drawn in (
+            (condition.zones, targets.zones),
+            (condition.rules, targets.drawn_rules),
+        ):
+            if names and not caller.silent_regions:  # else any camera may have them
+                cameras &= {each.camera for each in drawn if each.name in names}
+        return sorted(cameras)
+
     async def check(self, caller: Caller, given: Condition, before: Condition = _NOTHING) -> None:
         """Check all but its places. What it had `before` may stay, so that a pause always works."""
         for camera in given.cameras:

@@ -1,6 +1,7 @@
 """Operations of users on their notifications, their push devices and their reviewed events."""
 
 import asyncio
+from collections.abc import Mapping
 from typing import Annotated
 from uuid import UUID
 
@@ -51,6 +52,14 @@ class NotificationOut(ApiModel):
     problem: Annotated[str, Field(description="Why a device or service did not get it.")]
     not_checked: Annotated[
         bool, Field(description="No model has compared the picture with the alert's description.")
+    ]
+    detail: Annotated[
+        Mapping[str, str],
+        Field(
+            description="For the hit of a drawn rule: `rule`, `kind` and a line's `direction`. For "
+            "an absence: `absence` is `nothing`, or `blind` if the camera could not see it all; "
+            "with `since`, and the number of `other_cameras`."
+        ),
     ]
 
 
@@ -153,6 +162,7 @@ class InboxOperations:
                 label=each.subject, event_id=each.event, at=format_time(each.at_us),
                 count=each.count, acknowledged=each.acknowledged, problem=each.problem,
                 not_checked=each.not_checked, cause=each.detail.get("cause", ""),
+                detail=each.detail if each.kind in ("event", "search") else {},
                 problem_kind=problem_of(each.kind)[0], is_over=problem_of(each.kind)[1],
             )
             for each in (await self._events.with_labels(caller, page) if self._events else page)

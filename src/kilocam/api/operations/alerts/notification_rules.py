@@ -7,6 +7,7 @@ from typing import Annotated, Literal
 
 from pydantic import AfterValidator, Field
 
+from kilocam.alerts.absence.lookout import Lookout
 from kilocam.alerts.condition import Condition
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
@@ -31,6 +32,7 @@ from kilocam.notifications import (
     RuleConditions,
     check_service_url,
 )
+from kilocam.notifications.absences import AbsenceWatcher
 from kilocam.notifications.rule_targets import Obstacle, RuleTargets
 from kilocam.notifications.rules import PresetTurn, RuleLanguage
 
@@ -159,12 +161,14 @@ class NotificationRuleOperations:
         *,
         actions: RuleActions,
         conditions: RegionConditions,
+        lookout: Lookout,
     ) -> None:
         self._conditions = conditions
         self._actions = actions
         self._previews = RulePreviews(service, cameras, regions)
         self._cameras = cameras
         self._targets = ConditionTargets(service, camera_rules, cameras, regions)
+        self.absences = AbsenceWatcher(service, lookout, self._targets.watched_cameras)
         self._service = service
         self._documents = service.documents
 
@@ -284,7 +288,7 @@ class NotificationRuleOperations:
         rule = NotificationRule(owner=caller.actor, **dict(given.rule))
         if rule.trigger == "health":
             raise InvalidField("rule.trigger", "not all faults are stored: choose event or search")
-        targets = await self._targets.load(caller)
+        targets = await self._targets.load(caller, [rule])
         await self._check(caller, rule, targets, Condition(description=rule.description))
         user = caller.principal
         zones = [each for each in targets.zones_of(rule, user) if each.name in rule.zones]
@@ -293,7 +297,10 @@ class NotificationRuleOperations:
             return RulePreviewOut(messages=0, since=None)
         named = caller.narrow(sorted(cameras) if rule.zones or rule.cameras or rule.groups else ())
         drawn_us = max((each.updated_us for each in zones), default=0)
-        count, since_us = await self._previews.count(caller, rule, named, drawn_us)
+        if rule.absence:
+            count, since_us = await self.absences.count_messages(user, rule)
+        else:
+            count, since_us = await self._previews.count(caller, rule, named, drawn_us)
         return RulePreviewOut(messages=count, since=format_time(since_us) if since_us else None)
 
     async def remove(self, caller: Caller, given: OneNotificationRule) -> RuleConditions:
@@ -315,7 +322,8 @@ class NotificationRuleOperations:
 
     async def set_mode(self, caller: Caller, given: PresenceMode) -> PresenceMode:
         """Set the mode for all users of the tenant."""
-        await self._documents.put(caller.tenant, Presence(mode=given.mode))
+        if (await self._documents.get_or(caller.tenant, Presence())).mode != given.mode:
+            await self._documents.put(caller.tenant, Presence(mode=given.mode, since_us=now_us()))
         return given
 
     async def _get(self, caller: Caller, id_: str) -> NotificationRule:

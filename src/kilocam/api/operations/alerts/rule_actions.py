@@ -234,7 +234,7 @@ def _webhook_body(sent: Notification, message: NotificationMessage, event: Event
     return json.dumps({
         "schema": "kilocam.notification", "version": 1, "id": message.tag, "rule": sent.rule,
         "title": message.title, "text": message.body, "kind": sent.kind, "camera": sent.camera,
-        "at": format_time(sent.at_us),
+        "at": format_time(sent.at_us), "detail": sent.detail,
         "event": event_out(event).model_dump(mode="json", by_alias=True) if event else None,
         "problem": {"kind": kind, "subject": subject, "is_over": is_over} if kind else None,
     }).encode()  # fmt: skip

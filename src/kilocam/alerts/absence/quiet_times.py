@@ -1,0 +1,85 @@
+"""Finds the times in which nothing fitted an alert for an absence. It reads nothing."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime, time, timedelta, tzinfo
+
+from kilocam.alerts.condition import Condition
+from kilocam.core import Span
+from kilocam.core.spans import merge_spans
+from kilocam.core.units import DAY_US, SECOND_US
+
+
+@dataclass(frozen=True, slots=True)
+class Timetable:
+    """The times at which the absence of a condition counts, by the clock of `zone`."""
+
+    condition: Condition
+    zone: tzinfo
+
+    @property
+    def pause_us(self) -> int:
+        """The pause that is an absence; 0 for a deadline."""
+        absence = self.condition.absence
+        return (absence.for_s or 0) * SECOND_US if absence else 0
+
+    def periods(self, searched: Span) -> list[Span]:
+        """The whole periods of the deadlines in `searched`, or the parts of the hours in it."""
+        absence, hours = self.condition.absence, self.condition.hours
+        if absence and absence.by:
+            # The days are those of the deadline, also if the period begins on the evening before.
+            days = [(day - (absence.by <= absence.since)) % 7 for day in hours.days]
+            periods = _daily(absence.since, absence.by, days, self.zone, searched)
+            return [each for each in periods if searched.start_us < each.end_us <= searched.end_us]
+        parts = (
+            (max(each.start_us, searched.start_us), min(each.end_us, searched.end_us))
+            for each in merge_spans(_daily(hours.start, hours.end, hours.days, self.zone, searched))
+        )
+        return [Span(start_us=start, end_us=end) for start, end in parts if start < end]
+
+    def quiet_times(self, busy: Iterable[Span], searched: Span) -> list[Span]:
+        """The absences that are complete in `searched`; each ends when its alert is due.
+
+        `busy` has the times of the fitting events in `periods`. A long pause is one absence.
+        """
+        periods, busy = self.periods(searched), merge_spans(busy)
+        if not self.pause_us:
+            return [period for period in periods if list(_pauses(period, busy)) == [period]]
+        return [
+            Span(start_us=pause.start_us, end_us=pause.start_us + self.pause_us)
+            for period in periods
+            for pause in _pauses(period, busy)
+            if pause.end_us - pause.start_us >= self.pause_us
+        ]
+
+    def next_due_us(self, busy: Iterable[Span], searched: Span) -> int:
+        """No absence is due between the end of `searched` and this time, whatever happens."""
+        limit_us = searched.end_us + (self.pause_us or DAY_US)
+        coming = self.quiet_times(busy, replace(searched, end_us=limit_us))
+        return min((e.end_us for e in coming if e.end_us > searched.end_us), default=limit_us)
+
+
+def _daily(start: str, end: str, days: Sequence[int], zone: tzinfo, around: Span) -> Iterator[Span]:
+    first, last = (
+        datetime.fromtimestamp(each // SECOND_US, zone).date()
+        for each in (around.start_us, around.end_us)
+    )
+    for number in range(-1, (last - first).days + 1):
+        day = first + timedelta(days=number)
+        start_us, end_us = (
+            round(datetime.combine(on, time.fromisoformat(clock), zone).timestamp()) * SECOND_US
+            for on, clock in ((day, start), (day + timedelta(days=end <= start), end))
+        )
+        if day.weekday() in days and start_us < end_us:  # summer time can skip a short period
+            yield Span(start_us=start_us, end_us=end_us)
+
+
+def _pauses(period: Span, busy: Sequence[Span]) -> Iterator[Span]:
+    from_us = period.start_us
+    for each in busy:
+        if each.end_us > from_us and each.start_us < period.end_us:
+            if each.start_us > from_us:
+                yield Span(start_us=from_us, end_us=each.start_us)
+            from_us = each.end_us
+    if from_us < period.end_us:
+        yield Span(start_us=from_us, end_us=period.end_us)

@@ -1,0 +1,105 @@
+"""The check for `min_count` and `with_classes`: what else the camera sees at the same time."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from kilocam.alerts.checks import FILTERS
+from kilocam.alerts.match import Check, Match, MatchScope
+from kilocam.core import Span
+from kilocam.core.spans import merge_spans
+from kilocam.core.units import SECOND_US
+from kilocam.events import Event, stored_labels
+from kilocam.events.columns import load_event_queries
+from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
+from kilocam.events.types import event_from_row
+
+_SQL = load_event_queries("kilocam.alerts", "surroundings.sql")
+
+_STILL_US = 35 * SECOND_US
+"""A still object is reported every 30 s, so it may be there for so long after its event's end."""
+
+
+async def _keep_in_company(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
+    neighbours = await _load_neighbours(scope, matches)
+    counted = {each.event.camera for each in matches if each.condition.zones}
+    starts = {e.id: e.start_us for camera in counted for e in neighbours[camera]}
+    visits = await load_zone_visits(scope.transaction, scope.tenant, starts)
+    kept = []
+    for match in matches:
+        times = _times_in_company(match, neighbours[match.event.camera], visits)
+        # The moment nearest to the match; a hit keeps its own.
+        moments = [min(max(match.at_us, each.start_us), each.end_us - 1) for each in times]
+        at_us = min(moments, key=lambda each: abs(each - match.at_us), default=None)
+        if at_us is not None and (at_us == match.at_us or not match.condition.rules):
+            kept.append(replace(match, at_us=at_us, times=times))
+    return kept
+
+
+async def _load_neighbours(scope: MatchScope, matches: Sequence[Match]) -> dict[str, list[Event]]:
+    ranges: dict[str, tuple[int, int]] = {}
+    for event in (each.event for each in matches):
+        from_us, to_us = ranges.get(event.camera, (event.end_us, 0))
+        start_us = max(event.start_us, scope.from_us) - _STILL_US
+        ranges[event.camera] = min(from_us, start_us), max(to_us, event.end_us)
+    neighbours = defaultdict(list)
+    for row in await scope.transaction.fetch(
+        _SQL["events_between"], scope.tenant, list(ranges), *zip(*ranges.values(), strict=True)
+    ):
+        neighbours[row["camera"]].append(event_from_row(row))
+    return neighbours
+
+
+def _times_in_company(match: Match, neighbours: Sequence[Event], visits: ZoneVisits) -> list[Span]:
+    """The times, each of `min_seconds` at least, in which its object had the wanted company."""
+    condition, own = match.condition, match.event
+    others = [
+        each
+        for each in neighbours
+        if each.id != own.id
+        and each.start_us <= own.end_us
+        and each.end_us + _STILL_US >= own.start_us
+    ]
+    needs = [_stays(own, condition.zones, visits, may_remain=False)]
+    if condition.min_count > 1:
+        # A person who is gone must not be counted. One who stands still matches in turn.
+        stays = (
+            stay
+            for each in others
+            if all(fits(match.watch, each) for fits in FILTERS)
+            for stay in _stays(each, condition.zones, visits, may_remain=each.label != "person")
+        )
+        needs.append(_overlaps(stays, condition.min_count - 1))
+    for name in condition.with_classes:
+        labels = stored_labels([name])
+        companions = (each for each in others if each.label in labels)
+        needs.append(merge_spans(s for e in companions for s in _stays(e, (), {}, may_remain=True)))
+    times = _overlaps((each for need in needs for each in need), len(needs))
+    return [e for e in times if e.end_us - e.start_us > condition.min_seconds * SECOND_US]
+
+
+def _stays(
+    event: Event, zones: Sequence[str], visits: ZoneVisits, *, may_remain: bool
+) -> list[Span]:
+    """When an object was in view, or in one of some zones."""
+    stays = [stay for zone in zones for stay in visits.get((event.id, zone), ())]
+    more_us = _STILL_US if may_remain and event.still else 0
+    return merge_spans(
+        Span(start_us=first_us, end_us=last_us + 1 + (more_us if last_us >= event.end_us else 0))
+        for first_us, last_us in stays or [(event.start_us, event.end_us)]
+    )
+
+
+def _overlaps(spans: Iterable[Span], count: int) -> list[Span]:
+    """The times that lie in at least `count` of the spans."""
+    found, depth, from_us = [], 0, 0
+    for at_us, step in sorted(e for s in spans for e in ((s.start_us, 1), (s.end_us, -1))):
+        depth += step
+        if step > 0 and depth == count:
+            from_us = at_us
+        elif step < 0 and depth == count - 1:
+            found.append(Span(start_us=from_us, end_us=at_us))
+    return merge_spans(found)
+
+
+COMPANY = Check(lambda each: each.min_count > 1 or each.with_classes, _keep_in_company)

@@ -1,0 +1,210 @@
+"""Watches the clock for the rules with an absence, which no event sets off.
+
+It stores nothing. An absence is known by its start, so the inbox counts it once, also after a
+restart or with several API servers. The memory only saves reading the same events again.
+"""
+
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import count
+from weakref import WeakKeyDictionary
+
+from kilocam.alerts.absence.lookout import MAX_UNSEEN_US, Fit, Lookout
+from kilocam.alerts.absence.quiet_times import Timetable
+from kilocam.alerts.watch_cache import report_condition
+from kilocam.core import KilocamError, Span, format_time
+from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US, find_timezone
+from kilocam.fleet import Principal
+from kilocam.notifications.rules import NotificationRule, Occurrence
+from kilocam.notifications.service import MAX_AGE_US, NotificationService
+from kilocam.notifications.stored_rules import RuleWatch
+
+_DELAY_US = MAX_UNSEEN_US + 5 * SECOND_US
+"""A camera that is not blind up to then has had its last moment before the deadline analysed."""
+_PATIENCE_US = MINUTE_US
+"""After the deadline, for analysis that is behind."""
+_MAX_PAGES = 20
+"""Then a preview ends, and so does the search for absences that later events have ended."""
+_Cameras = tuple[str, ...]
+
+
+@dataclass(slots=True)
+class _Progress:
+    """Of one rule at cameras that count together."""
+
+    from_us: int = 0
+    """The last fit, or the last deadline that is done with."""
+    told_us: int = 0
+    """The end of the last absence that was delivered."""
+
+
+@dataclass(slots=True)
+class _Timer:
+    """When a rule needs to be looked at again."""
+
+    next_us: int = 0
+    timetable: Timetable | None = None
+    progress: dict[_Cameras, _Progress] = field(default_factory=lambda: defaultdict(_Progress))
+
+
+@dataclass(frozen=True, slots=True)
+class _Subject:
+    """What must be absent, where, and in whose view."""
+
+    user: Principal
+    rule: NotificationRule
+    timetable: Timetable
+    cameras: _Cameras
+    is_preview: bool = False
+
+
+class AbsenceWatcher:
+    """`cameras_of` gives the cameras at which an event could fit a rule of a user."""
+
+    def __init__(
+        self, service: NotificationService, lookout: Lookout,
+        cameras_of: Callable[[Principal, NotificationRule], Awaitable[Sequence[str]]],
+    ) -> None:  # fmt: skip
+        self._service = service
+        self._lookout = lookout
+        self._cameras_of = cameras_of
+        self._timers = WeakKeyDictionary[RuleWatch, _Timer]()
+
+    async def check(self, tenant: str) -> None:
+        """Notify of the absences that are due. A rule that fails holds up no other."""
+        for watch in (await self._service.rules(tenant)).all:
+            rule = watch.condition
+            if rule.absence and (user := self._service.users.principal(tenant, rule.user)):
+                timer = self._timers.setdefault(watch, _Timer())
+                try:
+                    await self._check_rule(user, rule, timer)
+                except KilocamError as error:
+                    timer.next_us = self._service.clock.wall_us()
+                    report_condition(tenant, rule.name, f"it is late, as its check failed: {error}")
+
+    async def count_messages(
+        self, user: Principal, rule: NotificationRule
+    ) -> tuple[int, int | None]:
+        """The absences of the last week; or those of a shorter time, and its start."""
+        now_us = self._service.clock.wall_us()
+        week = Span(start_us=now_us - 7 * DAY_US, end_us=now_us)
+        subjects = (replace(each, is_preview=True) for each in await self._subjects(user, rule))
+        results = [await self._search(each, week) for each in subjects]
+        since_us = max((searched.start_us for _, _, searched in results), default=week.start_us)
+        total = sum(each.end_us > since_us for quiet, _, _ in results for each in quiet)
+        return total, since_us if since_us > week.start_us else None
+
+    async def _check_rule(self, user: Principal, rule: NotificationRule, timer: _Timer) -> None:
+        until_us = self._service.clock.wall_us() - _DELAY_US
+        timetable = self._timetable(user, rule)
+        if until_us < timer.next_us and timetable == timer.timetable:
+            return
+        if timetable != timer.timetable:  # the tenant's time zone has changed
+            timer.timetable = timetable
+            timer.progress.clear()
+        times = [
+            await self._check_subject(each, timer.progress[each.cameras], until_us)
+            for each in await self._subjects(user, rule)
+        ]
+        timer.next_us = min(times, default=until_us + MINUTE_US)
+
+    async def _check_subject(self, subject: _Subject, progress: _Progress, until_us: int) -> int:
+        """Return when the next absence can be due."""
+        timetable, oldest_us = subject.timetable, until_us - MAX_AGE_US
+        from_us = max(progress.from_us, subject.rule.active_from_us)
+        # A pause that is cut off here is too old to be told.
+        searched = Span(start_us=max(from_us, oldest_us - timetable.pause_us), end_us=until_us)
+        if searched.start_us >= until_us:  # the rule is paused
+            return searched.start_us + 1
+        quiet, busy, known = await self._search(subject, searched)
+        if known != searched:
+            quiet = [each for each in quiet if each.start_us > known.start_us]
+        for each in quiet:
+            if each.end_us > max(progress.told_us, oldest_us):
+                if not await self._tell(subject, each):
+                    return until_us
+                progress.told_us = each.end_us
+        if timetable.pause_us:
+            progress.from_us = max((e.end_us for e in busy if e.end_us < until_us), default=from_us)
+        else:
+            progress.from_us = until_us
+        return timetable.next_due_us(busy, known)
+
+    async def _tell(self, subject: _Subject, quiet: Span) -> bool:
+        """Deliver an absence; return False to be asked again."""
+        user, rule, cameras = subject.user, subject.rule, subject.cameras
+        blind = await self._lookout.blind_cameras(
+            user.tenant, rule.plain_condition(), cameras, quiet.start_us, quiet.end_us + _DELAY_US
+        )
+        if blind and self._service.clock.wall_us() < quiet.end_us + _PATIENCE_US:
+            return False
+        if (await self._load_busy(subject, quiet, needs_all=False))[0]:  # it was analysed meanwhile
+            return False
+        named = blind or cameras
+        detail = {
+            "absence": "blind" if blind else "nothing", "since": format_time(quiet.start_us),
+            "other_cameras": str(len(named) - 1),
+        }  # fmt: skip
+        key = f"absence/{cameras[0] if rule.per_camera else ''}/{quiet.start_us}"
+        occurrence = Occurrence(
+            kind="event", camera=named[0], at_us=quiet.end_us, match_key=key, detail=detail
+        )
+        await self._service.deliver(user.tenant, [(rule, occurrence)])
+        return True
+
+    async def _search(
+        self, subject: _Subject, searched: Span
+    ) -> tuple[list[Span], list[Span], Span]:
+        """The absences, the times with fits, and the part of `searched` that could be read."""
+        timetable, busy = subject.timetable, []
+        for period in reversed(timetable.periods(searched)):
+            found, since_us = await self._load_busy(
+                subject, period, needs_all=bool(timetable.pause_us)
+            )
+            busy += found
+            if since_us > period.start_us:
+                searched = replace(searched, start_us=since_us)
+                break
+        return timetable.quiet_times(busy, searched), busy, searched
+
+    async def _load_busy(
+        self, subject: _Subject, period: Span, *, needs_all: bool
+    ) -> tuple[list[Span], int]:
+        """The times with fits in a period, and since when the answer is sure."""
+        busy: list[Span] = []
+        tenant, condition = subject.user.tenant, subject.rule.plain_condition()
+        to_us = period.end_us
+        for pages in count(1):
+            page = await self._lookout.fits(
+                tenant, condition, subject.cameras, period.start_us, to_us
+            )
+            busy += [
+                each
+                for fit in await self._select_visible(subject, page.fits)
+                for each in fit.times
+                if each.end_us > period.start_us and each.start_us < period.end_us
+            ]
+            if (to_us := page.since_us) <= period.start_us or (busy and not needs_all):
+                return busy, period.start_us
+            if pages >= _MAX_PAGES and (busy or subject.is_preview):
+                break
+        return busy, to_us
+
+    async def _select_visible(self, subject: _Subject, fits: Sequence[Fit]) -> list[Fit]:
+        """A missing message must not tell of a plate or a text behind a mask."""
+        matches = [
+            (subject.rule, Occurrence(kind="event", camera=e.event.camera, at_us=0, event=e.event))
+            for e in fits
+        ]
+        shown = {each.key for _, each in await self._service.select_visible(subject.user, matches)}
+        return [each for each in fits if each.event.id in shown]
+
+    async def _subjects(self, user: Principal, rule: NotificationRule) -> list[_Subject]:
+        cameras = tuple(sorted(await self._cameras_of(user, rule)))
+        parts = [(each,) for each in cameras] if rule.per_camera else [cameras]
+        return [_Subject(user, rule, self._timetable(user, rule), each) for each in parts if each]
+
+    def _timetable(self, user: Principal, rule: NotificationRule) -> Timetable:
+        zone = self._service.users.zone(user.tenant)
+        return Timetable(rule, find_timezone(rule.timezone) if rule.timezone else zone)
