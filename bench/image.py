@@ -24,12 +24,14 @@ from bench.harness.people_scenes import street
 from bench.harness.recorder_harness import simulated_cameras, wait_until
 from bench.harness.report import Check, at_least, parse_options, print_result
 
+from kilocam.analysis.models.manifest import REQUIRED_MODELS
 from kilocam.simulate import CameraGroup
 
 ROOT = Path(__file__).resolve().parent.parent
 USER_ID = 10001
 EXTRAS = "import aiomqtt, confluent_kafka, pyarrow"
-MODELS = [["whisper-base", "yolox-nano"], ["yolox-nano"], ["whisper-base", "yolox-nano"]]
+_ALWAYS = sorted({*REQUIRED_MODELS, "yolox-nano"})
+MODELS = [sorted([*_ALWAYS, "whisper-base"]), _ALWAYS, sorted([*_ALWAYS, "whisper-base"])]
 
 
 def main() -> int:

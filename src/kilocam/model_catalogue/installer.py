@@ -164,9 +164,8 @@ class ModelInstaller:
         shutil.rmtree(self._staging, ignore_errors=True)
         self._staging.mkdir(parents=True)
         self._report("checking")
-        if source is None:
-            sources = installed_sources(self._entry, self._directory)
-        else:
+        sources = installed_sources(self._entry, self._directory)
+        if source is not None and not sources:
             sources = find_sources(self._entry, source)
         if sources:
             check_space(self._staging, self._entry.installed_bytes)

@@ -246,6 +246,15 @@ def test_model_of_setup_is_removed_and_added_again_without_a_download(name, tmp_
     assert set(tmp_path.iterdir()) - before == {tmp_path / ".install"}
 
 
+def test_folder_needs_no_files_for_a_model_whose_base_is_installed(tmp_path):
+    installer = ModelInstaller(CATALOGUE[EMBEDDING_MODEL], tmp_path)
+    with pytest.raises(SetupError, match=r"\.tgz is missing"):
+        installer.add(tmp_path)
+    for file in models_directory().glob(f"{FLOAT_DETECTOR_MODEL}.*"):
+        shutil.copy(file, tmp_path)
+    assert installer.add(tmp_path)
+
+
 def test_removal_leaves_the_file_from_which_a_model_was_added(tmp_path):
     (carried := tmp_path / f"{YOLOX_MODEL}.onnx").write_bytes(passing_network())
     installer = ModelInstaller(CATALOGUE[YOLOX_MODEL], tmp_path)
