@@ -32,16 +32,16 @@ class RunningRegion:
         found = ok(self.user.get("/v1/notifications"))["items"]
         return [each for each in found if each["rule_name"] == rule]
 
-    def wait_followed(self) -> None:
-        """Until rules apply: the central server begins with the events after its first request."""
-        rule = {"name": "bell", "classes": ["doorbell"]}
-        ok(self.user.put("/v1/notification-rules/bell", json=rule))
+    def wait_followed(self, name: str = "bell") -> None:
+        """Until a new rule with this name has notified of a new event."""
+        rule = {"name": name, "classes": ["doorbell"]}
+        ok(self.user.put(f"/v1/notification-rules/{name}", json=rule))
 
         def rings():
             self.north.post_json("/v1/events", {"camera": "cam0", "class": "doorbell"})
-            return self.inbox("bell")
+            return self.inbox(name)
 
-        wait_until(rings, 120, "a first notification")
+        wait_until(rings, 120, f"the notification {name!r}")
 
 
 @contextmanager

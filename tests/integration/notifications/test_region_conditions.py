@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 from tests.fakes.whole_api import YARD, ok
 from tests.integration.api.test_plates import drive_by
+from tests.integration.notifications.scenes import LINE, draw, film, track
 from tests.integration.notifications.test_alerts_in_words import see, soon
 from tests.integration.notifications.test_regions import follow, linked, stored_text
 from tests.integration.notifications.test_service import inbox, put_rule
@@ -18,7 +19,8 @@ _LATER_CALLS = ("get_vocabulary", "put_conditions", "read_matches", "try_conditi
 
 
 @pytest.fixture(autouse=True)
-def upgrades_are_noticed_at_once(monkeypatch):
+def without_memory(monkeypatch):
+    monkeypatch.setattr("kilocam.core.failures._episodes", {})
     monkeypatch.setattr(sent_conditions, "_VOCABULARY_US", 0)
 
 
@@ -146,3 +148,23 @@ async def test_region_that_lacks_a_field_or_a_value_applies_no_part(linked, monk
     assert await inbox(centre, ann, "rule_name") == [("all",)]
     assert await outdated(ann) == {"red": ["north"]}
     assert "unknown value" in failures("cars")[0]
+
+
+async def test_hits_and_objects_together_are_found_at_the_region(linked):
+    centre, north = linked.centre, linked.sites["north"].api
+    ann = await centre.user("Ann", role="admin")
+    await draw(ann, "north-gate", door=LINE)
+    rules = {
+        "crossing": {"rules": ["door"]},
+        "back": {"rules": ["door"], "direction": "right_to_left"},
+        "with-dog": {"classes": ["person"], "with_classes": ["dog"]},
+        "two": {"classes": ["person"], "min_count": 2},
+    }
+    for name, rule in rules.items():
+        ok(await put_rule(ann, name, quiet_s=0, **rule))
+    walk = [0.2, 0.3, 0.7, 0.8, 0.7, 0.3, 0.2]
+    await film(north, track("person", 0, walk), track("dog", 0, [0.1, 0.15, 0.2, 0.25]))
+    await follow(linked)
+    told = [("back",), ("crossing",), ("crossing",), ("with-dog",)]
+    assert await inbox(centre, ann, "rule_name") == told
+    assert await preview(ann, rules=["door"]) == (2, [])

@@ -12,6 +12,7 @@ from kilocam.api.operations.alerts.inbox import InboxOperations
 from kilocam.api.operations.alerts.notification_rules import NotificationRuleOperations
 from kilocam.api.operations.alerts.rule_actions import RuleActions
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.regions.absence_lookout import RegionLookout
 from kilocam.api.regions.notification_feed import RegionFollower
 from kilocam.api.regions.notified_events import NotifiedEvents
 from kilocam.api.regions.sent_conditions import RegionConditions
@@ -80,9 +81,11 @@ def build_notifying(
         region_faults=follower.faults,
     )  # fmt: skip
     backfills = BackfillRequestStore(stores.database, installation.limits.shares.divide(1).backfill)
+    local = LocalLookout(stores.database, notifications.past, backfills)
+    lookout = RegionLookout(local, stores.events, stores.cameras, stores.regions)
     rules = NotificationRuleOperations(
         notifications, stores.fleet.rules, stores.cameras, stores.regions, actions=actions,
-        conditions=conditions, lookout=LocalLookout(stores.database, notifications.past, backfills),
+        conditions=conditions, lookout=lookout,
     )  # fmt: skip
     notifications.further_steps["looking for absences"] = rules.absences.check, 2
     operations: Sequence[OperationGroup] = (rules, InboxOperations(notifications.sender, notified))

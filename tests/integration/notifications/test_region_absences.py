@@ -1,0 +1,84 @@
+"""Absences at the cameras of a region, and of a site that sends its events."""
+
+from dataclasses import replace
+
+import pytest
+import pytest_asyncio
+from bench.harness.sample_windows import T0, S
+from tests.fakes.linked_sites import linked_sites
+from tests.fakes.whole_api import ok
+from tests.integration.notifications.scenes import film, track
+from tests.integration.notifications.test_absences import BY, Dock
+
+from kilocam.alerts.absence.lookout import LocalLookout
+from kilocam.api.operations.alerts.condition_targets import ConditionTargets
+from kilocam.api.regions.absence_lookout import RegionLookout
+from kilocam.core.types.analysis_results import TimedBox
+from kilocam.events import BackfillRequestStore, SiteEvent, SiteEventStore
+from kilocam.notifications.absences import AbsenceWatcher
+
+pytestmark = pytest.mark.asyncio
+_LATE_S = 400
+"""After the deadline, and after the wait for late analysis."""
+
+
+class CentralDock(Dock):
+    def restart(self):
+        stores = self.api.stores
+        service = replace(self.api.application.notifications, clock=self.clock)
+        local = LocalLookout(
+            stores.database, service.past, BackfillRequestStore(stores.database, 1)
+        )
+        lookout = RegionLookout(local, stores.events, stores.cameras, stores.regions)
+        targets = ConditionTargets(service, stores.fleet.rules, stores.cameras, stores.regions)
+        self.watcher = AbsenceWatcher(service, lookout, targets.watched_cameras)
+
+
+@pytest_asyncio.fixture
+async def north(postgres, tmp_path, ten_seconds, monkeypatch, events):
+    """A site whose gate has seen a dog and nothing else, and rules for people and dogs."""
+    monkeypatch.setattr("kilocam.api.sites.links._REDIAL_S", 0)
+    monkeypatch.setattr("kilocam.api.sites.regions.SILENT_S", 60)
+    async with linked_sites(postgres, tmp_path, ten_seconds, north={"events": events}) as linked:
+        site, centre = linked.sites["north"], linked.centre
+        site.dock = CentralDock(centre, await centre.user("Ann", role="admin"))
+        for label in ("person", "dog"):
+            await site.dock.watch(label, BY, classes=[label], cameras=["north-gate"])
+        await film(site.api, track("dog", 60, [0.2, 0.3]))
+        await Dock(site.api, None).skip()
+        yield site
+
+
+@pytest.mark.parametrize("events", ["stay"])
+async def test_region_tells_what_did_not_happen_and_what_it_could_not_see(north):
+    await north.dock.watch("yard", BY, cameras=["north-gate", "north-yard"])
+    assert await north.dock.told(_LATE_S) == [
+        ("person", "nothing", "north-gate"), ("yard", "blind", "north-yard"),
+    ]  # fmt: skip
+
+
+@pytest.mark.parametrize("events", ["stay"])
+@pytest.mark.parametrize("cause", ["away", "older release", "away only for the events"])
+async def test_region_without_an_answer_could_not_see(north, cause):
+    calls = north.api.stores.regions.calls
+    if cause == "away":
+        await north.disconnect()
+    else:
+        del calls["find_fits"]
+        if cause == "older release":
+            del calls["list_blind_cameras"]
+    assert await north.dock.told(_LATE_S) == [
+        (label, "blind", "north-gate") for label in ("dog", "person")
+    ]
+
+
+@pytest.mark.parametrize("events", ["send"])
+@pytest.mark.parametrize("has_arrived", [True, False])
+async def test_event_on_its_way_from_a_site_is_no_absence(north, has_arrived):
+    if has_arrived:
+        [dog] = ok(await north.api.admin().get("/v1/events"))["items"]
+        boxes = [TimedBox(at_us=T0 + 120 * S, box=(0.1, 0.4, 0.1, 0.4), score=0.8)]
+        copy = SiteEvent(event_id=dog["id"], camera="north-gate", label="dog", boxes=boxes)
+        await SiteEventStore(north.dock.api.stores.database).save("default", [copy])
+    blind = [] if has_arrived else [("dog", "blind", "north-gate")]
+    assert await north.dock.told(_LATE_S) == [*blind, ("person", "nothing", "north-gate")]
