@@ -6,8 +6,10 @@ from dataclasses import replace
 
 import pytest
 from tests.fakes.listening import listening
+from tests.fakes.ptz_camera import PtzCamera
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import GATE, YARD, ok
+from tests.integration.api.external.test_rule_actions import TURN, attach, ring
 from tests.integration.notifications.test_service import inbox, put_rule
 
 from kilocam.core.background import in_background
@@ -145,3 +147,24 @@ async def test_removed_rule_sends_nothing_that_waits(api, monkeypatch):
             ok(await ann.delete("/v1/notification-rules/door"))
             await until(lambda: not waiting)
     assert await stored(api, "due") == [(None,)]
+
+
+async def test_silent_camera_holds_up_neither_the_webhook_nor_a_later_message(api, good):
+    ann, service = await api.user("Ann", role="admin"), api.application.notifications
+    async with PtzCamera() as camera:
+        await attach(api, camera)
+        ok(
+            await put_rule(
+                ann, "bell", classes=["doorbell"], quiet_s=0, turn=TURN, webhook=good.hook
+            )
+        )
+    async with silent_server() as (silent, waiting), asyncio.timeout(40):
+        ok(
+            await api.admin().patch(
+                "/v1/cameras/gate", json={"onvif_url": f"http://{silent}/onvif"}
+            )
+        )
+        async with in_background(service.run()):
+            for count in (1, 2):
+                await ring(api)
+                await until(lambda n=count: waiting and len(good.received["/hook"]) == n)
