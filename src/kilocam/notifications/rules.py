@@ -13,7 +13,7 @@ from kilocam.core import now_us
 from kilocam.core.problem_kinds import PROBLEM_KINDS
 from kilocam.core.types.api_model import ApiModel, Ids
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.reported_events import FAULT_LABELS, FaultLabel
+from kilocam.core.types.reported_events import FaultLabel
 from kilocam.events import Event
 from kilocam.fleet import DisplayName, Document, InvalidField, OptionalName
 
@@ -83,13 +83,8 @@ class RuleConditions(Condition):
     ] = 120
     per_camera: Annotated[bool, Field(description="Never combine different cameras.")] = False
 
-    def wants_fault(self, occurrence: Occurrence) -> bool:
-        """Whether a region sends this fault event for it; the central server compares the rest."""
-        chosen = {*self.faults, *(each for each in self.classes if each in FAULT_LABELS)}
-        return self.trigger == "health" and (not chosen or occurrence.kind in chosen)
-
     def wants_alert(self, occurrence: Occurrence) -> bool:
-        """The same for the match of a saved search."""
+        """Whether it waits for this match of a search; cameras and hours are not compared."""
         if (self.trigger, occurrence.kind, self.search) != ("search", "search", occurrence.search):
             return False
         zones = occurrence.event.zones if occurrence.event else ()
