@@ -2,13 +2,13 @@
 
 from contextlib import suppress
 
+from kilocam.alerts.request_words import alert_condition, mend_words
 from kilocam.alerts.search_terms import find_plate_keys, search_words
 from kilocam.database import Row, TenantDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.events.errors import InvalidEventRequest
-from kilocam.events.search.alert_requests import alert_condition, mend_words, without_fillers
 from kilocam.events.search.event_queries import EventQueries
-from kilocam.events.search.query_parser import SearchQuery
+from kilocam.events.search.query_parser import SearchQuery, without_fillers
 
 _SQL = load_queries("kilocam.alerts", "saved_searches.sql")
 

@@ -15,13 +15,7 @@ from kilocam.alerts.checks import mark_plate
 from kilocam.alerts.match import Match
 from kilocam.alerts.matcher import Matcher
 from kilocam.alerts.old_searches import repair_old_searches
-from kilocam.alerts.released_searches import ReleasedSearch, from_released
 from kilocam.alerts.search_rows import Origin, parse_search, search_columns, search_key
-from kilocam.alerts.search_terms import (
-    check_scope,
-    find_plate_keys,
-    search_words,
-)
 from kilocam.alerts.types import (
     Alert,
     AlertReference,
@@ -30,21 +24,10 @@ from kilocam.alerts.types import (
 )
 from kilocam.alerts.watch_cache import WatchCache
 from kilocam.core import Clock, SystemClock
-from kilocam.core.types.analysis_results import TEXT
 from kilocam.database import Row, TenantDatabase, Transaction, delete_in_batches
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
-from kilocam.events.search.alert_requests import (
-    alert_condition,
-    check_alert,
-    plain_condition,
-    without_fillers,
-)
 from kilocam.events.search.event_queries import EventQueries, check_limit
-from kilocam.events.search.plate_mentions import names_lists
-from kilocam.events.search.query_parser import (
-    QueryContext,
-)
 from kilocam.events.search.ranking import LONG_EVENT_US, fetch_events, use_custom_plans
 from kilocam.events.types import event_from_row
 
@@ -57,10 +40,6 @@ _BATCH = 1_000
 _MAX_BATCHES = 10
 """Transactions of one read; the next read continues."""
 _ZERO_ID = str(UUID(int=0))
-_ASK_FIRST = (
-    'For hours, a duration or what only pictures show, ask "Tell me when …" (POST /v1/ask) and '
-    "confirm the proposal (POST /v1/alerts)"
-)
 
 
 class SavedSearchStore:
@@ -98,53 +77,6 @@ class SavedSearchStore:
         view._origin = origin
         return view
 
-    async def save(
-        self,
-        tenant: str,
-        name: str,
-        text: str,
-        context: QueryContext | None = None,
-        *,
-        has_captions: bool = False,
-    ) -> SavedSearch:
-        """Save a question; events that are new from now on give alerts.
-
-        `has_captions` says whether a language model describes events.
-
-        Raises:
-            InvalidEventRequest: the question names a time or nothing at all, no event can match
-                it, or the name is taken.
-        """
-        context = context or QueryContext()
-        condition, is_request = alert_condition(text)
-        condition = plain_condition(condition, is_request=is_request)
-        if names_lists(condition):
-            raise InvalidEventRequest(
-                "a saved search does not know the lists of plates: choose known or unknown plates "
-                "in a notification rule"
-            )
-        try:
-            parsed = await self._event_queries.parse_query(tenant, condition, context)
-            query = without_fillers(parsed)
-            check_scope(query)
-            plates = find_plate_keys(query, condition)
-            note = check_alert(
-                replace(query, labels=(TEXT,)) if plates else query, condition,
-                [each.id for each in context.cameras], is_request=is_request,
-                has_captions=has_captions,
-            )  # fmt: skip
-        except InvalidEventRequest as error:
-            raise InvalidEventRequest(f"{str(error).rstrip('.')}. {_ASK_FIRST}") from error
-        search = ReleasedSearch(
-            name=name, query=text, cameras=query.cameras, labels=query.labels, zones=query.zones,
-            words=search_words(query, text), patterns=tuple(each.pattern for each in query.phrases),
-            plate_keys=tuple(plates), note=note,
-        )  # fmt: skip
-        saved, is_new = await self.add(tenant, from_released(search))
-        if not is_new:
-            raise _name_taken(name)
-        return saved
-
     async def add(self, tenant: str, search: SavedSearch) -> tuple[SavedSearch, bool]:
         """Store a search unless the same one exists; return it, and whether it is new.
 
@@ -163,7 +95,7 @@ class SavedSearchStore:
             key = search_key(self._origin, search.name)
             saved = await transaction.fetchval(_SQL["save"], tenant, key, *search_columns(search))
         if not saved:
-            raise _name_taken(search.name)
+            raise InvalidEventRequest(describe_taken_name(search.name))
         return replace(search, created_us=self._clock.wall_us()), True
 
     async def change(self, tenant: str, search: SavedSearch) -> None:
@@ -342,7 +274,6 @@ async def _store_matches(transaction: Transaction, tenant: str, matches: Sequenc
         await queue_checks(transaction, tenant, described)
 
 
-def _name_taken(name: str) -> InvalidEventRequest:
-    return InvalidEventRequest(
-        f"a search is saved as {name!r} already: remove it or take another name"
-    )
+def describe_taken_name(name: str) -> str:
+    """The text of the error for a second search with this name."""
+    return f"a search is saved as {name!r} already: remove it or take another name"

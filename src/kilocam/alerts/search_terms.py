@@ -2,8 +2,7 @@
 
 import re
 
-from kilocam.core.types.plates import looks_like_plate, near_keys, plate_key
-from kilocam.events.errors import InvalidEventRequest
+from kilocam.core.types.plates import looks_like_plate, near_keys, normalise_plate, plate_key
 from kilocam.events.search.plate_mentions import names_plates
 from kilocam.events.search.query_parser import (
     SearchQuery,
@@ -16,30 +15,20 @@ _EITHER_COLOUR = rf"{_COLOUR}.* or .*{_COLOUR}"
 _ANY_PLATE = "*"
 
 
-def check_scope(query: SearchQuery) -> None:
-    """Raise `InvalidEventRequest` if the query names a time, or nothing."""
-    if query.from_us is not None:
-        raise InvalidEventRequest(
-            "a saved search watches at all times: leave the time out, save it, and give its hours "
-            "to a notification rule"
-        )
-    if not query.filter_count and not query.words:
-        raise InvalidEventRequest(
-            "that would notify you of everything: name a class, a camera or a word"
-        )
+def find_plate(query: SearchQuery) -> str:
+    """Return the plate that the words or the one phrase of a search are, or an empty text."""
+    text = " ".join(word for word in query.words if word not in COLOURS)
+    if query.phrases:
+        text = " ".join(query.phrases[0].runs) if len(query.phrases) == 1 else ""
+    return normalise_plate(text) if looks_like_plate(text) else ""
 
 
 def find_plate_keys(query: SearchQuery, condition: str) -> list[str]:
     """Return the key of the plate that a search names, and the keys near it."""
-    text = " ".join(word for word in query.words if word not in COLOURS)
-    if len(query.phrases) == 1:
-        text = "".join(query.phrases[0].runs)
-    elif query.phrases:
-        return []
-    if not text:
-        return [_ANY_PLATE] if names_plates(condition) else []
-    key = plate_key(text)
-    return [key, *sorted(near_keys(key))] if looks_like_plate(text) else []
+    if key := plate_key(find_plate(query)):
+        return [key, *sorted(near_keys(key))]
+    is_any = names_plates(condition) and not query.phrases and COLOURS.issuperset(query.words)
+    return [_ANY_PLATE] if is_any else []
 
 
 def search_words(query: SearchQuery, text: str) -> str:

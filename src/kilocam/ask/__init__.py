@@ -5,7 +5,8 @@ Never does: HTTP; SQL; read anything but the data of the caller; let a model wor
 Start reading at: `service.py`, then `question_reader.py` and `planner.py`.
 """
 
-from kilocam.ask.answers.unmatched_words import describe_search_limits
+from kilocam.ask.alert_conditions import AlertReading
+from kilocam.ask.answers.unmatched_words import describe_search_limits, describe_unapplied
 from kilocam.ask.caller_data import (
     PAGE_SIZE,
     AnalysisCoverage,
@@ -35,6 +36,7 @@ from kilocam.ask.types import (
 __all__ = [
     "BUILT_IN",
     "PAGE_SIZE",
+    "AlertReading",
     "AnalysisCoverage",
     "AskService",
     "CallerData",
@@ -55,4 +57,5 @@ __all__ = [
     "TooManyCalls",
     "ToolRefused",
     "describe_search_limits",
+    "describe_unapplied",
 ]

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from datetime import date, tzinfo
 from typing import Protocol
 
+from kilocam.alerts.condition import Condition
 from kilocam.alerts.types import Alert
 from kilocam.ask.types import Citation, ReportStep
 from kilocam.core import Gap, Span
@@ -25,6 +26,7 @@ from kilocam.events.types import (
     SearchMatch,
     SimilarEvent,
 )
+from kilocam.fleet.rules import CameraZone
 from kilocam.reports.digest.daily_digest import Digest, EventCounts
 from kilocam.visual_search.picture_checks.types import (
     PictureModels,
@@ -58,6 +60,8 @@ class CameraState(NamedCamera):
     state: str
     since_us: int | None = None
     reason: str = ""
+    region: str = ""
+    """Sentences name it like a group, so it is among `groups`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -146,6 +150,18 @@ class CallerData(Protocol):
 
     async def rules(self, camera: str) -> Sequence[CameraRule]:
         """The rules of a camera."""
+        ...
+
+    async def drawn_rules(self) -> Sequence[CameraZone]:
+        """The rules of all cameras that have hits, without zones."""
+        ...
+
+    async def preview(self, condition: Condition) -> tuple[int, bool] | None:
+        """The messages that an alert would have sent last week, and whether these are all."""
+        ...
+
+    def sees_plate_lists(self) -> bool:
+        """Whether the caller may know which names are on lists."""
         ...
 
     async def hit_counts(self, rule: CameraRule, from_us: int, to_us: int) -> Sequence[HitCount]:

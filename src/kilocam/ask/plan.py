@@ -2,10 +2,11 @@
 
 import itertools
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
-from typing import Literal
+from typing import Literal, Self
 
+from kilocam.alerts.condition import Condition
 from kilocam.core.languages import translatable
 from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.plates import PlateFilter
@@ -32,6 +33,7 @@ _MAX_QUERY_LENGTH = 500
 MAX_REMAINDER_WORDS = 40
 MAX_SEARCH_WORDS = 15
 MAX_STAY_S = 86_400
+NO_CONDITION = Condition()
 TEXT_CLASSES = frozenset({"speech", "text"})
 EXAMPLES = translatable(
     "You can ask, for example: 'how many people were here today?', 'when was the last car here?' "
@@ -78,6 +80,10 @@ class ImpossibleQuestion(UnsupportedQuestion):
 
 class UnknownCameraQuestion(UnsupportedQuestion):
     """The question names an unknown camera; the text asks which one is meant."""
+
+
+class UnusableAlert(ImpossibleQuestion):
+    """The sentence is understood, but its alert lacks something; the text says what."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -167,6 +173,13 @@ class QuestionPlan:
     """`SUMMARY` asks only for the unusual."""
     asks_who: bool = False
     """The question asks who somebody is; the people can only be shown."""
+    further: Condition = NO_CONDITION
+    """What only an alert can wait for, such as the hit of a rule."""
+
+    def with_further(self, **fields: object) -> Self:
+        """The plan with these fields in `further`, as far as they are not empty."""
+        filled = {name: value for name, value in fields.items() if value}
+        return replace(self, further=self.further.model_copy(update=filled))
 
     @property
     def class_names(self) -> tuple[str, ...]:

@@ -5,10 +5,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from kilocam.ask.caller_data import CallerData
-from kilocam.ask.plan import QuestionPlan, UnsupportedQuestion
+from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.types.object_classes import VEHICLE
-from kilocam.core.types.plates import PLATE_LABELS
+from kilocam.core.types.plates import PLATE_LABELS, looks_like_plate
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.public_event import describe_plate
 from kilocam.events.search.lexicon import class_of
@@ -52,6 +52,10 @@ async def plan_for_plates(question: str, data: CallerData, parse: Parse) -> Ques
             continue
         if mention.is_certain:
             return plan
+        if plan.intent is Intent.ALERT and not mention.wanted.known.entries:
+            continue  # the grammar reads a single plate, also one that was never seen
+        if _may_be_unseen(plan, data) and PLATE_LABELS.issuperset(plan.labels) and not plan.text:
+            return plan
         if not plan.text and PLATE_LABELS.issuperset(plan.labels):
             plans.append((mention, plan))
     for kind in ("exact", "near"):
@@ -74,11 +78,15 @@ async def resolve_plates(plan: QuestionPlan, data: CallerData) -> QuestionPlan:
     if known is None:
         raise _switched_off_error()
     text = normalise_characters(plan.plate_words).lower().replace('"', "")
-    for mention in find_mentions(text if names_plates(text) else f'"{text}"', known, bool):
+    mentions = find_mentions(text if names_plates(text) else f'"{text}"', known, bool)
+    if not looks_like_plate(text):  # "family" is a name before it is the plate FAM1LY
+        mentions.sort(key=lambda each: not each.wanted.known.entries)
+    for mention in mentions:
         if names_lists(text) and not mention.is_certain:
             continue  # "known" could also be the plate KN0WN
         wanted = EventFilter(plates=mention.wanted)
-        if mention.is_certain or mention.plate or (await data.events(wanted, newest_only=True))[0]:
+        is_known = mention.is_certain or mention.plate or _may_be_unseen(plan, data)
+        if is_known or (await data.events(wanted, newest_only=True))[0]:
             return _with_plates(plan, mention, plan.plate_words)
     if data.silent_regions():
         raise UnsupportedQuestion(translate("I can't tell."))
@@ -105,8 +113,13 @@ def describe_plates(events: Sequence[Event]) -> str:
     return " ".join(each for each in parts if isinstance(each, str))
 
 
+def _may_be_unseen(plan: QuestionPlan, data: CallerData) -> bool:
+    """An alert waits for a name on a list before its vehicle has come."""
+    return plan.intent is Intent.ALERT and data.sees_plate_lists()
+
+
 def _plan(text: str, mention: PlateMention, parse: Parse) -> QuestionPlan:
-    words = re.findall("[a-z]+", mention.rest())
+    words = re.findall("[a-z]+", re.split(r"\b(?:except|but)\b", mention.rest())[0])
     names_vehicle = any(class_of(word) in PLATE_LABELS for word in words)
     plan = parse(mention.rest("" if names_vehicle else VEHICLE))
     typed = text[len(mention.before) : len(text) - len(mention.after)].strip('" ')
@@ -128,7 +141,8 @@ def _switched_off_error() -> UnsupportedQuestion:
 
 def _free_words(text: str, parse: Parse) -> Callable[[str], bool]:
     try:
-        words = parse(text).words
+        plan = parse(text)
     except InvalidEventRequest:
         return lambda word: word not in COMMON_WORDS and not has_meaning(word)
+    words = (*plan.words, *(plan.unseen.split() if plan.intent is Intent.ALERT else ()))  # "anna's"
     return {*words, *re.findall(r"[^\W_]+", " ".join(words))}.__contains__

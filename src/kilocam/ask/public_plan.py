@@ -8,12 +8,14 @@ from uuid import UUID
 
 from pydantic import AwareDatetime, Field
 
+from kilocam.alerts.condition import Condition
 from kilocam.ask.grammar.places import with_cameras
 from kilocam.ask.grammar.refusals import check_plan
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.plan import (
     MAX_REMAINDER_WORDS,
     MAX_STAY_S,
+    NO_CONDITION,
     PRESENT_US,
     Intent,
     QuestionPlan,
@@ -92,6 +94,10 @@ class Plan(PlanPart):
     cited: Annotated[
         UUID | None, Field(description="The event that 'it' means in the next question.")
     ] = None
+    further: Annotated[
+        Condition | None,
+        Field(description="For `alert`: the parts of its condition that the fields above lack."),
+    ] = None
     language: Annotated[str, Field(max_length=8, description="Language of the answer.")] = ""
 
 
@@ -112,6 +118,7 @@ def to_public(plan: QuestionPlan) -> Plan:
         options=tuple(name for name in get_args(_Option) if getattr(plan, name)),
         event=UUID(plan.event) if plan.event else None,
         cited=UUID(plan.cited) if plan.cited else None,
+        further=None if plan.further == NO_CONDITION else plan.further,
     )
 
 
@@ -130,7 +137,7 @@ def from_public(plan: Plan, *, cameras: Sequence[str | NamedCamera], now_us: int
         intent=plan.intent, zones=plan.zones, hours=plan.hours, min_seconds=plan.min_seconds,
         unit=plan.unit, route=plan.route, plate_words=plan.plates, remainder=tuple(words),
         event=str(plan.event or (is_about_one and plan.cited) or ""), cited=str(plan.cited or ""),
-        **options,
+        further=plan.further or NO_CONDITION, **options,
     )  # fmt: skip
     named = as_named(cameras)
     result = _read_part(common, plan, named, now_us)

@@ -22,6 +22,7 @@ from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.named_cameras import as_named
 from kilocam.events.search.query_parser import normalise_characters, parse_query
 from kilocam.events.search.vocabulary import COLOURS
+from kilocam.fleet.rules import CameraZone
 
 _MAX_LENGTH = 500
 _UUID = re.compile(r"\b[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}\b")
@@ -37,6 +38,8 @@ def parse_question(
     zone: tzinfo = UTC,
     previous: QuestionPlan | None = None,
     zone_names: Sequence[str] = (),
+    rules: Sequence[CameraZone] = (),
+    is_alert: bool = False,
 ) -> QuestionPlan:
     """Parse a question, a search or a request for an alert.
 
@@ -47,6 +50,8 @@ def parse_question(
         zone: the time zone of its times.
         previous: the plan of the last answer, which the sentence may continue.
         zone_names: the zones of the cameras.
+        rules: their other drawn rules, which alerts can name.
+        is_alert: it is an alert, even without words such as "tell me when".
 
     Raises:
         UnsupportedQuestion: no plan can express it.
@@ -60,10 +65,10 @@ def parse_question(
         return QuestionPlan(intent=Intent.SIMILAR if is_similar else Intent.EVENT, event=found[0])
     context = QuestionContext(
         cameras=as_named(cameras), zone_names=zone_names, now_us=now_us, zone=zone,
-        previous=previous,
+        previous=previous, rules=rules,
     )  # fmt: skip
     asked = _without_reason(remove_politeness(asked), context)
-    plan = read_alert(asked, context) or _read_question(asked, context)
+    plan = read_alert(asked, context, is_alert=is_alert) or _read_question(asked, context)
     plan = apply_remainder(plan, plan.remainder)  # the intent may have changed since
     check_plan(plan, now_us)
     return plan

@@ -8,6 +8,8 @@ from datetime import datetime
 from functools import partial
 
 from kilocam.ask.answers.event_finder import EventFinder
+from kilocam.ask.grammar.absences import without_negation
+from kilocam.ask.grammar.alerts import is_alert_request
 from kilocam.ask.model_plans import PlanModel, UnusablePlan
 from kilocam.ask.plan import (
     MAX_REMAINDER_WORDS,
@@ -21,10 +23,18 @@ from kilocam.ask.public_plan import Plan, from_public
 from kilocam.ask.question_language import translate_question
 from kilocam.ask.question_parser import parse_question
 from kilocam.ask.types import Question, Step
-from kilocam.core.languages import language_codes, translate
+from kilocam.core.languages import ENGLISH, language_codes, translate
+from kilocam.core.types.zone_name import ZoneName
 from kilocam.core.units import DAY_US, SECOND_US
 from kilocam.events.errors import InvalidEventRequest
-from kilocam.events.search.query_parser import normalise_characters
+from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
+from kilocam.events.search.query_parser import (
+    SearchQuery,
+    normalise_characters,
+    parse_query,
+    without_fillers,
+)
+from kilocam.fleet.rules import CameraZone
 from kilocam.llm import LlmError
 
 _MAX_LENGTH = 500
@@ -53,7 +63,11 @@ class QuestionReader:
         self._question = question
         self._finder = finder
         self._zone_names = zone_names
-        self._model, self._model_s = (model if question.plan is None else None), model_s
+        self._rules: Sequence[CameraZone] = ()
+        self._model, self._model_s = (
+            (None if question.plan or question.is_alert else model),
+            model_s,
+        )
         before = question.plan or question.previous
         is_continued = before is not None and before.language in language_codes()
         default = before.language if before and is_continued else question.language
@@ -75,6 +89,8 @@ class QuestionReader:
         """
         if self._question.plan is not None:
             return self._since_last_visit(await self._load(self._question.plan))
+        if self._question.is_alert or self.is_request:
+            await self._add_rules()
         if not self._sentence.language:
             return await self.ask_model() or await self._plan_for_other_language()
         try:
@@ -87,6 +103,25 @@ class QuestionReader:
         if set(self._sentence.unknown_words) & set(plan.description.split()):
             return await self.ask_model() or self._since_last_visit(replace(plan, is_foreign=True))
         return self._since_last_visit(plan)
+
+    def read_words(self) -> SearchQuery | None:
+        """Return the text as a search for words, unless it names an object, a time or a request."""
+        text, finder = self._question.text, self._finder
+        if self.is_request or without_negation(self._sentence.english.lower()) is not None:
+            return None
+        try:
+            query = parse_query(
+                text, cameras=finder.cameras, now_us=finder.now_us, zone_names=self._zone_names
+            )
+        except InvalidEventRequest:
+            return None
+        query = without_fillers(query)
+        is_plain = query.from_us is None and not query.exclusion_word
+        return (
+            query
+            if is_plain and query.words and TEXT_AND_AUDIO_CLASSES.issuperset(query.labels)
+            else None
+        )
 
     async def ask_model(self) -> QuestionPlan | None:
         """Return the plan of the language model, which is asked only once; None if it has none."""
@@ -111,6 +146,20 @@ class QuestionReader:
         self.note = translate("As {model} understood your question:", model=model.name)
         return plan
 
+    @property
+    def is_request(self) -> bool:
+        """Whether the sentence has words such as "tell me when"."""
+        return is_alert_request(normalise_characters(self._sentence.english).lower())
+
+    async def _add_rules(self) -> None:
+        """Only alerts need the drawn rules of all cameras. Their names are not translated."""
+        self._rules = await self._finder.data.drawn_rules()
+        if self._rules and self._sentence.language != ENGLISH:
+            names = [*self._zone_names, *(ZoneName(each.name, each.title) for each in self._rules)]
+            self._sentence = await asyncio.to_thread(
+                translate_question, self._question.text, self._finder.cameras, self.language, names
+            )
+
     async def _parse(self) -> QuestionPlan:
         if self._sentence.refusal:
             raise UnsupportedQuestion(self._sentence.refusal)
@@ -120,7 +169,8 @@ class QuestionReader:
                 previous = await self._load(self._question.previous)
         parse = partial(
             parse_question, cameras=finder.cameras, now_us=finder.now_us, zone=finder.zone,
-            previous=previous, zone_names=self._zone_names,
+            previous=previous, zone_names=self._zone_names, rules=self._rules,
+            is_alert=self._question.is_alert,
         )  # fmt: skip
         plan = await plan_for_plates(text, finder.data, parse) or parse(text)
         return await resolve_plates(plan, finder.data)

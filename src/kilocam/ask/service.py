@@ -1,14 +1,21 @@
 """Answers a question: reads its plan, runs it, and returns both."""
 
 import asyncio
-from collections.abc import Collection
+from collections.abc import AsyncIterator, Collection
+from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import UTC, tzinfo
 from itertools import chain
 
-from kilocam.ask.alert_plans import MissingModel
+from kilocam.ask.alert_conditions import (
+    AlertReading,
+    MissingModel,
+    are_words_meant,
+    condition_of_words,
+)
+from kilocam.ask.answers.alert_proposals import read_condition
 from kilocam.ask.answers.event_finder import EventFinder
-from kilocam.ask.caller_data import MAX_READS, OpenData, ToolRefused, TooManyCalls
+from kilocam.ask.caller_data import MAX_READS, CallerData, OpenData, ToolRefused, TooManyCalls
 from kilocam.ask.model_plans import PlanModel
 from kilocam.ask.plan import EXAMPLES, QuestionPlan, UnknownCameraQuestion
 from kilocam.ask.planner import run_plan
@@ -16,7 +23,7 @@ from kilocam.ask.public_plan import to_public
 from kilocam.ask.question_reader import QuestionReader
 from kilocam.ask.text_format import join_parts, use_camera_names, use_timezone
 from kilocam.ask.types import BUILT_IN, Question, Reply, ReportStep, Step
-from kilocam.ask.wording.region_text import add_silent_regions
+from kilocam.ask.wording.region_text import add_silent_regions, describe_silent_regions
 from kilocam.core import Clock, SystemClock
 from kilocam.core.languages import ENGLISH, current_language, translate, use_language
 from kilocam.core.tracing import add_span_event, child_span
@@ -68,7 +75,6 @@ class AskService:
         Raises:
             ToolRefused: data could not be read, or the caller may not see it.
         """
-        now_us, zone = self._clock.wall_us(), question.zone or self.zone
         language = question.language or self._language
 
         def report(step: Step) -> None:
@@ -77,19 +83,13 @@ class AskService:
 
         data = open_data(report, MAX_READS)
         try:
-            with use_timezone(zone, now_us), child_span("answer question"):
-                async with asyncio.timeout(self._limit_s):
-                    finder = EventFinder(
-                        data, await data.cameras(), report,
-                        now_us=now_us, zone=zone, audio_retry_s=self._audio_retry_s,
-                    )  # fmt: skip
-                    reader = await asyncio.to_thread(
-                        QuestionReader, replace(question, language=language), finder,
-                        await data.zone_names(), self._model, self._model_s,
-                    )  # fmt: skip
+            with child_span("answer question"):
+                async with (
+                    asyncio.timeout(self._limit_s),
+                    self._open(question, data, report) as (reader, finder),
+                ):
                     language = reader.language
-                    with use_camera_names(finder.cameras), use_language(language):
-                        reply = await self._answer(reader, finder)
+                    reply = await self._answer(reader, finder)
         except (TimeoutError, TooManyCalls):
             with use_language(language):
                 reply = _refusal(
@@ -101,11 +101,59 @@ class AskService:
         with use_language(language):
             return add_silent_regions(reply, data.silent_regions(), without_plates)
 
+    async def read_alert(self, question: Question, open_data: OpenData) -> AlertReading:
+        """Return the condition that `ask` proposes for a sentence or a plan; it reads no events.
+
+        A sentence needs no "tell me when". Without it, it may also be a search for words.
+
+        Raises:
+            InvalidEventRequest: there is no condition; the text says why.
+            ToolRefused: data could not be read.
+        """
+        data = open_data(_ignore, MAX_READS)
+        async with self._open(replace(question, is_alert=True), data, _ignore) as (reader, finder):
+            words, plan = reader.read_words(), None
+            try:
+                plan = await reader.read()
+                reading = await read_condition(finder, plan)
+                if not (words and reading.condition.any_event):
+                    return reading
+            except InvalidEventRequest as error:
+                if not (words and are_words_meant(words, plan, error)):
+                    silent = describe_silent_regions(data.silent_regions(), ())
+                    raise InvalidEventRequest(
+                        join_parts(_without_examples(error), silent)
+                    ) from error
+            return condition_of_words(words, question.text)
+
+    @asynccontextmanager
+    async def _open(
+        self, question: Question, data: CallerData, report: ReportStep
+    ) -> AsyncIterator[tuple[QuestionReader, EventFinder]]:
+        """Within this, texts have the question's language, time zone and names of cameras."""
+        now_us, zone = self._clock.wall_us(), question.zone or self.zone
+        question = replace(question, language=question.language or self._language)
+        finder = EventFinder(
+            data, await data.cameras(), report, now_us=now_us, zone=zone,
+            audio_retry_s=self._audio_retry_s,
+        )  # fmt: skip
+        reader = await asyncio.to_thread(
+            QuestionReader, question, finder, await data.zone_names(), self._model, self._model_s
+        )
+        with (
+            use_timezone(zone, now_us),
+            use_camera_names(finder.cameras),
+            use_language(reader.language),
+        ):
+            yield reader, finder
+
     async def _answer(self, reader: QuestionReader, finder: EventFinder) -> Reply:
         try:
             plan = await reader.read()
         except InvalidEventRequest as error:
             text, examples = str(error), translate(EXAMPLES)
+            if reader.is_request:
+                return _refusal(_without_examples(error))
             if examples in text or isinstance(error, UnknownCameraQuestion):
                 return _refusal(text)
             return _refusal(f"{text.rstrip('.')}. {examples}")
@@ -155,6 +203,15 @@ def _advise(reply: Reply, finder: EventFinder) -> str:
     if finder.unchecked_count:
         return translate("Pictures not checked yet: {count}.", count=finder.unchecked_count)
     return ""
+
+
+def _ignore(_step: Step) -> None:
+    pass
+
+
+def _without_examples(error: InvalidEventRequest) -> str:
+    """Examples of questions do not help with an alert."""
+    return str(error).removesuffix(translate(EXAMPLES)).strip()
 
 
 def _refusal(text: str) -> Reply:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from datetime import tzinfo
 from typing import Literal
 
+from kilocam.alerts.condition import Condition
 from kilocam.ask.public_plan import Plan
 from kilocam.core.languages import ENGLISH
 from kilocam.events.types import Event
@@ -25,6 +26,8 @@ class Question:
     language: str = ""
     """For a sentence whose language is unclear."""
     last_visit_us: int | None = None
+    is_alert: bool = False
+    """`text` is an alert, even without words such as "tell me when"."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -115,6 +118,8 @@ class Reply:
     """The model that judged pictures or filled in the plan."""
     plan: Plan | None = None
     """None if the question was not understood."""
+    condition: Condition | None = None
+    """Of a proposed alert."""
     language: str = ENGLISH
     unchecked: int = 0
     """Candidates that may change the answer, and that no model has seen."""

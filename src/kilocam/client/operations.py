@@ -27,6 +27,7 @@ from kilocam.client.schemas import (
     Changes,
     CodeKeyOut,
     Condition,
+    ConditionOut,
     ControlsOut,
     CorrectionList,
     CorrectionOut,
@@ -351,7 +352,7 @@ class ClientOperations:
 
     @operation("POST", "/v1/searches")
     def save_search(
-        self, *, name: str, query: str = ..., condition: Condition | None = ...
+        self, *, timezone: str = ..., name: str, query: str = ..., condition: Condition | None = ...
     ) -> SavedOut:
         """Save a search; each new event that matches is an alert."""
 
@@ -372,6 +373,12 @@ class ClientOperations:
         last_visit: str | None = ...,
     ) -> AskOut:
         """Answer a question, summarise a time or propose an alert, with its footage."""
+
+    @operation("POST", "/v1/conditions/read")
+    def read_condition(
+        self, *, timezone: str = ..., text: str, language: str = ...
+    ) -> ConditionOut:
+        """Read an alert in plain words; nothing is saved."""
 
     @operation("GET", "/v1/audit")
     def list_audit_entries(

@@ -123,6 +123,39 @@ PlanPart = TypedDict(
         "to": NotRequired[str | None],
     },
 )
+
+
+class Absence(TypedDict):
+    by: NotRequired[str | None]
+    since: NotRequired[str]
+    for_s: NotRequired[int | None]
+
+
+class Condition(TypedDict):
+    cameras: NotRequired[list[str]]
+    groups: NotRequired[list[str]]
+    zones: NotRequired[list[str]]
+    classes: NotRequired[list[str]]
+    any_event: NotRequired[bool]
+    excluded_classes: NotRequired[list[str]]
+    with_classes: NotRequired[list[str]]
+    min_count: NotRequired[int]
+    colours: NotRequired[list[str]]
+    words: NotRequired[list[str]]
+    phrases: NotRequired[list[str]]
+    plate: NotRequired[str]
+    plates: NotRequired[Literal["", "listed", "unlisted"]]
+    plate_lists: NotRequired[list[str]]
+    hours: NotRequired[ActiveHours]
+    timezone: NotRequired[str]
+    min_seconds: NotRequired[int]
+    description: NotRequired[str]
+    rules: NotRequired[list[str]]
+    direction: NotRequired[Literal["", "left_to_right", "right_to_left"]]
+    absence: NotRequired[Absence | None]
+    problems: NotRequired[list[str]]
+
+
 Plan = TypedDict(
     "Plan",
     {
@@ -180,40 +213,10 @@ Plan = TypedDict(
         ],
         "event": NotRequired[str | None],
         "cited": NotRequired[str | None],
+        "further": NotRequired[Condition | None],
         "language": NotRequired[str],
     },
 )
-
-
-class Absence(TypedDict):
-    by: NotRequired[str | None]
-    since: NotRequired[str]
-    for_s: NotRequired[int | None]
-
-
-class Condition(TypedDict):
-    cameras: NotRequired[list[str]]
-    groups: NotRequired[list[str]]
-    zones: NotRequired[list[str]]
-    classes: NotRequired[list[str]]
-    any_event: NotRequired[bool]
-    excluded_classes: NotRequired[list[str]]
-    with_classes: NotRequired[list[str]]
-    min_count: NotRequired[int]
-    colours: NotRequired[list[str]]
-    words: NotRequired[list[str]]
-    phrases: NotRequired[list[str]]
-    plate: NotRequired[str]
-    plates: NotRequired[Literal["", "listed", "unlisted"]]
-    plate_lists: NotRequired[list[str]]
-    hours: NotRequired[ActiveHours]
-    timezone: NotRequired[str]
-    min_seconds: NotRequired[int]
-    description: NotRequired[str]
-    rules: NotRequired[list[str]]
-    direction: NotRequired[Literal["", "left_to_right", "right_to_left"]]
-    absence: NotRequired[Absence | None]
-    problems: NotRequired[list[str]]
 
 
 class CreatedAlert(TypedDict):
@@ -512,12 +515,20 @@ class AskOut(TypedDict):
     answered_by: str
     timezone: str
     plan: NotRequired[Plan | None]
+    condition: NotRequired[Condition | None]
     language: NotRequired[str]
     unchecked: NotRequired[int]
     missing_model: NotRequired[str]
     sections: NotRequired[list[SectionOut]]
     pictures: NotRequired[list[CurrentPictureOut]]
     unknown_things: NotRequired[list[str]]
+
+
+class ConditionOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    condition: Condition
+    name: str
+    note: str
 
 
 class AuditEntryOut(TypedDict):

@@ -259,7 +259,7 @@ where tenant = $1 and data->>'owner' = $2 and data->'shared' is distinct from 't
 -- name: zones
 -- All cameras with their rules of the kinds $2; a camera without any has one row without a name.
 select c.id as camera, r.name, r.definition->'classes' as classes, d.data->>'title' as title, r.updated,
-  r.definition->>'kind' as kind
+  r.definition->>'kind' as kind, r.definition->>'zone' as zone
 from camera c
 left join rule r on (r.tenant, r.camera) = (c.tenant, c.id) and r.definition->>'kind' = any($2)
 left join document d on (d.tenant, d.kind, d.id) = (r.tenant, 'rule title', r.camera || '/' || r.name)

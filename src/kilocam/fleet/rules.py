@@ -58,6 +58,8 @@ class CameraZone:
     title: str = ""
     updated_us: int = 0
     kind: str = "zone"
+    zone: str = ""
+    """The zone in which another rule counts."""
 
 
 class RuleTitle(Document):
@@ -182,6 +184,7 @@ class CameraRuleStore:
                 row["title"] or "",
                 row["updated"],
                 row["kind"],
+                row["zone"] or "",
             )
             for row in rows
             if row["name"] is not None

@@ -170,14 +170,28 @@ class NotificationService:
             raise InvalidField("user", "notifications need a person: sign in as one, or name one")
         return user
 
-    async def add_alert_rule(self, user: Principal, search: str, language: str) -> str:
-        """Give a user a rule that belongs to a saved search, unless it exists; return its id."""
+    async def add_alert_rule(
+        self, user: Principal, search: str, language: str, condition: Condition | None = None
+    ) -> str:
+        """Give a user a rule that belongs to a saved search, unless it exists; return its id.
+
+        With a `condition` that no search can have, the rule has it itself, under that name.
+        """
         rule = NotificationRule(
             id=_alert_rule_id(user.subject, search), owner=user.subject, name=search,
             trigger="search", search=search,
         ).with_language(language)  # fmt: skip
         before = await self.documents.get_or(user.tenant, rule)
-        await self.put_rule(user.tenant, before if _belongs_to(before, search) else rule)
+        if condition is not None:
+            if before is not rule and any(getattr(before, n) != v for n, v in condition):
+                raise InvalidFleetRequest(
+                    f"you have an alert {search!r} already: take another name"
+                )
+            trigger = "health" if condition.problems else "event"
+            rule = before.replace(**dict(condition), trigger=trigger, search="")
+        await self.put_rule(
+            user.tenant, before if condition is None and _belongs_to(before, search) else rule
+        )
         return rule.id
 
     async def remove_alert_rules(self, tenant: str, search: str) -> None:

@@ -5,7 +5,9 @@ from contextlib import suppress
 from dataclasses import replace
 
 from bench.plans import FILES, read_file
+from tests.unit.ask.test_alert_sentences import CONDITIONS, REFUSALS, TRANSLATED, Shop, read
 
+from kilocam.alerts.condition import check_condition
 from kilocam.ask.plan import Intent
 from kilocam.ask.public_plan import Plan, from_public, to_public
 from kilocam.ask.question_parser import parse_question
@@ -45,3 +47,17 @@ def test_any_words_of_a_plan_are_read_or_refused():
         plan = Plan(intent=chance.choice(list(Intent)), classes=classes, words=words)
         with suppress(InvalidEventRequest):
             assert "\0" not in from_public(plan, **SITE).text
+
+
+def test_spliced_alerts_are_refused_or_give_a_valid_condition():
+    chance = random.Random(3)
+    texts = [each.split() for each in (*CONDITIONS, *REFUSALS, *TRANSLATED)]
+    for _ in range(ROUNDS // 2):
+        one, other = chance.choices(texts, k=2)
+        noise = chance.choices([*NOISE, "§", "by", "no", "0"], k=chance.random() < 0.3)
+        text = " ".join([*one[: chance.randrange(9)], *noise, *other[chance.randrange(6) :]])
+        with suppress(InvalidEventRequest):
+            condition = read(text or "?", Shop()).condition
+            assert condition.filled_fields(), text
+            if not condition.problems:
+                check_condition(condition)

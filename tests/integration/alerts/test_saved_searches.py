@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 from bench.harness.sample_windows import GATE, NOW_US, T0, make_contribution, make_result
+from tests.fakes.saved_sentences import save_sentence
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.alerts import saved_searches as searches_room
@@ -40,8 +41,8 @@ async def test_each_match_gives_one_alert_across_restarts(env: EventsFixture) ->
         make_result(0, make_contribution(0, 0, label="car", colours=("red",)))
     )  # before
     searches = searches_of(env)
-    await searches.save("default", "red cars", "red car at the gate")
-    await searches.save("default", "plates", 'plate "abc 123"')
+    await save_sentence(searches, "default", "red cars", "red car at the gate")
+    await save_sentence(searches, "default", "plates", 'plate "abc 123"')
     await env.windows.write(make_result(1, make_contribution(1, 1, label="car", colours=("red",))))
     await env.windows.write(
         make_result(2, make_contribution(1, 2, label="car", colours=("red",)))
@@ -69,7 +70,7 @@ async def test_each_match_gives_one_alert_across_restarts(env: EventsFixture) ->
 
 async def test_saved_search_with_or_matches_either_word(env: EventsFixture) -> None:
     searches = searches_of(env)
-    await searches.save("default", "either", "red or blue car")
+    await save_sentence(searches, "default", "either", "red or blue car")
     colours = ("red", "green", "blue")
     cars = [
         make_contribution(n, n, label="car", colours=(colour,)) for n, colour in enumerate(colours)
@@ -85,7 +86,7 @@ async def test_alerts_of_several_days_are_found_later(
 ) -> None:
     monkeypatch.setattr(searches_room, "_BATCH", 2)
     searches = searches_of(env)
-    await searches.save("default", "people", "person")
+    await save_sentence(searches, "default", "people", "person")
     await create_partitions(env.control, NOW_US - 2 * DAY_US)
     async with env.database.for_tenant("default") as transaction:
         await transaction.execute("update alert_place set looked = now() - interval '2 days'")
@@ -98,7 +99,7 @@ async def test_alerts_of_several_days_are_found_later(
 
 async def test_output_sends_alerts_with_their_numbers(env: EventsFixture) -> None:
     searches = searches_of(env)
-    await searches.save("default", "people", "person")
+    await save_sentence(searches, "default", "people", "person")
     source = AlertSource(searches, "default")
     begun = await source.now_at()
     await env.windows.write(
@@ -117,7 +118,7 @@ async def test_output_sends_alerts_with_their_numbers(env: EventsFixture) -> Non
     ("query", "why"),
     [
         ("car yesterday", "time"),
-        ("the", "everything"),
+        ("the", "waits for"),
         ("person", "'people' already"),
     ],
 )
@@ -125,9 +126,9 @@ async def test_searches_that_cannot_be_saved_are_refused(
     env: EventsFixture, query: str, why: str
 ) -> None:
     searches = searches_of(env)
-    await searches.save("default", "people", "person")
+    await save_sentence(searches, "default", "people", "person")
     with pytest.raises(InvalidEventRequest, match=why):
-        await searches.save("default", "people", query)
+        await save_sentence(searches, "default", "people", query)
     assert [each.query for each in await searches.list_searches("default")] == ["person"]
 
 
@@ -138,7 +139,7 @@ async def test_unmatched_word_does_not_match_every_event(
     word."""
     searches = searches_of(env)
     for name in ("犬 at gate", "Übung at gate", "🐕 at gate", "собака"):
-        await searches.save("default", name, name)
+        await save_sentence(searches, "default", name, name)
     async with env.database.for_tenant("default") as transaction:
         sql = load_queries("kilocam.alerts", "saved_searches.sql")["mend_words"]
         await transaction.execute(sql, "default", "犬 at gate", "")
@@ -152,7 +153,7 @@ async def test_unmatched_word_does_not_match_every_event(
 async def test_label_of_a_camera_alerts_its_group_and_no_single_class(env: EventsFixture) -> None:
     searches = searches_of(env)
     for word in ("animal", "dog", "vehicle", "car"):
-        await searches.save("default", word, word)
+        await save_sentence(searches, "default", word, word)
     await ReportedEventStore(env.database).save([
         ReportedEvent(key=GATE, source=EventSource.CAMERA, label=label, start_us=T0, end_us=T0)
         for label in ("animal", "vehicle")

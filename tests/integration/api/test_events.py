@@ -27,6 +27,7 @@ from bench.harness.sample_windows import (
 )
 from fastapi import FastAPI
 from tests.fakes.picture_searches import FakeEmbedder, PictureSearches
+from tests.fakes.saved_sentences import read_at_gate
 from tests.fakes.sql_injection import run_as_admin
 from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
@@ -162,7 +163,7 @@ async def open_gateway(postgres: PostgresServer, folder: Path) -> AsyncIterator[
                 catalogue
             )
             searches = SavedSearchStore(database, insight)
-            SavedSearchOperations(searches, cameras).register(catalogue)
+            SavedSearchOperations(searches, cameras, read_at_gate).register(catalogue)
             mount_operations(app, catalogue, identity)
             EventStreamRoutes(feed, cameras, identity, translator).mount(app)
             AlertStreamRoute(searches, cameras, feed, identity).mount(app)

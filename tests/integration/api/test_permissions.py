@@ -80,8 +80,9 @@ TABLE = [
         list_similar_events get_route search_by_picture show_analysis put_layout
         put_notification_rule"""),
     (PEOPLE, VIEWERS, "count_by_hour export_counts get_heat_map"),
-    (PEOPLE, None, """ask get_fetch list_searches list_alerts remove_layout get_account
-        change_password propose_code_key set_code_key prepare_passkey add_passkey remove_passkey
+    (PEOPLE, None, """ask read_condition get_fetch list_searches list_alerts remove_layout
+        get_account change_password propose_code_key set_code_key prepare_passkey add_passkey
+        remove_passkey
         list_notification_rules remove_notification_rule send_test_notification list_notifications
         acknowledge_notifications get_push_key add_push_device mark_reviewed list_reviewed"""),
     (PEOPLE | {"screen"}, VIEWERS, "get_snapshot get_streams get_still"),

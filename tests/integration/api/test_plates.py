@@ -189,8 +189,9 @@ async def test_saved_searches_find_vehicles_also_those_of_earlier_releases(api):
         "car": "car AB-123",
     }.items():
         ok(await admin.post("/v1/searches", json={"name": name, "query": query}))
-    refused = await admin.post("/v1/searches", json={"name": "x", "query": "unknown plates"})
-    assert "notification rule" in refused.json()["detail"]
+    unknown = {"name": "x", "query": "unknown plates"}
+    assert ok(await admin.post("/v1/searches", json=unknown))["condition"]["plates"] == "unlisted"
+    ok(await admin.delete("/v1/searches/x"))
     async with api.stores.database.for_tenant("default") as transaction:
         await transaction.execute("update saved_search set plate_keys = null where name = 'old'")
     await drive_by(api, "A BI23", "XY 987")

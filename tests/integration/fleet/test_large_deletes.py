@@ -5,6 +5,7 @@ import time
 
 import pytest
 from bench.harness.postgres import Installation
+from tests.fakes.saved_sentences import save_sentence
 
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.database import BATCH_BLOBS, BATCH_ROWS, SchemaLocation
@@ -81,7 +82,7 @@ async def test_clip_and_alerts_of_a_search_are_deleted_in_batches(postgres):
     installation = await prepared(postgres)
     async with installation.control() as control, installation.database() as database:
         searches = SavedSearchStore(database, EventQueries(database))
-        await searches.save("default", "people", "person")
+        await save_sentence(searches, "default", "people", "person")
         async with control.all_tenants() as transaction:
             await transaction.execute(CLIP, "default", BATCH_BLOBS + 1)
             await transaction.execute(ALERTS, "people", BATCH_ROWS + 1)

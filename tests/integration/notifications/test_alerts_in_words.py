@@ -137,7 +137,7 @@ async def test_confirming_is_repeatable_and_removing_leaves_no_rule(api, model, 
         answer = await confirm(ann, "x", language="en", **refused)
         assert (answer.status_code, why in answer.text) == (422, True), answer.text
     sentence = {"name": "x", "query": "tell me when a worker has no helmet after 10 pm"}
-    assert "POST /v1/alerts" in (await ann.post("/v1/searches", json=sentence)).text
+    assert "models add smolvlm-256m" in (await ann.post("/v1/searches", json=sentence)).text
     monkeypatch.setattr(NotificationRule, "MAX_COUNT", 3)
     assert (await confirm(ann, "x", classes=["dog"])).status_code == 422
 

@@ -430,8 +430,8 @@ def test_proposal_leaves_out_a_car_that_was_parked_before_its_hours():
     assert cited(ask("tell me when a car is there after 10 pm", House(*cars))) == ["b"]
 
 
-def test_alert_for_an_absence_is_refused():
-    assert "not to happen" in ask("notify me if nobody comes by 9", House()).answer
+def test_absence_is_proposed_with_its_deadline():
+    assert "no people. It fires at 09:00" in ask("notify me if nobody comes by 9", House()).answer
 
 
 def test_remainder_without_a_model_is_refused():

@@ -32,6 +32,7 @@ from kilocam.events import (
     SimilarEvent,
 )
 from kilocam.events.types import CameraWindowCounts, ChangeCursor
+from kilocam.fleet.rules import CameraZone
 from kilocam.visual_search.picture_checks.types import PictureModels
 
 NOW = 1_790_000_000_000_000
@@ -95,6 +96,14 @@ class FakeData:
 
     async def picture_models(self) -> PictureModels:
         return PictureModels()
+
+    drawn: Sequence[CameraZone] = ()
+
+    async def drawn_rules(self) -> Sequence[CameraZone]:
+        return self.drawn
+
+    async def preview(self, condition) -> None:
+        """There is no matcher."""
 
     async def zone_names(self) -> Sequence[str]:
         return [each.name for each in self.stored_rules if each.kind == "zone"]

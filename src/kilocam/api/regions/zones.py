@@ -1,10 +1,13 @@
 """The zones that rules and saved searches can name. Those of a region are stored there."""
 
+import asyncio
 from collections.abc import Collection, Sequence
 
 from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.problems import Problem
+from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
+from kilocam.core import KilocamError
 from kilocam.core.types.camera_rules import KINDS, KINDS_WITHOUT_HITS
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
 
@@ -37,7 +40,20 @@ class AllZones:
 
     async def drawn_rules(self, caller: Caller) -> list[CameraZone]:
         """The rules with hits, of the cameras that the caller sees."""
-        return [e for own in (await self._drawn.gather(caller, Nothing())).values() for e in own]
+
+        async def ask(site: LinkedSite) -> list[CameraZone]:
+            try:
+                return await self._drawn.at(caller, site, Nothing())
+            except KilocamError as error:
+                if isinstance(error, Problem) and error.status == 501:  # it lacks only this call
+                    caller.silent_regions.discard(site.name)
+                else:
+                    caller.silent_regions.add(site.name)
+                return []
+
+        asked = map(ask, await self._regions.concerned(caller))
+        parts = await asyncio.gather(self._with_hits(caller, Nothing()), *asked)
+        return [each for part in parts for each in part]
 
     async def _with_hits(self, caller: Caller, _given: Nothing) -> list[CameraZone]:
         _, rules = await self._rules.zones(caller.tenant, [*KINDS.keys() - KINDS_WITHOUT_HITS])

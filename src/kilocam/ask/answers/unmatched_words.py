@@ -6,16 +6,20 @@ found" would be read as "no".
 
 import difflib
 from collections.abc import Sequence
+from contextlib import suppress
 
 from kilocam.ask.caller_data import CallerData, ToolRefused
-from kilocam.ask.plan import Intent, QuestionPlan
+from kilocam.ask.grammar.clauses import Clause
+from kilocam.ask.grammar.quantities import read_quantities
+from kilocam.ask.grammar.remainder import QUOTED
+from kilocam.ask.plan import Intent, QuestionPlan, UnusableAlert
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import format_clock, join_parts, join_words
 from kilocam.ask.wording.event_text import at_camera, describe_classes, quote, quote_all
 from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core.languages import ENGLISH, current_language, name_colours, translate
 from kilocam.events.search.lexicon import CYCLIST
-from kilocam.events.search.query_parser import labels_of_class
+from kilocam.events.search.query_parser import labels_of_class, normalise_characters
 from kilocam.events.search.vocabulary import CLOTHING_WORDS, COLOURS
 from kilocam.events.types import Event, EventFilter, SearchResult
 
@@ -72,6 +76,18 @@ def describe_search_limits(answer: SearchResult) -> str:
     )
     others = describe_classes(plan) if plan.labels or plan.colours else translate("other events")
     return join_parts(text, translate("Here are {things}.", things=others))
+
+
+def describe_unapplied(text: str) -> str:
+    """Say that a search in English does not check "with a dog" or "at least 3"."""
+    plain = QUOTED.sub(" ", normalise_characters(text).lower())
+    with suppress(UnusableAlert):  # its words are reported as unmatched
+        further = read_quantities(
+            Clause(original=text, text=plain, plan=QuestionPlan(intent=Intent.FIND))
+        ).plan.further
+        if further.with_classes or further.min_count:
+            return translate("A search finds single objects, whatever else was in view.")
+    return ""
 
 
 def _labels_of(name: str) -> tuple[str, ...]:

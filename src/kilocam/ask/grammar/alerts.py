@@ -3,23 +3,30 @@
 import re
 from dataclasses import replace
 
+from kilocam.alerts.condition import ANY_PLATE
+from kilocam.alerts.request_words import alert_condition, asks_for_alert
+from kilocam.ask.grammar.absences import add_absence, without_negation
 from kilocam.ask.grammar.clauses import Clause, QuestionContext, read_clause
+from kilocam.ask.grammar.drawn_rules import add_rules, find_rule_mention
 from kilocam.ask.grammar.follow_ups import (
     previous_plan,
     read_fragment,
     remove_marker,
 )
-from kilocam.ask.grammar.idioms import compile_replacements, replace_all
-from kilocam.ask.grammar.intents import named_intent, read_footage_question, read_things
+from kilocam.ask.grammar.idioms import compile_replacements, remove_politeness, replace_all
+from kilocam.ask.grammar.intents import named_intent, read_things
 from kilocam.ask.grammar.merging import merge_parts, merge_subject
 from kilocam.ask.grammar.places import unknown_camera_error
-from kilocam.ask.grammar.refusals import refusal
-from kilocam.ask.grammar.remainder import apply_remainder
-from kilocam.ask.plan import FOOTAGE_INTENTS, ImpossibleQuestion, Intent, QuestionPlan
-from kilocam.core.languages import translatable
-from kilocam.events.search.alert_requests import alert_condition, asks_for_alert
+from kilocam.ask.grammar.problems import find_problems
+from kilocam.ask.grammar.quantities import read_quantities
+from kilocam.ask.grammar.refusals import NO_LIST, refusal
+from kilocam.ask.grammar.remainder import QUOTED, apply_remainder
+from kilocam.ask.plan import FOOTAGE_INTENTS, NO_CONDITION, Intent, QuestionPlan, UnusableAlert
+from kilocam.core.languages import translatable, translate
+from kilocam.core.types.analysis_results import TEXT
 from kilocam.events.search.lexicon import DELIVERED_THINGS, WILD_ANIMALS, labels_of, singular
 from kilocam.events.search.place_words import is_place
+from kilocam.events.search.plate_mentions import names_plates
 
 _TELL = r"(?:tell|notify|alert|warn|ping|text|let) (?:me|us)\b"
 _REQUESTS = compile_replacements(
@@ -41,15 +48,20 @@ _REFERS_BACK = re.compile(
 )
 _NO_MEANING = re.compile(r",? (?:but )?only(?: (?:if|when))?\b|\banother\b|^(?:if|when)\b")
 _ANYTHING = re.compile(r"\b(?:(?:any|some)thing happens|activity)\b")
-_ABSENCE = re.compile(
-    r"(?:there is )?(?:nobody|no[ -]one|nothing)\b"
-    r"|(?:the|my|our|an?) (?:[\w-]+ ){1,3}(?:is|are|has|have) (?:gone|missing|empty|clear|free)"
-    r"(?=\W*$| (?:from|for|again|after|at)\b)"
+_SPOKEN = re.compile(r"\b(?:sa(?:id|ys?|ying)|mention\w*|shouts?|reads|signs?)\b")
+_CHANGE = re.compile(
+    r"(?:except|at|in|on|after|before|between|from|during|for|if|when|with\w*|week\w+)\b"
 )
-_CHANGE = re.compile(r"(?:at|in|on|after|before|between|from|during|for|if|when|with\w*|week\w+)\b")
 
 
-def read_alert(text: str, context: QuestionContext) -> QuestionPlan | None:
+def is_alert_request(text: str) -> bool:
+    """Whether a sentence in lower case begins or ends like "tell me when"."""
+    return asks_for_alert(replace_all(_REQUESTS, remove_marker(remove_politeness(text))[0]))
+
+
+def read_alert(
+    text: str, context: QuestionContext, *, is_alert: bool = False
+) -> QuestionPlan | None:
     """Return the plan of an alert, or of a change to the proposed one; None for other sentences.
 
     Raises:
@@ -57,14 +69,18 @@ def read_alert(text: str, context: QuestionContext) -> QuestionPlan | None:
     """
     bare, has_marker = remove_marker(text)
     request = replace_all(_REQUESTS, bare)
-    if asks_for_alert(request):
-        return _read_condition(alert_condition(request)[0], context)
+    if is_alert or asks_for_alert(request):
+        condition, is_request = alert_condition(request)
+        return _read_condition(condition if is_request else text, context)
     is_proposed = context.previous is not None and context.previous.intent is Intent.ALERT
     is_question = named_intent(bare) and not re.match(r"if|when (?!did|was|were)", bare)
     if not is_proposed or is_question or not (has_marker or _CHANGE.match(bare)):
         return None
     bare = re.sub(r"^(?=\w+ (?:second|minute|hour)s?\b)", "for ", bare)
-    return read_fragment(_read_clause(bare, context), context, text)
+    clause = read_quantities(_read_clause(bare, context))
+    plan = read_fragment(clause, context, text)
+    plan = plan.with_further(**clause.plan.further.model_dump(exclude_defaults=True))
+    return add_absence(plan, "") if plan.further.absence and plan.min_seconds else plan
 
 
 def _read_clause(condition: str, context: QuestionContext) -> Clause:
@@ -72,29 +88,50 @@ def _read_clause(condition: str, context: QuestionContext) -> Clause:
 
 
 def _read_condition(condition: str, context: QuestionContext) -> QuestionPlan:
-    if _ABSENCE.match(condition.strip()):
-        reason = translatable("An alert cannot wait for something not to happen.")
-        raise refusal(reason, ImpossibleQuestion)
-    clause = _read_clause(_ANYTHING.sub("motion", condition), context)
-    if (footage := read_footage_question(clause)) and footage.words:
-        reason = translatable("For cameras that fail, add a notification rule for faults.")
-        raise refusal(reason, ImpossibleQuestion)
-    plan = read_things(clause)
+    rest, problems = find_problems(QUOTED.sub(" ", condition))
+    if problems and not _SPOKEN.search(condition):
+        plan = read_things(_read_clause(rest, context))
+        if not plan.labels and (plan.remainder or plan.zones or plan.min_seconds):
+            raise UnusableAlert(translate("For a problem, name only cameras and times of day."))
+        if not plan.labels:
+            return plan.with_further(problems=problems)
+    mention = None if _SPOKEN.search(condition) else find_rule_mention(condition, context)
+    hits = mention and add_rules(_read_events(mention.rest, context), mention, context.rules)
+    return hits or _with_previous(_read_events(condition, context), condition, context)
+
+
+def _read_events(condition: str, context: QuestionContext) -> QuestionPlan:
+    before, mark, quoted = condition.partition('"')
+    present = without_negation(before)
+    text = condition if present is None else f"{present} {mark}{quoted}"
+    clause = _read_clause(_ANYTHING.sub("motion", text), context)
+    plan = read_things(clause if _SPOKEN.search(condition) else read_quantities(clause))
+    if plan.labels and not plan.searches_text and re.search(r"\blists?\b", before):
+        raise UnusableAlert(translate(NO_LIST))
+    if plan.labels == (TEXT,) and not plan.text and names_plates(condition):
+        plan = plan.with_further(plate=ANY_PLATE)
     if not plan.cameras and (place := next(filter(is_place, plan.unseen.split()), None)):
         raise unknown_camera_error(place, context.cameras)
     if plan.is_name:
         plan = apply_remainder(replace(plan, is_name=False), plan.remainder)
-    if not _REFERS_BACK.search(condition) or ((plan.labels or plan.words) and not context.previous):
-        return _with_class(plan)
+    return _with_class(plan if present is None else add_absence(plan, present))
+
+
+def _with_previous(plan: QuestionPlan, condition: str, context: QuestionContext) -> QuestionPlan:
+    """Read "tell me when that happens again"."""
+    is_whole = plan.labels or plan.words or not condition.strip()
+    if not _REFERS_BACK.search(condition) or (is_whole and not context.previous):
+        return plan
     before = previous_plan(context)
     if before.intent in (*FOOTAGE_INTENTS, Intent.LOOK_NOW):
         raise refusal(translatable("Please say what the alert waits for."))
     base = QuestionPlan(
         intent=Intent.ALERT, labels=before.together[0] if before.together else before.labels,
         remainder=before.remainder, colours=before.colours, plate_words=before.plate_words,
+        further=before.further if plan.further == NO_CONDITION else plan.further,
     )  # fmt: skip
     base = merge_parts(base, replace(before, from_us=None, away=False))
-    return _with_class(merge_subject(merge_parts(base, plan), plan, clause.text))
+    return _with_class(merge_subject(merge_parts(base, plan), plan, condition))
 
 
 def _with_class(plan: QuestionPlan) -> QuestionPlan:

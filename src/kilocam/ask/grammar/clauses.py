@@ -17,6 +17,7 @@ from kilocam.events.search.lexicon import kind_of
 from kilocam.events.search.named_cameras import CAMERA_MARK, unquote_names
 from kilocam.events.search.query_parser import correct_spelling, extract_zones
 from kilocam.events.search.vocabulary import COMMON_WORDS
+from kilocam.fleet.rules import CameraZone
 
 _NAME_AFTER_CAMERA = re.compile(r"\bcam(?:era)?\s+'?([a-z0-9][\w-]*)")
 _NAME_BEFORE_CAMERA = re.compile(r"\bthe ([a-z][\w-]*) cam(?:era)?\b")
@@ -37,6 +38,7 @@ class QuestionContext:
     now_us: int
     zone: tzinfo
     previous: QuestionPlan | None
+    rules: Sequence[CameraZone] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -2,10 +2,10 @@
 
 import re
 
-from kilocam.events.search.alert_requests import ALL_THAT_MOVES
-from kilocam.events.search.lexicon import GARMENTS, kind_of
+from kilocam.events.search.lexicon import COLOUR_NAMES, GARMENTS, UNKNOWN_THING, kind_of
 from kilocam.events.search.query_parser import name_unknown_things
 from kilocam.events.search.time_parser import NUMBERS
+from kilocam.events.search.vocabulary import COLOURS
 
 Replacements = tuple[tuple[re.Pattern[str], str], ...]
 
@@ -131,10 +131,14 @@ _QUESTIONS = compile_replacements(
 """Idioms of whole questions. "Last 5 cars" become "cars", as the newest are shown first."""
 _GO = r"(?:c[ao]mes?|coming|go(?:es|ing|ne)?|went|gets?|getting|got(?:ten)?|walk\w*|dr[io]v\w+)"
 _OWNER = r"(?:an?|the|my|our|his|her|their|any)"
+_COLOUR = f"(?:{'|'.join(sorted(COLOURS.union(COLOUR_NAMES)))})"
 _DESCRIPTIONS = compile_replacements(
     (r"\b(?:licen[cs]e|number|registration) plate", "plate"),
     (r"(?<=[\w~]) who\b", ""), (r"(?<=[a-z])/(?=[a-z])", " or "), (r" & ", " and "),
-    (r"\b(?:any|some)thing (?:is |was )?mov(?:e[sd]?|ing)\b", ALL_THAT_MOVES),
+    (rf"\b({_COLOUR}) or an? (?={_COLOUR}\b)", r"\1 or "),
+    (rf"\b({_COLOUR}) (\w+) or an? ({_COLOUR}) one\b", r"\1 or \3 \2"),
+    (r"\b(?:any|some)thing (?:is |was )?mov(?:e[sd]?|ing)\b",
+     f"people, vehicles, animals or {UNKNOWN_THING}"),
     (r"\b(?:movements?|motion)\b", "people, vehicles or animals"),
     (r"\b(?:next|close) to\b|\bin front of\b", "near"), (r"\bon top of\b", "on"),
     (r"\bon top\b", "on the roof"),

@@ -7,6 +7,7 @@ from kilocam.ask.plan import (
     MAX_REMAINDER_WORDS,
     MAX_SEARCH_WORDS,
     MAX_STAY_S,
+    NO_CONDITION,
     ImpossibleQuestion,
     Intent,
     QuestionPlan,
@@ -23,6 +24,7 @@ NO_NUMBER = translatable(
 )
 NO_RELATION = translatable("I can't connect two things in one question, or leave one out.")
 NO_DATE = translatable("An alert can have times of day and weekdays, but no date.")
+NO_LIST = translatable("Name one plate, or a list of plates that exists.")
 _WHO = translatable("I can't tell who somebody is.")
 _FUTURE = translatable("I can't tell what will happen.")
 _IMPOSSIBLE = (
@@ -141,7 +143,9 @@ def check_plan(plan: QuestionPlan, now_us: int) -> None:
     if plan.intent is Intent.COMPARE and (not plan.versus or _side(plan) == _side(plan.versus)):
         raise refusal(NO_COMPARISON)
     has_condition = plan.labels or plan.remainder or plan.cameras or plan.zones or plan.plate_words
-    if plan.intent is Intent.ALERT and not has_condition:
+    if plan.intent is not Intent.ALERT and plan.further != NO_CONDITION:
+        raise refusal(translatable("Only an alert can wait for that. Please ask in full."))
+    if plan.intent is Intent.ALERT and not has_condition and plan.further == NO_CONDITION:
         raise refusal(translatable("Please say what the alert waits for."))
 
 

@@ -69,6 +69,8 @@ _PLAIN_TIMES = compile_replacements(
     (r"\ba (?:few|couple of) minutes ago\b", "in the last 15 minutes"),
     (r"\bcouple (?=(?:minute|hour|day|week)s)", "couple of "),
     (r"\bhalf an hour\b", "30 minutes"), (r"\bhalf a minute\b", "30 seconds"),
+    (r"\b((?:stay|wait|remain|stand|park|linger|loiter)(?:s|ed|ing)?) "
+     r"(?=\w+ (?:second|minute|min|hour)s?\b(?! ago))", r"\1 for "),
 )  # fmt: skip
 _HOUR_WORD = re.compile(
     rf"\b(at|around|after|before|between|from|and|to) ({_HOUR_WORDS})"

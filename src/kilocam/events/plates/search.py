@@ -12,7 +12,6 @@ from typing import NamedTuple
 from kilocam.core.types.analysis_results import TEXT
 from kilocam.core.types.plates import KnownPlates, PlateMatch, looks_like_plate
 from kilocam.events.errors import InvalidEventRequest
-from kilocam.events.search.alert_requests import without_fillers
 from kilocam.events.search.event_search import MAX_PAGE_SIZE, EventSearch
 from kilocam.events.search.facets import Facets, facets_of_events
 from kilocam.events.search.plate_mentions import (
@@ -26,6 +25,7 @@ from kilocam.events.search.query_parser import (
     SearchQuery,
     has_meaning,
     normalise_characters,
+    without_fillers,
 )
 from kilocam.events.search.vocabulary import COLOURS
 from kilocam.events.types import AccessFilter, Event, EventFilter, ResultPage, SearchMatch

@@ -31,7 +31,13 @@ from kilocam.events.search.lexicon import (
 from kilocam.events.search.named_cameras import as_named, find_cameras, unquote_names
 from kilocam.events.search.place_words import add_place_words
 from kilocam.events.search.time_parser import parse_time_expression, reject_unparsed_time
-from kilocam.events.search.vocabulary import COLOURS, COMMON_WORDS, STOP_WORDS
+from kilocam.events.search.vocabulary import (
+    COLOURS,
+    COMMON_WORDS,
+    EVENT_WORDS,
+    PRESENCE_WORDS,
+    STOP_WORDS,
+)
 from kilocam.events.types import Event, EventFilter
 
 WORD = re.compile(
@@ -60,7 +66,10 @@ _TOPIC = re.compile(
     r"|\b([a-z]+) (?:(?:was|were|is|ever|been) )*mentioned\b"
 )
 """The topic of speech or writing: it is searched in text, not as an object."""
-_EXCLUSION_WORDS = frozenset(("no", "not", "without", "except", "excluding", "but"))
+_EXCLUSION = re.compile(
+    r"(?<!\S)(?:not?|without|except|excluding|but|besides|apart|other than)(?!\S)"
+)
+_ANY_TEXT = frozenset({"something", "anything", "word", "words"})
 _NOUNS = {
     "person": ("person", "people"), "bus": ("bus", "buses"), "sheep": ("sheep", "sheep"),
     "cycle": ("bicycle or motorcycle", "bicycles or motorcycles"), "text": ("sign", "signs"),
@@ -143,9 +152,8 @@ class SearchQuery:
     def exclusion_word(self) -> str:
         """The first word that excludes something ("cars without people"), or an empty string."""
         excludes_objects = self.has_filters and not TEXT_AND_AUDIO_CLASSES & set(self.labels)
-        return next(
-            (word for word in self.words if excludes_objects and word in _EXCLUSION_WORDS), ""
-        )
+        found = _EXCLUSION.search(" ".join(self.words)) if excludes_objects else None
+        return found[0] if found else ""
 
     def narrow(self, wanted: EventFilter) -> EventFilter | None:
         """Combine it with `wanted`; None if no event can match both."""
@@ -287,6 +295,15 @@ def parse_query(
         class_words=tuple(class_words)[:_MAX_WORDS],
         description=_description(words),
     )
+
+
+def without_fillers(query: SearchQuery) -> SearchQuery:
+    """Remove words such as "walks" and "arrives", unless they may be those of a text."""
+    if TEXT_AND_AUDIO_CLASSES.intersection(query.labels):
+        return replace(query, words=tuple(w for w in query.words if w not in _ANY_TEXT))
+    if not query.filter_count and not EVENT_WORDS.intersection(query.words):
+        return query
+    return replace(query, words=tuple(word for word in query.words if word not in PRESENCE_WORDS))
 
 
 def name_unknown_things(text: str) -> str:

@@ -2,6 +2,8 @@
 
 import re
 
+from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
+
 
 def word_set(text: str) -> frozenset[str]:
     """Return the words of a list."""
@@ -61,6 +63,17 @@ PERSON_WORDS = word_set("""
 """Words for people, whom events do not distinguish."""
 ANY_PERSON_WORDS = word_set("man men guy guys")
 """Words that often mean any person."""
+PRESENCE_WORDS = word_set("""
+    come comes coming came go goes going went walk walks walking walked drive drives driving drove
+    pull pulls pulling arrive arrives arriving arrived appear appears appeared approach approaches
+    approaching pass passes passing passed past show shows turn turns visit visits get gets step
+    steps detected detects detect spotted spots spot sees noticed visible present around nearby
+    along across onto inside towards toward next something anything happens activity there's
+    somebody's someone's anyone's ever new wear wears wearing dressed whenever anywhere thanks
+""")  # fmt: skip
+"""Words that only say that something is there."""
+EVENT_WORDS = word_set(" ".join((*SIGNAL_LABELS, *FAULT_LABELS)))
+"""Words of events that are no objects, and that can be found by their class."""
 SOUND_WORDS = word_set("""
     bark barks barked barking meow meowing scream screams screamed screaming gunshot gunshots siren
     sirens alarm alarms doorbell bell horn explosion thunder fireworks knock knocked knocking crying

@@ -54,7 +54,6 @@ from kilocam.api.operations.system.time_zone import TimeZoneOperations
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.api.regions.sent_conditions import RegionConditions
-from kilocam.api.regions.zones import AllZones
 from kilocam.camera_setup.discovery import discover_cameras, own_networks
 from kilocam.core import SystemClock
 from kilocam.events import BackfillRequestStore, ReportedEventStore, RuleHitStore, SiteEventStore
@@ -174,6 +173,9 @@ async def event_operations(
         similarity=similarity, backfills=backfills, hits=hits,
         playback=stores.playback, digests=digests, searches=stores.searches, pictures=pictures,
     )  # fmt: skip
+    asking = AskOperations(
+        answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of, queries=queries
+    )
     return (
         SignInLinkOperations(stores.sessions),
         FootageOperations(stores.playback, cameras, zone_of, exports),
@@ -191,15 +193,19 @@ async def event_operations(
         SavedSearchOperations(
             stores.searches,
             cameras,
-            has_captions=settings.llm.describes,
+            asking.read_alert,
             remove_rules=notifications.remove_alert_rules,
             regions=stores.regions,
-            zones=AllZones(fleet.rules, stores.regions),
             targets=ConditionTargets(notifications, fleet.rules, cameras, stores.regions),
             conditions=conditions,
         ),
         AlertPlanOperations(
-            notifications, fleet.rules, cameras, pictures, stores.regions, conditions=conditions
+            notifications,
+            fleet.rules,
+            asking.read_alert,
+            pictures,
+            stores.regions,
+            conditions=conditions,
         ),
         similarity,
         AnalysisOperations(events, cameras, backfills, stores.regions),
@@ -231,9 +237,7 @@ async def event_operations(
         ),
         FetchOperations(stores.operations, SiteCameras(database, fleet), stores.regions),
         SkippedWindowOperations(stores.operations, fleet),
-        AskOperations(
-            answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of, queries=queries
-        ),
+        asking,
     ), pictures
 
 

@@ -2,6 +2,7 @@
 
 import pytest
 from bench.harness.sample_windows import GATE, T0, make_contribution, make_result
+from tests.fakes.saved_sentences import save_sentence
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.alerts.saved_searches import SavedSearchStore
@@ -110,7 +111,7 @@ async def _move(env: EventsFixture) -> None:
 
 async def test_changes_continue_after_a_move_to_another_server(env: EventsFixture) -> None:
     searches = SavedSearchStore(env.database, env.queries)
-    await searches.save("default", "people", "person")
+    await save_sentence(searches, "default", "people", "person")
     await env.windows.write(make_result(0, make_contribution(0, 0)))
     before, last = await searches.alerts("default", 0)
     await _move(env)

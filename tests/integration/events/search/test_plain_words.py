@@ -4,13 +4,12 @@ from dataclasses import replace
 
 import pytest
 from bench.harness.sample_windows import make_contribution, make_result
+from tests.fakes.saved_sentences import save_sentence
 
 from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.core.names import NamedCamera
-from kilocam.events import EventFilter, InvalidEventRequest, QueryContext
+from kilocam.events import EventFilter, InvalidEventRequest
 
 pytestmark = pytest.mark.asyncio
-CONTEXT = QueryContext(cameras=[NamedCamera(id="gate", name="Große Tür")])
 FIRING = [
     "Tell me when a person is at the gate", "someone walks by gate", "person at Große Tür",
     "Notify me when a car pulls into the gate", "Let me know if anyone shows up",
@@ -22,15 +21,13 @@ FIRING = [
     'alert me when you hear "fire"', "I'd like to be notified when a person is wearing red",
 ]  # fmt: skip
 DEAD = {
-    "Tell me when someone leaves a package": 'cannot recognise "leaves" or "package"',
-    "tell me when a parcel is delivered": "never fire",
-    "person with a ladder": "never fire",
-    "let me know when the dog barks": "sound barking",
-    "person at nosuch": "never fire",
+    "Tell me when someone leaves a package": "vision model",
+    "tell me when a parcel is delivered": "vision model",
+    "person with a ladder": "vision model",
+    "person at nosuch": "vision model",
     'car "fresh bread"': "never fire",
-    "Ping me if someone hangs around the gate for more than 2 minutes": "loitering",
-    "tell me when somebody comes at night": "hours",
-    "tell me when": "everything",
+    "tell me when there is smoke": "never fire",
+    "tell me when": "waits for",
 }
 
 
@@ -53,7 +50,7 @@ async def fired(env):
 async def test_alert_in_plain_words_fires(env):
     searches = SavedSearchStore(env.database, env.queries)
     for text in (*FIRING, "tell me when a dog comes", "tell me when the gate camera goes offline"):
-        assert not (await searches.save("default", text, text, CONTEXT)).note
+        assert not (await save_sentence(searches, "default", text, text)).note
     await see_everything(env)
     assert await fired(env) == set(FIRING)
 
@@ -62,17 +59,16 @@ async def test_alert_that_cannot_fire_is_refused_or_has_a_note(env):
     searches = SavedSearchStore(env.database, env.queries)
     for text, reason in DEAD.items():
         with pytest.raises(InvalidEventRequest, match=reason):
-            await searches.save("default", text, text, CONTEXT)
+            await save_sentence(searches, "default", text, text)
     for text, note in (
-        ("person with a ladder", "only if its caption"), ("parcel", "a sign, speech"),
-        ("tell me when a package arrives", "Only cameras that report"),
-        ("tell me when someone walks a dog", "also alone"),
+        ("let me know when the dog barks", "--sounds"), ("smoke", "a sign, speech"),
+        ("package", "Only cameras that report"), ("van", "class alone"),
     ):  # fmt: skip
-        assert note in (await searches.save("default", text, text, has_captions=True)).note
+        assert note in (await save_sentence(searches, "default", text, text)).note
 
 
 async def test_request_that_an_earlier_release_saved_fires(env):
-    await SavedSearchStore(env.database, env.queries).save("default", "dog", "dog")
+    await save_sentence(SavedSearchStore(env.database, env.queries), "default", "dog", "dog")
     async with env.database.for_tenant("default") as transaction:
         for text, words in (
             ("Tell me when a person is at gate", "tell"), ("someone walks by gate", "walks"),

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 from bench.harness.sample_windows import T0, make_contribution, make_result
+from tests.fakes.saved_sentences import save_sentence
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.alerts.saved_searches import SavedSearchStore
@@ -76,7 +77,7 @@ def cycle(number: int, ordinal: int, *, moves: bool) -> Contribution:
 async def test_cyclists_exclude_parked_bicycles(env: EventsFixture) -> None:
     """A person passes a parked bicycle, a person rides one, and one rolls without a person."""
     searches = SavedSearchStore(env.database, env.queries)
-    await searches.save("default", "riders", "cyclist")
+    await save_sentence(searches, "default", "riders", "cyclist")
     await env.windows.write(
         make_result(0, cycle(0, 0, moves=False), make_contribution(0, 0, ordinal=1))
     )
@@ -102,7 +103,7 @@ async def test_cyclist_written_during_a_search_gives_an_alert(
     await env.windows.write(
         make_result(1, cycle(1, 0, moves=True), make_contribution(1, 1, ordinal=1))
     )
-    await searches.save("default", "riders", "cyclist")
+    await save_sentence(searches, "default", "riders", "cyclist")
     transaction = await writing.enter_async_context(env.control.all_tenants())
     await transaction.execute("update event set changed = default where class = 'bicycle'")
 

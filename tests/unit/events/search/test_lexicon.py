@@ -46,3 +46,8 @@ def test_zone_or_camera_with_the_name_of_a_noun_is_still_found():
     assert parse_query("car in pickup", **site).zones == ("pickup",)
     assert parse_query("person on the porch", **site).zones == ("porch",)
     assert parse_query("person pets", **site).cameras == ("pets",)
+
+
+@pytest.mark.parametrize("text", ["other than", "besides", "apart from", "but"])
+def test_search_does_not_take_an_excluded_class_for_a_wanted_one(text):
+    assert parse_query(f"animals {text} cats", **SITE).exclusion_word

@@ -1,20 +1,27 @@
 """The operation that confirms an alert which `ask` has proposed."""
 
+from dataclasses import replace
 from typing import Annotated
 
 from pydantic import AfterValidator, Field
 
 from kilocam.alerts.checker import EventJudge
-from kilocam.alerts.released_searches import ReleasedSearch, from_released
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.alerts.condition import Condition
+from kilocam.alerts.types import SavedSearch
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
-from kilocam.api.operations.alerts.saved_searches import SavedOut, check_search_name, saved_out
+from kilocam.api.operations.alerts.saved_searches import (
+    ReadAlert,
+    SavedOut,
+    check_search_name,
+    check_words,
+    saved_out,
+)
 from kilocam.api.operations.typed_times import TypedTimes
 from kilocam.api.regions.sent_conditions import RegionConditions
 from kilocam.api.regions.zones import AllZones, check_zones_known
 from kilocam.api.sites.regions import Regions
-from kilocam.ask.alert_plans import check_alert_plan, search_of_plan
-from kilocam.ask.public_plan import Plan, from_public
+from kilocam.ask import Question
+from kilocam.ask.public_plan import Plan
 from kilocam.core import now_us
 from kilocam.core.languages import language_codes, translate, use_language
 from kilocam.events import InvalidEventRequest
@@ -39,7 +46,7 @@ class CreateAlert(TypedTimes):
 
 
 class CreatedAlert(SavedOut):
-    """The saved search, and its notification rule."""
+    """The saved search, and its notification rule. An absence or a problem has only the rule."""
 
     rule: Annotated[
         str | None, Field(description="Id of the rule. Null: the caller is no person to notify.")
@@ -50,7 +57,7 @@ class AlertPlanOperations:
     """The operation `create_alert`."""
 
     def __init__(
-        self, service: NotificationService, camera_rules: CameraRuleStore, cameras: CameraLookup,
+        self, service: NotificationService, camera_rules: CameraRuleStore, read_alert: ReadAlert,
         judge: EventJudge, regions: Regions, *, conditions: RegionConditions,
     ) -> None:  # fmt: skip
         self._service = service
@@ -58,7 +65,7 @@ class AlertPlanOperations:
         self._zones = AllZones(camera_rules, regions)
         self._conditions = conditions
         self._vision = regions.share("has_vision_model", Nothing, bool, self._has_vision)
-        self._cameras = cameras
+        self._read_alert = read_alert
         self._judge = judge
 
     def register(self, catalogue: Catalogue) -> None:
@@ -77,9 +84,22 @@ class AlertPlanOperations:
         user = self._service.receiver(tenant, user_id) if user_id else None
         is_known = given.plan.language in language_codes()
         language = given.plan.language if is_known else self._service.language
+        reading = await self._read_alert(
+            caller, Question(plan=given.plan, language=language), given
+        )
+        condition = reading.condition
         with use_language(language):
-            search = from_released(await self._checked_search(caller, given))
+            await self._check_zones(caller, condition)
+            await check_words(self._searches, caller, condition)
             note = "" if user else translate("Nobody is notified. For that, sign in as a person.")
+        search = SavedSearch(
+            name=given.name, query=given.name, condition=condition, note=reading.note
+        )
+        if condition.absence or condition.problems:
+            if user is None:
+                raise InvalidEventRequest(note)
+            id_ = await self._service.add_alert_rule(user, given.name, language, condition)
+            return CreatedAlert(**dict(saved_out(replace(search, created_us=now_us()))), rule=id_)
         note = f"{search.note} {note}".strip()
         search, is_new = await self._searches.add(tenant, search)
         try:
@@ -96,25 +116,14 @@ class AlertPlanOperations:
         """Each region checks its pictures itself."""
         return bool((await self._judge.models()).vision)
 
-    async def _checked_search(self, caller: Caller, given: CreateAlert) -> ReleasedSearch:
-        context = await self._cameras.query_context(caller)
-        plan = from_public(given.plan, cameras=context.cameras, now_us=now_us())
-        has_vision = await self._vision.gather(caller, Nothing(), given.plan.cameras)
-        check_alert_plan(plan, has_vision_model=any(has_vision.values()))
-        timezone = given.zone(caller.tenant, self._service.users.zone)
-        search = search_of_plan(plan, given.name, str(timezone))
-        _, zones = await self._zones.load(caller, search.cameras)
-        zones = [each for each in zones if not search.cameras or each.camera in search.cameras]
-        for name in search.zones:
-            if find_zone_obstacle([name], zones, search.labels):
+    async def _check_zones(self, caller: Caller, condition: Condition) -> None:
+        cameras = () if condition.groups else condition.cameras
+        _, zones = await self._zones.load(caller, cameras)
+        zones = [each for each in zones if not cameras or each.camera in cameras]
+        for name in condition.zones:
+            if find_zone_obstacle([name], zones, condition.classes):
                 check_zones_known(caller)
                 raise InvalidEventRequest(translate(
                     'The cameras of this alert have no zone "{zone}" for these objects. Draw it '
                     "first.", zone=name,
                 ))  # fmt: skip
-        if search.words and not await self._searches.can_find(caller.tenant, search.words):
-            raise InvalidEventRequest(translate(
-                'This alert would never fire, because I cannot recognise "{words}". Put spoken or '
-                "written words in quotation marks.", words=search.words,
-            ))  # fmt: skip
-        return search

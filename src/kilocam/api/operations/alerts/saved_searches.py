@@ -8,26 +8,30 @@ from pydantic import AfterValidator, Field
 
 from kilocam.alerts.condition import ALL_HOURS, Condition, check_condition
 from kilocam.alerts.released_searches import released_labels, released_words
-from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.alerts.saved_searches import SavedSearchStore, describe_taken_name
 from kilocam.alerts.types import Alert, SavedSearch
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
 from kilocam.api.operations.alerts.condition_targets import ConditionTargets, check_places
 from kilocam.api.operations.events.events import Limit
+from kilocam.api.operations.typed_times import TypedTimes
 from kilocam.api.regions.alerts import AlertReader, resume_number
-from kilocam.api.regions.questions.inquiries import Inquiry
 from kilocam.api.regions.sent_conditions import RegionConditions
-from kilocam.api.regions.zones import AllZones
 from kilocam.api.sites.regions import Regions
+from kilocam.ask import AlertReading, Question
 from kilocam.core import format_time
+from kilocam.core.languages import translate
 from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.zone_name import ZoneName
+from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.events import InvalidEventRequest
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import InvalidField, Role
 
 _MAX_ALERTS = 500
 Name = Annotated[str, Field(min_length=1, max_length=100)]
+ReadAlert = Callable[[Caller, Question, TypedTimes], Awaitable[AlertReading]]
+"""Gives the condition of a sentence or a plan."""
 
 
 def check_search_name(name: str) -> str:
@@ -37,7 +41,7 @@ def check_search_name(name: str) -> str:
     return name
 
 
-class SaveSearch(ApiModel):
+class SaveSearch(TypedTimes):
     """A search for new events."""
 
     name: Annotated[Name, AfterValidator(check_search_name)]
@@ -45,8 +49,7 @@ class SaveSearch(ApiModel):
         str,
         Field(
             max_length=500,
-            description="Query as for a search, without a time; or a request such as 'tell me when "
-            "a person is at the gate'.",
+            description="An alert in plain words, as for `read_condition`: 'person at gate'.",
         ),
     ] = ""
     condition: Annotated[
@@ -134,20 +137,16 @@ class SavedSearchOperations:
     """The operations on saved searches."""
 
     def __init__(
-        self, searches: SavedSearchStore, cameras: CameraLookup, *, has_captions: bool = False,
+        self, searches: SavedSearchStore, cameras: CameraLookup, read_alert: ReadAlert, *,
         remove_rules: Callable[[str, str], Awaitable[None]] | None = None,
-        regions: Regions | None = None, zones: AllZones | None = None,
-        targets: ConditionTargets | None = None, conditions: RegionConditions | None = None,
+        regions: Regions | None = None, targets: ConditionTargets | None = None,
+        conditions: RegionConditions | None = None,
     ) -> None:  # fmt: skip
-        """`has_captions`: a language model describes events, so alerts can match its words.
-
-        `remove_rules` removes the notification rules that belong to a tenant's search.
-        """
+        """`remove_rules` removes the notification rules that belong to a tenant's search."""
         self._remove_rules = remove_rules
-        self._has_captions = has_captions
+        self._read_alert = read_alert
         self._searches = searches
         self._cameras = cameras
-        self._zones = zones
         self._targets = targets
         self._regions = regions = regions or Regions()
         self._conditions = conditions
@@ -202,15 +201,27 @@ class SavedSearchOperations:
         return (await self._searches.add(caller.tenant, search))[0]
 
     async def _save_query(self, caller: Caller, given: SaveSearch) -> SavedSearch:
-        context = await self._cameras.query_context(caller)
-        inquiry = Inquiry(caller, await self._regions.concerned(caller))
-        context = replace(context, cameras=[inquiry.with_region(e) for e in context.cameras])
-        if self._zones and (zones := await self._zones.of_regions(caller)):
-            names = [(each.camera, ZoneName(each.name, each.title)) for each in zones]
-            context = replace(context, region_zones=names)
-        return await self._searches.save(
-            caller.tenant, given.name, given.query, context, has_captions=self._has_captions
+        reading = await self._read_alert(caller, Question(text=given.query), given)
+        condition = reading.condition
+        if condition.absence or not set(condition.problems) <= set(FAULT_LABELS):
+            raise InvalidEventRequest(
+                "a saved search finds events, and this is none: put the `condition` of POST "
+                "/v1/conditions/read into a notification rule, or confirm it with POST /v1/alerts"
+            )
+        if faults := [
+            kind.rpartition("_")[2] for kind in condition.problems
+        ]:  # they are events too
+            condition = condition.model_copy(
+                update={"problems": (), "words": (" or ".join(faults),)}
+            )
+        await check_words(self._searches, caller, condition)
+        search = SavedSearch(
+            name=given.name, query=given.query, condition=condition, note=reading.note
         )
+        saved, is_new = await self._searches.add(caller.tenant, search)
+        if not is_new:
+            raise InvalidEventRequest(describe_taken_name(given.name))
+        return saved
 
     async def list(self, caller: Caller, given: Nothing) -> SavedList:
         """The saved searches, except those that name cameras that the caller may not see."""
@@ -236,6 +247,16 @@ class SavedSearchOperations:
         found, unread, after = await self._reader.read(caller, given.after, limit)
         items = [alert_out(each) for each in found[-given.limit :]]
         return AlertList(items=items, after=resume_number(after, unread))
+
+
+async def check_words(searches: SavedSearchStore, caller: Caller, condition: Condition) -> None:
+    """Refuse the words of a sentence if full-text search ignores them all."""
+    words = " ".join(condition.words)
+    if words and not await searches.can_find(caller.tenant, words):
+        raise InvalidEventRequest(translate(
+            'This alert would never fire, because I cannot recognise "{words}". Put spoken or '
+            "written words in quotation marks.", words=words,
+        ))  # fmt: skip
 
 
 def alert_out(alert: Alert) -> AlertOut:

@@ -3,16 +3,18 @@
 import asyncio
 import json
 from collections import Counter
-from collections.abc import AsyncGenerator, Iterator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, replace
 from datetime import tzinfo
 from functools import partial
-from typing import Annotated, Any, Self
+from typing import Annotated, Any, Self, TypeVar
 from urllib.parse import quote
 
 from pydantic import Field, model_validator
 
+from kilocam.alerts.condition import Condition
+from kilocam.alerts.request_words import name_alert
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
 from kilocam.api.operations.ask.caller_data import PermittedData
 from kilocam.api.operations.ask.reads import AnswerSources
@@ -24,11 +26,14 @@ from kilocam.api.problems import Problem, ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
 from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
 from kilocam.api.regions.questions.queries import SharedQueries
+from kilocam.api.regions.zones import AllZones
 from kilocam.api.sites.regions import Regions
 from kilocam.ask import (
+    AlertReading,
     AskService,
     CoverageGap,
     CurrentPicture,
+    OpenData,
     Plan,
     Question,
     Reply,
@@ -43,6 +48,7 @@ from kilocam.fleet import Role
 
 MAX_QUESTIONS, MAX_QUESTIONS_PER_CALLER = 8, 2
 """Largest number of questions at once, of all callers and of one."""
+_Answer = TypeVar("_Answer")
 
 
 class AskIn(TypedTimes):
@@ -76,6 +82,30 @@ class AskIn(TypedTimes):
         if bool(self.question) == (self.plan is not None):
             raise ValueError("send either question or plan")
         return self
+
+
+class ReadCondition(TypedTimes):
+    """An alert in plain words."""
+
+    text: Annotated[
+        str,
+        Field(
+            min_length=1,
+            max_length=500,
+            description="Such as 'tell me when someone crosses the door after 8 pm', or 'red car'.",
+        ),
+    ]
+    language: Annotated[
+        str, Field(max_length=35, description="Of `note` and of errors, unless the text shows it.")
+    ] = ""
+
+
+class ConditionOut(RegionalAnswer):
+    """How a sentence was understood."""
+
+    condition: Condition
+    name: Annotated[str, Field(description="A name for the alert.")]
+    note: Annotated[str, Field(description="What the condition does not check, as sentences.")]
 
 
 class StepOut(ApiModel):
@@ -160,6 +190,9 @@ class AskOut(RegionalAnswer):
         str, Field(description="Time zone of the times in `answer`, such as Europe/Berlin.")
     ]
     plan: Annotated[Plan | None, Field(description="Null: the question was not understood.")] = None
+    condition: Annotated[
+        Condition | None, Field(description="Of a proposed alert, as `read_condition` gives it.")
+    ] = None
     language: Annotated[str, Field(description="Language of `answer`.")] = ENGLISH
     unchecked: Annotated[
         int, Field(description="Pictures that may change the answer. Send the plan to check more.")
@@ -174,7 +207,7 @@ class AskOut(RegionalAnswer):
 
 
 class AskOperations:
-    """The operation `ask`.
+    """The operations `ask` and `read_condition`.
 
     Args:
         asking: answers questions.
@@ -197,6 +230,8 @@ class AskOperations:
     ) -> None:
         self._queries = queries or SharedQueries(Regions(), sources.events, sources.cameras)
         self._shared = SharedReads(self._queries.regions, sources)
+        self._zones = AllZones(sources.fleet.rules, self._queries.regions)
+        self._catalogue = Catalogue()
         self._zone_of = zone_of
         self._asking = asking
         self._sources = sources
@@ -206,12 +241,38 @@ class AskOperations:
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
+        self._catalogue = catalogue
         catalogue.add(Operation(
             name="ask",
             summary="Answer a question, summarise a time or propose an alert, with its footage.",
             method="POST", path="/v1/ask", needs=Role.VIEWER, tool=True,
             takes=AskIn, gives=AskOut, call=self.ask, stream=self.stream, reach=Reach.PERMITTED,
         ))  # fmt: skip
+        catalogue.add(Operation(
+            name="read_condition", summary="Read an alert in plain words; nothing is saved.",
+            method="POST", path="/v1/conditions/read", needs=Role.VIEWER, tool=True,
+            takes=ReadCondition, gives=ConditionOut, call=self.read_condition,
+            reach=Reach.PERMITTED, repeats=True,
+        ))  # fmt: skip
+
+    async def read_condition(self, caller: Caller, given: ReadCondition) -> ConditionOut:
+        """The condition of a sentence."""
+        question = Question(text=given.text, language=_known_language(given.language))
+        reading = await self.read_alert(caller, question, given)
+        return ConditionOut(
+            condition=reading.condition, name=name_alert(given.text), note=reading.note
+        )
+
+    async def read_alert(
+        self, caller: Caller, question: Question, times: TypedTimes
+    ) -> AlertReading:
+        """The condition of a sentence or a plan, for all operations that take one."""
+        question = replace(question, zone=self._zone(caller, times))
+        return await self._inquire(
+            caller,
+            question.text,
+            lambda open_data, *_: self._asking.read_alert(question, open_data),
+        )
 
     async def ask(self, caller: Caller, given: AskIn) -> AskOut:
         """The answer, with all steps."""
@@ -239,33 +300,44 @@ class AskOperations:
                 task.cancel()
                 await asyncio.wait({task})
 
-    def _zone(self, caller: Caller, given: AskIn) -> tzinfo:
+    def _zone(self, caller: Caller, given: TypedTimes) -> tzinfo:
         return given.zone(caller.tenant, self._zone_of) or self._asking.zone
 
     async def _reply(
         self, caller: Caller, given: AskIn, zone: tzinfo, report_step: ReportStep
     ) -> Reply:
-        language = ""
-        with suppress(ValueError):  # a browser may have any language
-            language = parse_language(given.language)
         question = Question(
             text=given.question, plan=given.plan, previous=given.previous, zone=zone,
-            language=language, last_visit_us=given.last_visit,
+            language=_known_language(given.language), last_visit_us=given.last_visit,
         )  # fmt: skip
 
-        async def answer(inquiry: Inquiry) -> Reply:
+        async def answer(open_data: OpenData, reads: RegionalReads) -> Reply:
+            without_plates = reads.inquiry.caller.regions_without_plates
+            reply = await self._asking.ask(question, open_data, report_step, without_plates)
+            return replace(reply, silent_regions=reads.inquiry.settle(reads.cameras))
+
+        return await self._inquire(caller, given.question, answer)
+
+    async def _inquire(
+        self,
+        caller: Caller,
+        text: str,
+        answer: Callable[[OpenData, RegionalReads], Awaitable[_Answer]],
+    ) -> _Answer:
+        """Call a function with the data that the caller may see here and in the regions."""
+        preview = next((e for e in self._catalogue if e.name == "preview_notification_rule"), None)
+
+        async def run(inquiry: Inquiry) -> _Answer:
             reads = RegionalReads(self._shared, inquiry, self._queries.open(inquiry))
             open_data = partial(
                 PermittedData, sources=self._sources, caller=inquiry.caller, limit=self._limit,
                 translator=self._translator, reads=reads if inquiry.regions else None,
+                zones=self._zones, preview=preview,
             )  # fmt: skip
-            without_plates = inquiry.caller.regions_without_plates
-            reply = await self._asking.ask(question, open_data, report_step, without_plates)
-            return replace(reply, silent_regions=inquiry.settle(reads.cameras))
+            return await answer(open_data, reads)
 
         try:
-            subject = InquirySubject("ask", given.question)
-            return await self._queries.inquiries.run(caller, subject, answer)
+            return await self._queries.inquiries.run(caller, InquirySubject("ask", text), run)
         except ToolRefused as error:
             raise Problem(error.status, error.kind, str(error)) from error
 
@@ -290,6 +362,12 @@ class AskOperations:
             self._running[caller_name] -= 1
             if not self._running[caller_name]:
                 del self._running[caller_name]
+
+
+def _known_language(code: str) -> str:
+    with suppress(ValueError):  # a browser may have any language
+        return parse_language(code)
+    return ""
 
 
 def _step(step: Step) -> StepOut:
@@ -320,6 +398,7 @@ def _out(reply: Reply, steps: list[Step], timezone: str) -> AskOut:
         answered_by=reply.by,
         timezone=timezone,
         plan=reply.plan,
+        condition=reply.condition,
         language=reply.language,
         unchecked=reply.unchecked,
         missing_model=reply.missing_model,

@@ -9,16 +9,21 @@ from dataclasses import dataclass, replace
 from datetime import date, tzinfo
 from uuid import UUID
 
+from pydantic import BaseModel
+
+from kilocam.alerts.condition import Condition
 from kilocam.alerts.types import Alert
 from kilocam.api.camera_lookup import access_filter
-from kilocam.api.catalogue import Caller
+from kilocam.api.catalogue import Caller, Operation, role_allows
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.mask_access import redact_urls_for
+from kilocam.api.operations.alerts.notification_rules import PreviewNotificationRule, RulePreviewOut
 from kilocam.api.operations.ask.reads import AnswerSources, LocalReads
 from kilocam.api.operations.cameras.cameras import UNREPORTED
 from kilocam.api.operations.search.similarity import RouteOf, SimilarTo
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
+from kilocam.api.regions.zones import AllZones
 from kilocam.ask import (
     PAGE_SIZE,
     AnalysisCoverage,
@@ -49,7 +54,9 @@ from kilocam.events import (
 from kilocam.events.errors import DayNotStored
 from kilocam.events.public_event import clip_url, snapshot_url
 from kilocam.events.rules.stays import ZoneVisits
-from kilocam.fleet import Camera
+from kilocam.fleet import Camera, Role
+from kilocam.fleet.rules import CameraZone
+from kilocam.notifications.rules import RuleConditions
 from kilocam.reports.digest.daily_digest import Digest, EventCounts
 from kilocam.visual_search.picture_checks.types import (
     PictureModels,
@@ -82,6 +89,8 @@ class PermittedData:
         limit: each read counts as one of the caller's requests.
         report_step: gets each read.
         max_reads: the largest number of reads.
+        zones: has the drawn rules of all regions.
+        preview: the operation that tries a rule, if this API has it.
         reads: also from regions; without it only from `sources`.
     """
 
@@ -94,8 +103,11 @@ class PermittedData:
         caller: Caller,
         translator: ProblemTranslator,
         limit: RateLimit,
+        zones: AllZones,
+        preview: Operation[BaseModel, object] | None,
         reads: LocalReads | None = None,
     ) -> None:
+        self._zones, self._preview = zones, preview
         self._reads = reads or LocalReads(sources, caller)
         self._report_step = report_step
         self._reads_left = max_reads
@@ -144,7 +156,10 @@ class PermittedData:
             id=camera.id, created_us=camera.created_us, state="unknown", reason=UNREPORTED
         )
         if names is not None:
-            state = replace(state, name=names.name, groups=names.groups)
+            region = self._reads.inquiry.region_of(camera.id)
+            state = replace(
+                state, name=names.name, groups=names.groups, region=region.name if region else ""
+            )
         if status is None:
             return state
         reason = redact_urls_for(self._caller, status.reason)
@@ -238,6 +253,27 @@ class PermittedData:
             found = await self._reads.rules(camera)
             summary.count(found)
         return found
+
+    async def drawn_rules(self) -> Sequence[CameraZone]:
+        """The rules of the caller's cameras that have hits, without zones."""
+        with self._request():
+            found = await self._zones.drawn_rules(self._caller)
+        return [each for each in found if each.kind != "zone"]
+
+    async def preview(self, condition: Condition) -> tuple[int, bool] | None:
+        """The messages that an alert would have sent last week, and whether these are all."""
+        if self._preview is None:
+            return None
+        rule = RuleConditions(name="preview", **dict(condition))
+        with self._read(self._preview.name, {}) as summary:
+            found = await self._preview.call(self._caller, PreviewNotificationRule(rule=rule))
+            assert isinstance(found, RulePreviewOut)
+            summary.count(range(found.messages), found.since)
+        return found.messages, found.since is None
+
+    def sees_plate_lists(self) -> bool:
+        """Whether the caller may know which names are on lists."""
+        return role_allows(self._caller.principal.role, Role.OPERATOR)
 
     async def hit_counts(self, rule: CameraRule, from_us: int, to_us: int) -> Sequence[HitCount]:
         """Numbers of a rule's hits by direction and class."""

@@ -64,6 +64,7 @@ SENTENCES = {
     "get_correction_picture": translatable("{who} saw pictures of {camera}."),
     "search": translatable("{who} searched the events."),
     "ask": translatable("{who} asked a question."),
+    "read_condition": translatable("{who} asked a question."),
     "search_by_picture": translatable("{who} searched with a picture."),
     "get_route": translatable("{who} followed a person or vehicle from {camera}."),
     "save_search": translatable("{who} saved the search “{name}”."),

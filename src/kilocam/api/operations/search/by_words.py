@@ -31,7 +31,7 @@ from kilocam.api.regions.questions.descriptions import SharedDescriptions
 from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
 from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.api.sites.regions import Regions
-from kilocam.ask import describe_search_limits
+from kilocam.ask import describe_search_limits, describe_unapplied
 from kilocam.ask.question_language import translate_question
 from kilocam.ask.text_format import join_parts
 from kilocam.ask.wording.event_text import quote_all
@@ -137,7 +137,7 @@ class _SearchRun:
         plates = PlateSearch(events=self._events, tenant=caller.tenant, access_filter=visible)
         if known and (by_plate := await plates.search(given.query, wanted, known, context)):
             return _plate_results(by_plate, given, names, zone or UTC, self._inquiry)
-        answer, language = await self._find_in_any_language(caller, given, wanted, context)
+        answer, language, english = await self._find_in_any_language(caller, given, wanted, context)
         in_texts = known and answer.unmatched_words and not answer.phrases
         if in_texts and (by_plate := await plates.search_texts(given.query, wanted, context)):
             return _plate_results(by_plate, given, names, zone or UTC, self._inquiry)
@@ -165,6 +165,7 @@ class _SearchRun:
         good = {each.event.id for each in answer.pictures.good} if answer.pictures else set()
         with use_language(language):
             note = _note(answer, _describe_missing(self._inquiry, effective.cameras))
+            note = join_parts(note, "" if by_pictures else describe_unapplied(english))
         return ResultList(
             pictures=_pictures(answer, names),
             items=[_result(e.event, e.score, names, by_picture=e.event.id in good) for e in found],
@@ -179,8 +180,8 @@ class _SearchRun:
 
     async def _find_in_any_language(
         self, caller: Caller, given: Search, wanted: EventFilter, context: QueryContext
-    ) -> tuple[SearchResult, str]:
-        """Return the result and the query's language. Only a complete translation is searched."""
+    ) -> tuple[SearchResult, str, str]:
+        """Return the result, the query's language and its English, which is searched if whole."""
         query = await asyncio.to_thread(
             translate_question, given.query, context.cameras, current_language()
         )
@@ -190,10 +191,13 @@ class _SearchRun:
         if is_translated and not await self._matches_as_typed(caller, given, wanted, context):
             with suppress(InvalidEventRequest):  # a model may still read the description as typed
                 english = given.model_copy(update={"query": query.english})
-                return await self._find(caller, english, wanted, context), query.language
-        return await self._find(
-            caller, given, wanted, context
-        ), query.language or current_language()
+                return (
+                    await self._find(caller, english, wanted, context),
+                    query.language,
+                    query.english,
+                )
+        answer = await self._find(caller, given, wanted, context)
+        return answer, query.language or current_language(), given.query
 
     async def _matches_as_typed(
         self, caller: Caller, given: Search, wanted: EventFilter, context: QueryContext

@@ -17,9 +17,9 @@ export type UserList = { items: Array<UserOut>; next_cursor?: null; };
 export type InvitationOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; link: string; };
 export type ActiveHours = { start?: string; end?: string; days?: Array<number>; };
 export type PlanPart = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; };
-export type Plan = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; intent: "count" | "most at once" | "find" | "any" | "first" | "last" | "when" | "how long" | "which camera" | "colour" | "quote" | "summary" | "coverage" | "cameras" | "event" | "similar" | "alert" | "busiest" | "compare" | "look now"; words?: Array<string>; zones?: Array<string>; hours?: ActiveHours | null; min_seconds?: number; versus?: PlanPart | null; unit?: "hour" | "day" | "camera"; route?: "" | "after" | "before"; plates?: string; options?: Array<"now" | "present" | "newest" | "newest_first" | "one" | "fewest" | "away" | "unusual" | "asks_who" | "is_name" | "is_foreign">; event?: string | null; cited?: string | null; language?: string; };
 export type Absence = { by?: string | null; since?: string; for_s?: number | null; };
 export type Condition = { cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; };
+export type Plan = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; intent: "count" | "most at once" | "find" | "any" | "first" | "last" | "when" | "how long" | "which camera" | "colour" | "quote" | "summary" | "coverage" | "cameras" | "event" | "similar" | "alert" | "busiest" | "compare" | "look now"; words?: Array<string>; zones?: Array<string>; hours?: ActiveHours | null; min_seconds?: number; versus?: PlanPart | null; unit?: "hour" | "day" | "camera"; route?: "" | "after" | "before"; plates?: string; options?: Array<"now" | "present" | "newest" | "newest_first" | "one" | "fewest" | "away" | "unusual" | "asks_who" | "is_name" | "is_foreign">; event?: string | null; cited?: string | null; further?: Condition | null; language?: string; };
 export type CreatedAlert = { name: string; query: string; condition: Condition; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; rule: string | null; };
 export type KnownPlateOut = { plate: string; name: string; list_id: string; list_name: string; near: boolean; };
 export type EventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; };
@@ -47,7 +47,8 @@ export type DarkOut = { start: string; end: string; cause: string; };
 export type CoveredOut = { camera: string; start: string; end: string; recorded: number | null; gaps: Array<DarkOut>; looked: number; skipped: Record<string, number>; problem: string; };
 export type SectionOut = { kind: string; text: string; event_ids: Array<string>; };
 export type CurrentPictureOut = { camera: string; at: string | null; snapshot_url: string; };
-export type AskOut = { silent_regions?: Array<string>; answer: string; citations: Array<CitationOut>; coverage: string; steps: Array<StepOut>; cameras: Array<CoveredOut>; refused: boolean; answered_by: string; timezone: string; plan?: Plan | null; language?: string; unchecked?: number; missing_model?: string; sections?: Array<SectionOut>; pictures?: Array<CurrentPictureOut>; unknown_things?: Array<string>; };
+export type AskOut = { silent_regions?: Array<string>; answer: string; citations: Array<CitationOut>; coverage: string; steps: Array<StepOut>; cameras: Array<CoveredOut>; refused: boolean; answered_by: string; timezone: string; plan?: Plan | null; condition?: Condition | null; language?: string; unchecked?: number; missing_model?: string; sections?: Array<SectionOut>; pictures?: Array<CurrentPictureOut>; unknown_things?: Array<string>; };
+export type ConditionOut = { silent_regions?: Array<string>; condition: Condition; name: string; note: string; };
 export type AuditEntryOut = { at: string; actor: string; actor_name: string; address: string; action: string; camera: string; detail: string; sentence: string; facts: Array<string>; };
 export type AuditList = { items: Array<AuditEntryOut>; next_cursor: string | null; };
 export type ImportedRow = { line: number; id: string; result: "added" | "changed" | "unchanged" | "refused"; problem: string; name?: string; keep?: string; loss?: string; };
@@ -253,9 +254,10 @@ export type Operations = {
   list_zones: [{ }, ZoneList];
   set_mode: [{ mode: "home" | "away"; }, PresenceMode];
   list_searches: [{ }, SavedList];
-  save_search: [{ name: string; query?: string; condition?: Condition | null; }, SavedOut];
+  save_search: [{ timezone?: string; name: string; query?: string; condition?: Condition | null; }, SavedOut];
   remove_search: [{ name: string; }, null];
   ask: [{ region?: string; timezone?: string; question?: string; plan?: Plan | null; previous?: Plan | null; language?: string; last_visit?: string | null; }, AskOut];
+  read_condition: [{ timezone?: string; text: string; language?: string; }, ConditionOut];
   list_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; merged?: boolean; cursor?: string | null; limit?: number; }, AuditList];
   export_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; }, Blob];
   export_cameras: [{ }, Blob];
@@ -454,6 +456,7 @@ export const ROUTES = {
   save_search: ["POST", "/v1/searches"],
   remove_search: ["DELETE", "/v1/searches/{name}"],
   ask: ["POST", "/v1/ask"],
+  read_condition: ["POST", "/v1/conditions/read"],
   list_audit_entries: ["GET", "/v1/audit"],
   export_audit_entries: ["GET", "/v1/audit.csv"],
   export_cameras: ["GET", "/v1/cameras.csv"],

@@ -2,14 +2,15 @@
 
 import pytest
 
-from kilocam.ask.alert_plans import MissingModel, check_alert_plan, search_of_plan
+from kilocam.ask.alert_conditions import MissingModel, condition_of_plan
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 
 HAT = {"labels": ("person",), "description": "a person with a hat"}
 
 
-def plan_of(fields):
-    return QuestionPlan(**{"intent": Intent.ALERT, **fields})
+def condition_of(fields, *, has_vision_model=True):
+    plan = QuestionPlan(**{"intent": Intent.ALERT, **fields})
+    return condition_of_plan(plan, "UTC", has_vision_model=has_vision_model).condition
 
 
 @pytest.mark.parametrize(
@@ -20,8 +21,7 @@ def plan_of(fields):
         ({**HAT, "intent": Intent.COUNT}, "no alert"),
         ({**HAT, "is_foreign": True}, "English"),
         ({**HAT, "from_us": 1}, "date"),
-        ({"labels": ("person", "dog"), "together": (("person",), ("dog",))}, "several"),
-        ({"labels": ("car",), "plate_words": "unknown plates"}, "notification rule"),
+        ({"labels": ("person", "dog"), "together": (("person",), ("dog",))}, "name a line"),
         ({"description": "smoke"}, "never"),
         ({"labels": ("person",), "words": ("ladder",)}, "ladder"),
         ({"labels": ("truck",), "phrases": ("acme",)}, "never"),
@@ -30,14 +30,14 @@ def plan_of(fields):
 )
 def test_plan_that_no_model_can_help_is_refused(fields, why):
     with pytest.raises(UnsupportedQuestion, match=why) as raised:
-        check_alert_plan(plan_of(fields), has_vision_model=False)
+        condition_of(fields, has_vision_model=False)
     assert not isinstance(raised.value, MissingModel)
 
 
 def test_description_needs_a_vision_model():
-    check_alert_plan(plan_of(HAT), has_vision_model=True)
+    assert condition_of(HAT).description == "a person with a hat"
     with pytest.raises(MissingModel, match="kilocam models add") as raised:
-        check_alert_plan(plan_of(HAT), has_vision_model=False)
+        condition_of(HAT, has_vision_model=False)
     assert raised.value.model == "smolvlm-256m"
 
 
@@ -56,11 +56,11 @@ def test_description_needs_a_vision_model():
     ],
 )
 def test_words_of_the_saved_search(fields, words):
-    check_alert_plan(plan_of(fields), has_vision_model=True)
-    assert search_of_plan(plan_of(fields), "name", "UTC").words == words
+    condition = condition_of(fields)
+    assert " ".join((*condition.words, *condition.colours)) == words
 
 
 @pytest.mark.parametrize(("style", "labels"), [("van", ("car", "truck")), ("taxi", ("car",))])
 def test_alert_for_a_van_also_checks_trucks(style, labels):
-    plan = plan_of({"labels": ("car",), "body_styles": (style,), "description": f"a {style}"})
-    assert search_of_plan(plan, "name", "UTC").labels == labels
+    fields = {"labels": ("car",), "body_styles": (style,), "description": f"a {style}"}
+    assert condition_of(fields).classes == labels

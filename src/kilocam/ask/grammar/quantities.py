@@ -1,0 +1,98 @@
+"""Reads what an alert says of several objects: "but cats", "with a dog", "at least 3 people"."""
+
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+
+from kilocam.ask.grammar.clauses import Clause
+from kilocam.ask.plan import UnusableAlert, group_labels
+from kilocam.core.languages import translatable, translate
+from kilocam.core.types.object_classes import KIND_OF
+from kilocam.events.search import lexicon
+from kilocam.events.search.time_parser import NUMBERS
+from kilocam.events.search.vocabulary import COLOURS
+
+_MAX_COUNT = 100
+_NO_LEAST = translatable('Name a least number up to 100: "at least 3 people".')
+_NOUN = re.compile(r"(?:(?:an?|the|any|my|our) )?([a-z][\w-]*)")
+_BUT = re.compile(
+    r",? ?\b(?:(?:that|which) is not|(?:but|and) (?:not(?: for)?|ignore)|except(?: for)?|excluding"
+    r"|other than|apart from|besides|ignor(?:e|ing)|unless it is|not|but) "
+)
+_AND = re.compile(r",? (?:and|or|nor) |, ")
+_WITH = re.compile(
+    r" (?:(?:together|along) with|with|accompanied by) "
+    r"|(?<!people) and (?=an? )| and (?=.*\b(?:together|at once|at the same time)\b)"
+)
+_AT_ONCE = re.compile(r"\b(?:both|together|at once|at (?:the same|a|one) time|gather(?:s|ed)?)\b")
+_COUNT = re.compile(
+    r"(?:\b(?:an? )?(?:group|crowd) of )?\b(?:(?:(more than|over)|at least|a minimum of) )?"
+    rf"(?<![\w:.-])(\d{{1,3}}|{'|'.join(NUMBERS)}|several|multiple"
+    r"|(?:a )?(?:couple|pair|group) of)"
+    r"(?:\+| or more)? (?=(?:(\w+) )?([\w-]+))"
+)
+_NOT_LEAST = re.compile(r"\b(?:than|most|exactly|only|just|under|up to|maximum(?: of)?) $")
+
+
+def read_quantities(clause: Clause) -> Clause:
+    """Move excluded classes, classes in view together and a least number into the plan.
+
+    Raises:
+        UnusableAlert: the number is no least one, or too large.
+    """
+    text, excluded = _cut_classes(clause.text, _BUT)
+    text, count = _cut_count(text)
+    text, together = _cut_classes(text, _WITH, needs_all=True)
+    plan = clause.plan.with_further(
+        excluded_classes=excluded, with_classes=together, min_count=count if count > 1 else 0
+    )
+    return replace(clause, text=_AT_ONCE.sub(" ", text) if count or together else text, plan=plan)
+
+
+def _cut_count(text: str) -> tuple[str, int]:
+    for found in _COUNT.finditer(text):
+        if not lexicon.kind_of(found[4] if found[3] in (None, *COLOURS) else found[3]):
+            continue
+        vague = 3 if "group" in found[2] else 2
+        count = int(found[2]) if found[2].isdigit() else NUMBERS.get(found[2], vague)
+        count += bool(found[1])
+        if not 0 < count <= _MAX_COUNT or _NOT_LEAST.search(text[: found.start()]):
+            raise UnusableAlert(translate(_NO_LEAST))
+        return text[: found.start()] + text[found.end() :], count
+    if re.search(r"\bat least\b", text):
+        raise UnusableAlert(translate(_NO_LEAST))
+    return text, 0
+
+
+def _cut_classes(
+    text: str, link: re.Pattern[str], *, needs_all: bool = False
+) -> tuple[str, tuple[str, ...]]:
+    """Cut out the nouns after `link`. Those that say more than their class stay for pictures."""
+    for found in link.finditer(text):
+        labels, at, end = list[str](), found.end(), 0
+        while (noun := _NOUN.match(text, at)) and (
+            more := _plain_labels(noun[1], text[noun.end() :])
+        ):
+            labels, end = [*labels, *more], noun.end()
+            if not (joint := _AND.match(text, end)):
+                break
+            at = joint.end()
+        if labels and not (needs_all and not _are_companions(labels, text, found.start(), end)):
+            return f"{text[: found.start()]} {text[end:]}".strip(), group_labels(labels)
+    return text, ()
+
+
+def _plain_labels(noun: str, after: str) -> tuple[str, ...]:
+    """None for "a courier", "a van" or "a dog leash"."""
+    one, following = lexicon.singular(noun), after.split()[:1]
+    is_kind = one in lexicon.VISIBLE_KINDS or one in lexicon.BODY_STYLES | lexicon.UNKNOWN_PEOPLE
+    labels = lexicon.labels_of(noun)
+    is_object = all(each in KIND_OF for each in labels)
+    return labels if is_object and not is_kind and not any(map(lexicon.is_thing, following)) else ()
+
+
+def _are_companions(labels: Sequence[str], text: str, start: int, end: int) -> bool:
+    """Detectors miss carried bags, so a model must look for these."""
+    has_subject = any(map(lexicon.kind_of, text[:start].split()))
+    is_choice = re.search(r"\bn?or\b", text[start:end]) or text[end:].startswith(" or ")
+    return has_subject and not is_choice and all(KIND_OF[each] != "bag" for each in labels)

@@ -1,0 +1,25 @@
+"""Reads and saves alerts in words without an API, for tests of the store."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+
+from tests.unit.ask.test_service import FakeData
+
+from kilocam.api.operations.alerts.saved_searches import SavedSearchOperations, SaveSearch
+from kilocam.ask import AskService
+
+
+class _Gate(FakeData):
+    async def cameras(self):
+        return [replace(each, id="gate", name="Große Tür") for each in await super().cameras()]
+
+
+async def read_at_gate(_caller, question, _times):
+    """`AskOperations.read_alert` for a tenant with the one camera `gate`."""
+    return await AskService().read_alert(question, lambda *_: _Gate(1))
+
+
+async def save_sentence(searches, tenant, name, text):
+    """Save it as `POST /v1/searches` does."""
+    operations = SavedSearchOperations(searches, None, read_at_gate)
+    return await operations.save(SimpleNamespace(tenant=tenant), SaveSearch(name=name, query=text))
