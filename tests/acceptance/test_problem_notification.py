@@ -27,9 +27,7 @@ def test_store_that_stops_copying_notifies_once_although_the_api_is_killed(
             f'cold_access_key = "{storage.cold_access_key}"\n'
             f'cold_secret_key = "{storage.cold_secret_key}"\n'
         )
-        it = stack.enter_context(
-            running_kilocam(1, extra=extra, roles="recorder,control,api")
-        )
+        it = stack.enter_context(running_kilocam(1, extra=extra, roles="recorder,control,api"))
         it.wait_ready()
         ann = stack.enter_context(httpx.Client(base_url=it.url, timeout=90))
         invitation = it.post_json("/v1/users", {"name": "Ann", "role": "admin"})["link"]
