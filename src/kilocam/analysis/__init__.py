@@ -1,7 +1,7 @@
-"""Video and audio analysis: which windows are analysed, when, and which objects they show.
+"""Video analysis: which windows are analysed, when, and which objects they show.
 
-Contains the scheduler, motion detection, object detection and tracking, OCR, speech recognition,
-embeddings, captions, canary trials and the worker processes.
+Contains the scheduler, motion detection, object detection and tracking, camera health, canary
+trials and the pool of worker processes. `enrichments` has the models that add to its events.
 
 It does not store results, serve HTTP or open footage files: other packages pass storage in. Start
 reading at `service.py`; `docs/design/analysis.md` gives the reasons.

@@ -1,7 +1,7 @@
-"""Events: stored in Postgres, searched and summarised.
+"""Events: stored in Postgres and searched.
 
 Owns: windows with their outcome and counts, events and contributions, checkpoints of partitions,
-rules and their hits, search, the daily digest, the order of changes, daily partitions.
+rules and their hits, search, the order of changes, daily partitions.
 Never does: HTTP, decoding footage, object detection.
 Start reading at: `store/window_writer.py` and `store/contributions.py` (writing), then
 `search/event_queries.py` (reading).
