@@ -23,11 +23,12 @@ from kilocam.ask.public_plan import to_public
 from kilocam.ask.question_reader import QuestionReader
 from kilocam.ask.text_format import join_parts, use_camera_names, use_timezone
 from kilocam.ask.types import BUILT_IN, Question, Reply, ReportStep, Step
-from kilocam.ask.wording.region_text import add_silent_regions, describe_silent_regions
+from kilocam.ask.wording.region_text import add_silent_regions
 from kilocam.core import Clock, SystemClock
 from kilocam.core.languages import ENGLISH, current_language, translate, use_language
 from kilocam.core.tracing import add_span_event, child_span
 from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.search.silent_regions import describe_silent_regions
 
 ASK_TIMEOUT_S = 60.0
 """Seconds for the whole answer."""
@@ -116,7 +117,8 @@ class AskService:
             try:
                 plan = await reader.read()
                 reading = await read_condition(finder, plan)
-                if not (words and reading.condition.any_event):
+                has_lost_words = reading.condition.any_event or (plan.searches_text and plan.motion)
+                if not (words and has_lost_words):  # "work at gate", "sign stop"
                     return reading
             except InvalidEventRequest as error:
                 if not (words and are_words_meant(words, plan, error)):

@@ -78,6 +78,8 @@ CONDITIONS = {
     "a car crosses the line at gate": "cameras=gate classes=car rules=line-1",
     "a car crosses line 1 from left to right": f"classes=car rules=line-1 {IN}",
     "someone goes in through the shop door": f"{PERSON} rules=shop-door {IN}",
+    "someone crosses the shopdoor in": f"{PERSON} rules=shop-door {IN}",
+    "someone walks through the shop door": f"{PERSON} rules=shop-door",
     "someone goes out": f"{PERSON} {LINES} {OUT}",
     "someone leaves the shop": f"cameras=shop {PERSON} rules=shop-door {OUT}",
     "someone goes in or out of the shop door": f"{PERSON} rules=shop-door",
@@ -105,6 +107,7 @@ CONDITIONS = {
     "at least 3 people are at the gate": f"cameras=gate {PERSON} min_count=3",
     "there are more than two cars": "classes=car min_count=3",
     "4 or more people are there at once": f"{PERSON} min_count=4",
+    "at least 3 people and a dog come": f"{PERSON} with_classes=dog min_count=3",
     "two red cars come": "classes=car colours=red min_count=2",
     # Plates
     "an unknown plate stays five minutes": "classes=vehicle plates=unlisted min_seconds=300",
@@ -122,6 +125,7 @@ CONDITIONS = {
     "no truck has arrived by 10:30 on mondays": "classes=truck by=10:30 days=0",
     "the truck hasn't come by 5": "classes=truck by=17:00",
     "nobody has come since 7 by 9": f"{PERSON} since=07:00 by=09:00",
+    "there's been no car for an hour": "classes=car for_s=3600",
     "nothing moves for 2 days": "classes=animal,vehicle,person for_s=172800",
     "the desk is unattended for 10 minutes": f"cameras=desk {PERSON} for_s=600",
     "nobody crosses the shop door between 8 and 10 am":
@@ -131,6 +135,7 @@ CONDITIONS = {
     "the gate camera is covered or moved": "cameras=gate problems=covered,moved",
     "the object store stops copying": "problems=not_copied",
     "the disk is full": "problems=not_stored,short_of_space",
+    "someone says open the door": "classes=speech words=open,door",
     "someone says the camera is offline": "classes=speech words=offline",
 }  # fmt: skip
 TRANSLATED = {
@@ -153,6 +158,11 @@ TRANSLATED = {
 }
 REFUSALS = {
     "someone crosses the line at the desk": "Add a rule",
+    "someone loiters or crosses the shop door": "two alerts",
+    "a person is at the gate and a car is in the street": "two alerts",
+    'someone says "fire" or "help me"': "two alerts",
+    "between 3 and 5 people come": "least number",
+    "no delivery has come by noon": "absence",
     "a dog is speeding": "Add a rule",
     "a car is faster than 50 km/h": "speeding",
     "a cat but not a cat comes": "excludes all",
@@ -237,6 +247,7 @@ def test_part_that_is_not_checked_is_named(text, note):
     [
         ("at gate", "cameras=gate any_event=True"), ("work at gate", "cameras=gate words=work"),
         ("help or fire", "words=help_or_fire"), ("собака", "words=собака"),
+        ("sign stop", "classes=text words=stop"),
         ("Feuer", "words=feuer"), ("AB1234", "words=ab1234 plate=AB1234"),
     ],
 )  # fmt: skip
@@ -273,3 +284,11 @@ def test_proposal_names_every_further_part(language):
         )
         answers.add(ask("", Shop(), plan=plan).answer)
     assert len(answers) == len(parts)
+
+
+def test_number_of_the_companions_is_not_that_of_the_subject():
+    reading = read("a person with two dogs")
+    assert (spell(reading.condition), '"two"' in reading.note) == (
+        {PERSON, "with_classes=dog"},
+        True,
+    )

@@ -9,7 +9,7 @@ from kilocam.ask.plan import QuestionPlan, UnusableAlert
 from kilocam.core.languages import translate
 from kilocam.core.types.active_hours import ActiveHours
 from kilocam.events.search.clock_times import CLOCK_PATTERN
-from kilocam.events.search.lexicon import kind_of
+from kilocam.events.search.lexicon import DELIVERED_THINGS, kind_of
 from kilocam.events.search.time_parser import NUMBERS
 
 _MIN_S, _MAX_S = 60, 7 * 86_400
@@ -17,7 +17,7 @@ _NUMBER = rf"(?:\d{{1,4}}|{'|'.join(NUMBERS)})"
 _CLOCK = rf"(?:{CLOCK_PATTERN}|{_NUMBER}\b)"
 _START = (
     r"^((?:(?:by|at|in|on|for|between|every) (?:(?!with\b|but\b|and no).){1,30}?,? )?)"
-    r"(?:there (?:is|are|has been|have been) |you see )?(?:still )?"
+    r"(?:there (?:is|are|(?:is|has|have) been) |you see )?(?:still )?"
 )
 """Only a time or a place may stand before it; "a bag with nobody near it" is no absence."""
 _NEGATIONS = compile_replacements(
@@ -52,7 +52,9 @@ _HAS_END = re.compile(rf"\b(?:before|until|till|and|to) {_CLOCK}|\b(?:at|over) ?
 def without_negation(text: str) -> str | None:
     """Return the condition whose absence a text describes; None if it describes no absence."""
     plain = replace_all(_NEGATIONS, text)
-    if (found := _NO_OBJECT.match(plain)) and any(map(kind_of, filter(None, found.groups()[1:]))):
+    if (found := _NO_OBJECT.match(plain)) and any(
+        kind_of(each) or each in DELIVERED_THINGS for each in found.groups("")[1:]
+    ):
         plain = _NO_OBJECT.sub(r"\1 ", plain)
     if plain == " ".join(text.split()):
         return None

@@ -19,7 +19,7 @@ from kilocam.ask.grammar.merging import merge_parts, merge_subject
 from kilocam.ask.grammar.places import unknown_camera_error
 from kilocam.ask.grammar.problems import find_problems
 from kilocam.ask.grammar.quantities import read_quantities
-from kilocam.ask.grammar.refusals import NO_LIST, refusal
+from kilocam.ask.grammar.refusals import NO_LIST, ONE_AT_A_TIME, refusal
 from kilocam.ask.grammar.remainder import QUOTED, apply_remainder
 from kilocam.ask.plan import FOOTAGE_INTENTS, NO_CONDITION, Intent, QuestionPlan, UnusableAlert
 from kilocam.core.languages import translatable, translate
@@ -88,6 +88,8 @@ def _read_clause(condition: str, context: QuestionContext) -> Clause:
 
 
 def _read_condition(condition: str, context: QuestionContext) -> QuestionPlan:
+    if '" or "' in condition:  # an event needs all phrases
+        raise UnusableAlert(translate(ONE_AT_A_TIME))
     rest, problems = find_problems(QUOTED.sub(" ", condition))
     if problems and not _SPOKEN.search(condition):
         plan = read_things(_read_clause(rest, context))

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from kilocam.ask.grammar.clauses import QuestionContext
+from kilocam.ask.grammar.refusals import ONE_AT_A_TIME
 from kilocam.ask.plan import QuestionPlan, UnusableAlert
 from kilocam.ask.text_format import join_first
 from kilocam.core.languages import translate, translate_term
@@ -43,8 +44,9 @@ _DIRECTIONS = {
     "": rf"\b(?:{_GO} )?in (?:or|and) out(?: of)?\b|\benters? (?:or|and) (?:leaves?|exits?)\b"
     r"|\b(?:in )?(?:either|any|both) (?:direction|way)s?\b",
     "left_to_right": r"\b(?:from )?left to right\b|\bin(?:wards?|bound)\b|\bon the way in\b"
-    rf"|\b(?:{_GO} in(?:side|to)?|enter(?:s|ing)?){_ENDS}",
+    rf"|(?<={_MARK}) in{_ENDS}|\b(?:{_GO} in(?:side|to)?|enter(?:s|ing)?){_ENDS}",
     "right_to_left": r"\b(?:from )?right to left\b|\bout(?:wards?|bound)\b|\bon the way out\b"
+    rf"|(?<={_MARK}) out{_ENDS}"
     rf"|\b(?:{_GO} out(?:side| of)?|exit(?:s|ing)|leav(?:es?|ing))(?:{_ENDS}|(?= the ))",
 }  # fmt: skip
 _MAY_BE_PLAIN = re.compile(r"(?!go(?:es|ing)?\b)(?:" + _GO + r" |enter|exit|leav)")
@@ -73,13 +75,15 @@ def find_rule_mention(text: str, context: QuestionContext) -> RuleMention | None
     """Return what a condition in lower case says about drawn rules; None if nothing.
 
     Raises:
-        UnusableAlert: it names a speed.
+        UnusableAlert: it names a speed, or rules of two kinds.
     """
     if re.search(r"\d ?(?:km/?h|kph|mph)\b|\bfaster than \d", text):
         raise UnusableAlert(translate('Set the limit in a drawn rule, and write "speeding".'))
     kind = next((kind for kind, words in _KINDS.items() if re.search(words, text)), "")
     rest, named = _mark_names(text, kind, context)
     rest = re.sub(_KINDS[kind], _keep_object, rest) if kind else rest
+    if kind and any(re.search(words, rest) for words in _KINDS.values()):
+        raise UnusableAlert(translate(ONE_AT_A_TIME))
     direction, is_optional = "", kind == "loitering"
     for name, words in _DIRECTIONS.items() if kind in ("", "line") else ():
         if found := re.search(words, rest):
@@ -138,19 +142,20 @@ def _mark_names(text: str, kind: str, context: QuestionContext) -> tuple[str, li
     places = {_spell(name) for e in context.cameras for name in (e.id, e.name, *e.groups)}
     places |= set(map(_spell, context.zone_names))
     spelt = [(_spell(name), rule) for rule in context.rules for name in (rule.name, rule.title)]
-    has_direction = any(re.search(words, text) for words in _DIRECTIONS.values())
+    is_passed = re.search("|".join((r"\bpass(?:es)?\b|\bthrough\b", *_DIRECTIONS.values())), text)
     is_explicit = re.search(r"\b(?:rules?|lines?)\b", text)
     named: list[CameraZone] = []
     plain = f" {_spell(text)} "
-    for name in sorted({name for name, _ in spelt if f" {name} " in plain}, key=len, reverse=True):
+    present = {name for name, _ in spelt if name.replace(" ", "") in plain.replace(" ", "")}
+    for name in sorted(present, key=len, reverse=True):
         if not name or any(f" {name} " in f" {e} " and f" {e} " in plain for e in places - {name}):
             continue  # it is a part of "front door"
         is_own = not (name in places or is_place(name) or is_common(name))
-        kinds = {kind or ("line" if has_direction else "")} if name not in LINKS else set()
+        kinds = {kind or ("line" if is_passed else "")} if name not in LINKS else set()
         meant = [
             e for key, e in spelt if key == name and (is_own or is_explicit or e.kind in kinds)
         ]
-        pattern = rf"\b(?:(?:the|my|our) )?['\"]?{'[ _-]+'.join(name.split())}['\"]?(?![\w-])"
+        pattern = rf"\b(?:(?:the|my|our) )?['\"]?{'[ _-]*'.join(name.split())}['\"]?(?![\w-])"
         text, count = re.subn(pattern, _MARK, text) if meant else (text, 0)
         named += meant if count else ()
     return text, named

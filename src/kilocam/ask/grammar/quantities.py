@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.ask.grammar.clauses import Clause
+from kilocam.ask.grammar.refusals import ONE_AT_A_TIME
 from kilocam.ask.plan import UnusableAlert, group_labels
 from kilocam.core.languages import translatable, translate
 from kilocam.core.types.object_classes import KIND_OF
@@ -22,7 +23,7 @@ _BUT = re.compile(
 _AND = re.compile(r",? (?:and|or|nor) |, ")
 _WITH = re.compile(
     r" (?:(?:together|along) with|with|accompanied by) "
-    r"|(?<!people) and (?=an? )| and (?=.*\b(?:together|at once|at the same time)\b)"
+    r"| and (?=an? )| and (?=.*\b(?:together|at once|at the same time)\b)"
 )
 _AT_ONCE = re.compile(r"\b(?:both|together|at once|at (?:the same|a|one) time|gather(?:s|ed)?)\b")
 _COUNT = re.compile(
@@ -31,6 +32,8 @@ _COUNT = re.compile(
     r"|(?:a )?(?:couple|pair|group) of)"
     r"(?:\+| or more)? (?=(?:(\w+) )?([\w-]+))"
 )
+_RANGE = re.compile(r"\b(?:between|from) \d+ (?:and|to) \d+ (\w+)")
+_TWO_PLACES = re.compile(r"~.* and an? \w.*~")
 _NOT_LEAST = re.compile(r"\b(?:than|most|exactly|only|just|under|up to|maximum(?: of)?) $")
 
 
@@ -38,8 +41,12 @@ def read_quantities(clause: Clause) -> Clause:
     """Move excluded classes, classes in view together and a least number into the plan.
 
     Raises:
-        UnusableAlert: the number is no least one, or too large.
+        UnusableAlert: the number is no least one, or two objects have their own places.
     """
+    if (span := _RANGE.search(clause.original)) and lexicon.kind_of(span[1]):
+        raise UnusableAlert(translate(_NO_LEAST))
+    if _TWO_PLACES.search(clause.text):
+        raise UnusableAlert(translate(ONE_AT_A_TIME))
     text, excluded = _cut_classes(clause.text, _BUT)
     text, count = _cut_count(text)
     text, together = _cut_classes(text, _WITH, needs_all=True)
@@ -51,7 +58,8 @@ def read_quantities(clause: Clause) -> Clause:
 
 def _cut_count(text: str) -> tuple[str, int]:
     for found in _COUNT.finditer(text):
-        if not lexicon.kind_of(found[4] if found[3] in (None, *COLOURS) else found[3]):
+        noun = found[4] if found[3] in (None, *COLOURS) else found[3]
+        if not lexicon.kind_of(noun) or _has_subject(text[: found.start()]):  # "with two dogs"
             continue
         vague = 3 if "group" in found[2] else 2
         count = int(found[2]) if found[2].isdigit() else NUMBERS.get(found[2], vague)
@@ -93,6 +101,10 @@ def _plain_labels(noun: str, after: str) -> tuple[str, ...]:
 
 def _are_companions(labels: Sequence[str], text: str, start: int, end: int) -> bool:
     """Detectors miss carried bags, so a model must look for these."""
-    has_subject = any(map(lexicon.kind_of, text[:start].split()))
     is_choice = re.search(r"\bn?or\b", text[start:end]) or text[end:].startswith(" or ")
-    return has_subject and not is_choice and all(KIND_OF[each] != "bag" for each in labels)
+    is_carried = any(KIND_OF[each] == "bag" for each in labels)
+    return _has_subject(text[:start]) and not (is_choice or is_carried)
+
+
+def _has_subject(text: str) -> bool:
+    return any(map(lexicon.kind_of, text.split()))

@@ -25,6 +25,7 @@ NO_NUMBER = translatable(
 NO_RELATION = translatable("I can't connect two things in one question, or leave one out.")
 NO_DATE = translatable("An alert can have times of day and weekdays, but no date.")
 NO_LIST = translatable("Name one plate, or a list of plates that exists.")
+ONE_AT_A_TIME = translatable("These are two alerts. Make one for each.")
 _WHO = translatable("I can't tell who somebody is.")
 _FUTURE = translatable("I can't tell what will happen.")
 _IMPOSSIBLE = (

@@ -34,7 +34,10 @@ _MAX_NAME_WORDS = 3
 _EVERY = word_set("any either each every")
 _BEFORE_PLACE = word_set("the my our at in on near and or about only camera cam out") | _EVERY
 _RULE = re.compile(r"\b(?:zones?|lines?|rules?|cross\w*)\b")
-_SPOKEN = re.compile(r"\b(?:sa(?:id|ys?)|mention\w*|(?:thing|talk\w*) about|r[iau]ngs?)(?: the)? $")
+_SPOKEN = re.compile(
+    r"\b(?:sa(?:id|ys?)|mention\w*|(?:thing|talk\w*) about|r[iau]ngs?)(?: the)? $"
+    r"|\bsa(?:id|ys?) (?!(?:at|in|on|near) )\w+ the $"
+)
 _LISTED = re.compile(rf"{CAMERA_MARK},? (?:and|or) (?:(?:at|in|on) )?(?:the )?$")
 _LIST_GOES_ON = re.compile(rf",? (?:and|or) (?:(?:at|in|on) )?(?:the )?{CAMERA_MARK}")
 _AT = re.compile(r"\b(?:at|in|on|near|by) (?:the |my |our )?$")
