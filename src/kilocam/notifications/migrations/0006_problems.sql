@@ -1,3 +1,3 @@
 -- What a rule has told of a problem of Health; null in rows of earlier releases.
-alter table notified add column told jsonb;
+alter table notified add column problem jsonb;
 grant update on notified to kilocam_app;

@@ -12,7 +12,7 @@ from kilocam.database import TenantDatabase
 from kilocam.fleet import DocumentStore, FleetUnavailable, Principal, tenant_transaction
 from kilocam.notifications.problems.findings import HealthFinding, HealthReport
 from kilocam.notifications.problems.names import KINDS_OF_FAULTS
-from kilocam.notifications.problems.told import ToldProblem, ToldProblems, key_of
+from kilocam.notifications.problems.notified import NotifiedProblem, NotifiedProblems, key_of
 from kilocam.notifications.rules import NotificationRule, Occurrence, Presence
 from kilocam.notifications.stored_rules import StoredRules
 
@@ -77,19 +77,19 @@ class ProblemNotifier:
         report, presence = HealthReport(findings), await self._documents.get_or(tenant, Presence())
         gone_us: dict[tuple[str, str], int] = {}
         async with tenant_transaction(self._database, tenant) as transaction:
-            told = ToldProblems(transaction, tenant)
-            await told.load([rule.id for rule in rules], now_us)
+            notified = NotifiedProblems(transaction, tenant)
+            await notified.load([rule.id for rule in rules], now_us)
             for rule in rules:
                 user = self._users.principal(tenant, rule.user)
                 if not user or not self._is_active(tenant, rule, presence, now_us):
                     continue
-                await self._tell_starts(told, rule, report.shown_to(user), user, now_us)
-                for key, each in told.by_rule[rule.id].items():
+                await self._tell_starts(notified, rule, report.shown_to(user), user, now_us)
+                for key, each in notified.by_rule[rule.id].items():
                     if not each.is_over and not report.may_last(each.finding):
                         gone_us[rule.id, key] = watch.gone_us.get((rule.id, key), now_us)
-                await self._tell_ends(told, rule, gone_us, user, now_us)
+                await self._tell_ends(notified, rule, gone_us, user, now_us)
         watch.gone_us = gone_us
-        if told.has_news:
+        if notified.has_news:
             self._on_news(tenant)
 
     async def add_faults(self, tenant: str, found: Sequence[Occurrence]) -> None:
@@ -105,8 +105,8 @@ class ProblemNotifier:
             return
         presence = await self._documents.get_or(tenant, Presence())
         async with tenant_transaction(self._database, tenant) as transaction:
-            told = ToldProblems(transaction, tenant)
-            await told.load()
+            notified = NotifiedProblems(transaction, tenant)
+            await notified.load()
             for rule in rules:
                 if user := self._users.principal(tenant, rule.user):
                     active = [
@@ -114,36 +114,36 @@ class ProblemNotifier:
                         for e in faults
                         if self._is_active(tenant, rule, presence, e.since_us or 0)
                     ]
-                    await told.begin(rule, self._wanted(rule, user, active))
+                    await notified.begin(rule, self._wanted(rule, user, active))
         self._on_news(tenant)
 
     async def _tell_starts(
-        self, told: ToldProblems, rule: NotificationRule, shown: Sequence[HealthFinding],
+        self, notified: NotifiedProblems, rule: NotificationRule, shown: Sequence[HealthFinding],
         user: Principal, now_us: int,
     ) -> None:  # fmt: skip
         watched_us = self._watches[user.tenant].since_us
         lasting, soon = list[HealthFinding](), list[HealthFinding]()
         for each in self._wanted(rule, user, shown):
-            if each.is_problem and not told.is_open(rule, each):
+            if each.is_problem and not notified.is_open(rule, each):
                 has_lasted = now_us - max(each.since_us or 0, watched_us) >= _PATIENCE_US
                 (lasting if has_lasted else soon).append(replace(each, since_us=now_us))
-        await told.begin(rule, lasting, soon)
+        await notified.begin(rule, lasting, soon)
 
     async def _tell_ends(
-        self, told: ToldProblems, rule: NotificationRule, gone_us: dict[tuple[str, str], int],
-        user: Principal, now_us: int,
+        self, notified: NotifiedProblems, rule: NotificationRule,
+        gone_us: dict[tuple[str, str], int], user: Principal, now_us: int,
     ) -> None:  # fmt: skip
-        ended, soon = dict[str, ToldProblem](), []
-        for key, each in told.by_rule[rule.id].items():
+        ended, soon = dict[str, NotifiedProblem](), []
+        for key, each in notified.by_rule[rule.id].items():
             if now_us - gone_us.get((rule.id, key), now_us) >= _needed_pause_us(each):
                 ended[key] = each.model_copy(update={"is_over": True, "at_us": now_us})
             elif (rule.id, key) in gone_us:
                 soon.append(each.finding)
         if ended:  # since the start, the user may have lost a permission, or changed the rule
-            await told.remember(rule, ended)
+            await notified.remember(rule, ended)
             shown = HealthReport([each.finding for each in ended.values()]).shown_to(user)
             keys = {key_of(each) for each in self._wanted(rule, user, shown)}
-            await told.tell(rule, {key: e for key, e in ended.items() if key in keys}, soon)
+            await notified.tell(rule, {key: e for key, e in ended.items() if key in keys}, soon)
 
     async def _health_rules(self, tenant: str) -> list[NotificationRule]:
         rules = (each.condition for each in (await self._rules.load(tenant)).all)
@@ -177,9 +177,9 @@ class ProblemNotifier:
         ]
 
 
-def _needed_pause_us(told: ToldProblem) -> int:
+def _needed_pause_us(notified: NotifiedProblem) -> int:
     """How long a problem must be gone. Each return makes that four times as long."""
-    usual_us = _FAILURE_GONE_US if told.finding.is_failure else _PATIENCE_US
-    if told.finding.kind == "short_of_space":
+    usual_us = _FAILURE_GONE_US if notified.finding.is_failure else _PATIENCE_US
+    if notified.finding.kind == "short_of_space":
         usual_us = _SPACE_GONE_US
-    return min(usual_us << 2 * told.returns, _MAX_GONE_US)
+    return min(usual_us << 2 * notified.returns, _MAX_GONE_US)

@@ -2,9 +2,9 @@
 -- API servers tell of a tenant's problems one after the other.
 select pg_advisory_xact_lock(hashtext('notified problems'), hashtext($1));
 
--- name: told
+-- name: problems
 -- What the rules have told.
-select rule, key, told from notified where tenant = $1 and is_fault;
+select rule, key, problem from notified where tenant = $1 and is_fault;
 
 -- name: count_events
 -- Those fault events that a rule has not counted before.
@@ -13,14 +13,14 @@ on conflict do nothing returning key;
 
 -- name: remember
 -- Store what a rule has told, by key.
-insert into notified (tenant, rule, key, is_fault, told)
+insert into notified (tenant, rule, key, is_fault, problem)
 select $1, $2, key, true, value from jsonb_each($3)
-on conflict (tenant, rule, key) do update set told = excluded.told;
+on conflict (tenant, rule, key) do update set problem = excluded.problem;
 
 -- name: forget
 -- Delete the rows of other rules than these, and those of problems that ended before a time.
 delete from notified where tenant = $1 and is_fault and (
-  rule <> all($2::text[]) or (told->'is_over')::boolean and (told->'at_us')::bigint < $3
+  rule <> all($2::text[]) or (problem->'is_over')::boolean and (problem->'at_us')::bigint < $3
 );
 
 -- name: tell

@@ -20,7 +20,7 @@ _FLOOD_S = 120
 """More problems of one kind within this time are one message, whatever the rule says."""
 
 
-class ToldProblem(BaseModel):
+class NotifiedProblem(BaseModel):
     """The last message of a rule about a problem."""
 
     finding: HealthFinding
@@ -30,7 +30,7 @@ class ToldProblem(BaseModel):
     """How often it has come back within an hour of its end."""
 
 
-class ToldProblems:
+class NotifiedProblems:
     """Those of one tenant, for the length of a transaction; `load` it first.
 
     Attributes:
@@ -40,7 +40,7 @@ class ToldProblems:
 
     def __init__(self, transaction: Transaction, tenant: str) -> None:
         self._transaction, self._tenant = transaction, tenant
-        self.by_rule = defaultdict[str, dict[str, ToldProblem]](dict)
+        self.by_rule = defaultdict[str, dict[str, NotifiedProblem]](dict)
         self.has_news = False
 
     async def load(self, rules: Collection[str] | None = None, now_us: int = 0) -> None:
@@ -49,14 +49,16 @@ class ToldProblems:
         if rules is not None:
             ended_us = now_us - HOUR_US
             await self._transaction.execute(_SQL["forget"], self._tenant, list(rules), ended_us)
-        for row in await self._transaction.fetch(_SQL["told"], self._tenant):
-            told = ToldProblem.model_validate(row["told"] or _of_earlier_release(row["key"]))
-            self.by_rule[row["rule"]][row["key"]] = told
+        for row in await self._transaction.fetch(_SQL["problems"], self._tenant):
+            notified = NotifiedProblem.model_validate(
+                row["problem"] or _of_earlier_release(row["key"])
+            )
+            self.by_rule[row["rule"]][row["key"]] = notified
 
     def is_open(self, rule: NotificationRule, finding: HealthFinding) -> bool:
         """Whether the rule has told its start, but not its end."""
-        told = self.by_rule[rule.id].get(key_of(finding))
-        return told is not None and not told.is_over
+        notified = self.by_rule[rule.id].get(key_of(finding))
+        return notified is not None and not notified.is_over
 
     async def begin(
         self, rule: NotificationRule, findings: Sequence[HealthFinding],
@@ -76,14 +78,17 @@ class ToldProblems:
         for each in findings:
             if each.event in uncounted and not self.is_open(rule, each):
                 before = self.by_rule[rule.id].get(key_of(each))
-                begun[key_of(each)] = ToldProblem(
+                begun[key_of(each)] = NotifiedProblem(
                     finding=replace(each, detail="", cameras=None), at_us=each.since_us or 0,
                     returns=before.returns + 1 if before else 0,
                 )  # fmt: skip
         await self.tell(rule, begun, soon)
 
     async def tell(
-        self, rule: NotificationRule, news: dict[str, ToldProblem], soon: Sequence[HealthFinding]
+        self,
+        rule: NotificationRule,
+        news: dict[str, NotifiedProblem],
+        soon: Sequence[HealthFinding],
     ) -> None:
         """Store the notifications for problems that have all begun, or have all ended."""
         for kind in dict.fromkeys(each.finding.kind for each in news.values()):
@@ -102,19 +107,19 @@ class ToldProblems:
                 for each in alike.values():
                     await self._add(rule, each, 1)
 
-    async def _add(self, rule: NotificationRule, told: ToldProblem, count: int) -> None:
-        found, is_over = told.finding, told.is_over
+    async def _add(self, rule: NotificationRule, notified: NotifiedProblem, count: int) -> None:
+        found, is_over, at_us = notified.finding, notified.is_over, notified.at_us
         event = "" if is_over else found.event
         await self._transaction.execute(
             _SQL["tell"], self._tenant, rule.id, notification_kind(found.kind, is_over=is_over),
             notification_kind(found.kind, is_over=not is_over), rule.per_camera, found.camera,
-            count, told.at_us, told.at_us - rule.quiet_s * SECOND_US if rule.quiet_s else None,
+            count, at_us, at_us - rule.quiet_s * SECOND_US if rule.quiet_s else None,
             rule.owner, rule.name, found.kind if event else found.subject, event,
             {"cause": found.cause},
         )  # fmt: skip
         self.has_news = True
 
-    async def remember(self, rule: NotificationRule, news: dict[str, ToldProblem]) -> None:
+    async def remember(self, rule: NotificationRule, news: dict[str, NotifiedProblem]) -> None:
         """Store them without a notification."""
         self.by_rule[rule.id] |= news
         rows = {key: e.model_dump(mode="json", exclude_defaults=True) for key, e in news.items()}
