@@ -1,0 +1,51 @@
+"""Transactions on the event tables, with database errors converted for their callers."""
+
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+
+from kilocam.core import CameraKey
+from kilocam.database import TenantDatabase, Transaction
+from kilocam.events.columns import load_event_queries
+from kilocam.events.errors import map_event_errors, map_storage_errors
+from kilocam.events.search.ranking import use_custom_plans
+
+_SQL = load_event_queries()
+
+
+@asynccontextmanager
+async def event_transaction(
+    database: TenantDatabase, tenant: str, *, replica: bool = False
+) -> AsyncIterator[Transaction]:
+    """A tenant's transaction that raises `EventsError`; `replica` is as `for_reading`."""
+    begin = database.for_reading if replica else database.for_tenant
+    with map_event_errors():
+        async with begin(tenant) as transaction:
+            yield transaction
+
+
+@asynccontextmanager
+async def custom_plan_transaction(
+    database: TenantDatabase, tenant: str, *, replica: bool = False
+) -> AsyncIterator[Transaction]:
+    """An `event_transaction` whose queries open only the partitions that they need."""
+    async with event_transaction(database, tenant, replica=replica) as transaction:
+        await use_custom_plans(transaction)
+        yield transaction
+
+
+@asynccontextmanager
+async def locked_transaction(
+    database: TenantDatabase, key: CameraKey
+) -> AsyncIterator[Transaction]:
+    """An `event_transaction` that locks out writers of the camera's windows."""
+    async with event_transaction(database, key.tenant) as transaction:
+        await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
+        yield transaction
+
+
+@asynccontextmanager
+async def storage_transaction(database: TenantDatabase, tenant: str) -> AsyncIterator[Transaction]:
+    """A transaction for analysis results: permanent database errors become `ResultRejected`."""
+    with map_storage_errors():
+        async with database.for_tenant(tenant) as transaction:
+            yield transaction
