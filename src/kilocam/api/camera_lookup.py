@@ -151,9 +151,9 @@ class CameraLookup:
         return await self._streams.choose(request)
 
     async def redact_events(self, caller: Caller, events: Sequence[Event]) -> tuple[Event, ...]:
-        """The events that the caller may see, without hidden texts and plates."""
+        """The events that the caller may see, without hidden texts, plates and tags."""
         events = [event for event in events if caller.principal.sees(event.camera)]
-        with_text = {e.camera for e in events if e.text or e.description or e.plate}
+        with_text = {e.camera for e in events if e.text or e.description or e.plate or e.tags}
         lookups = [
             self._views.hidden(caller, CameraKey(caller.tenant, camera)) for camera in with_text
         ]
@@ -180,7 +180,7 @@ class CameraLookup:
         return tuple(
             replace(each, event=events[key])
             for each, key in zip(found, keys, strict=True)
-            if key in events
+            if key in events and not _is_found_by_hidden_tag(each, events[key])
         )
 
     async def redact_picture_matches(
@@ -236,12 +236,19 @@ def _redact_event(event: Event, hidden: Redactions, known: KnownPlates | None) -
 
     Captions are removed, because the caption model sees the whole picture.
     """
-    if event.label == _TEXT and any(_hides(each, event) for each in hidden):
-        return None
-    if event.plate and any(_hides(each, event) for each in hidden):
-        known = None
+    if any(_hides(each, event) for each in hidden):
+        if event.label == _TEXT:
+            return None
+        event, known = replace(event, tags=()), None
     shown = replace(event, description="", described_by="") if hidden else event
     return disclose_plate(shown, known)
+
+
+def _is_found_by_hidden_tag(result: object, shown: Event) -> bool:
+    """Words match by their stems, so any word but a colour may have matched a tag."""
+    if not isinstance(result, SearchMatch) or result.event.tags == shown.tags:
+        return False
+    return not result.matched.issubset(shown.colours)
 
 
 def hides_picture(hidden: Redactions, box: Box) -> bool:
@@ -254,5 +261,6 @@ def hides_picture(hidden: Redactions, box: Box) -> bool:
 
 def _hides(hidden: tuple[tuple[float, float], ...] | str, event: Event) -> bool:
     if isinstance(hidden, str):
-        return hidden in _HIDE_DIGITS and (bool(event.plate) or any(map(str.isdigit, event.text)))
+        text = "".join((event.text, *event.tags))
+        return hidden in _HIDE_DIGITS and (bool(event.plate) or any(map(str.isdigit, text)))
     return overlaps(hidden, event.box)

@@ -80,6 +80,9 @@ class EnrichmentService(ABC, Generic[RequestT]):
         """Select what an earlier analyst has left undone. Yield after each request."""
         return iter(())
 
+    async def prepare(self) -> None:
+        """Called before the first request, until it succeeds. An error counts as a failure."""
+
     def is_available(self) -> bool:
         """False while an optional model is missing. It runs in a thread."""
         return True

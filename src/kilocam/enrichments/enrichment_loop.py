@@ -58,6 +58,7 @@ class EnrichmentLoop:
         """When the CPU time that was used will be within the share."""
         self._paused_s = self._next_check_s = 0.0
         self._failure_count = 0
+        self._is_prepared = False
         self._missed: deque[_MissedWork] = deque()
         self._made_up_us: dict[int, int] = {}
         """By partition: when missed work last entered the queue."""
@@ -136,10 +137,23 @@ class EnrichmentLoop:
 
     async def _take(self) -> CameraRequest | None:
         urgent_s, all_s = self._delays_s()
-        if not self.is_on or urgent_s > 0:
+        if not self.is_on or urgent_s > 0 or not (self._is_prepared or await self._prepare()):
             return None
         request: CameraRequest | None = self.service.take_urgent()
         return await self.service.take() if request is None and all_s <= 0 else request
+
+    async def _prepare(self) -> bool:
+        begun_s = time.monotonic()
+        try:
+            await self.service.prepare()
+        except (ModelError, WorkerError) as error:
+            self._pay(time.monotonic() - begun_s)
+            self._count_failure(error)
+            return False
+        self._is_prepared = True
+        self._clear_failures()
+        await self._check()  # it may know its model only now
+        return self.is_on
 
     def _make_up(self) -> bool:
         """Queue one missed request if there is time; cameras take turns."""
@@ -180,7 +194,7 @@ class EnrichmentLoop:
                 service.fail(request, "unreadable")
             else:
                 service.fail(request, "no_model" if isinstance(error, _START_ERRORS) else "failed")
-                self._count_failure(error)
+                self._count_failure(error, str(request.key))
             return
         else:
             if self._failure_count and service.counts["cost_us"] > before_us:
@@ -194,7 +208,7 @@ class EnrichmentLoop:
         if cost_s > 0 and share > 0:
             self._paid_s = max(self._paid_s, time.monotonic() - cost_s) + cost_s / share
 
-    def _count_failure(self, error: Exception) -> None:
+    def _count_failure(self, error: Exception, camera: str = "") -> None:
         """A failure of one picture is logged. One that affects all of them, or repeats, is told."""
         title, affects_all = self.enrichment.title, (*_START_ERRORS, ResultDeferred)
         is_known = isinstance(error, (*affects_all, WorkerError))
@@ -207,7 +221,8 @@ class EnrichmentLoop:
             self._paused_s = time.monotonic() + RETRY_S
         elif not is_lasting:
             return
-        self.service.problem = problem
+        # The failure belongs to no tenant, so it names no camera.
+        self.service.problem = problem = problem.replace(f" {camera}", "") if camera else problem
         failure = LastingFailure(TASK_FAILING, "models", title, after_s=0 if is_lasting else 60)
         failure.report(problem, valid_s=_FAILURE_VALID_S)
 

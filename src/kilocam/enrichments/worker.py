@@ -47,6 +47,7 @@ if TYPE_CHECKING:
 NICENESS = {
     "look": 5, "read": 15, "listen": 15, "compare": 15, "cut": 15, "embed": 15, "embed_text": 5,
     "embed_picture": 5, "embed_asked": 10, "seek": 15, "strong_look": 15, "vision": 10,
+    "tag": 15,
 }  # fmt: skip
 """Niceness added to that of the analysis process. Object detection comes before slower tasks."""
 ADDRESS_SPACE = 6 * 1024**3
@@ -217,6 +218,13 @@ def _load_vision(models: Path) -> Callable[[Any], object]:
     return VisionEngine(load_model(VISION_MODEL, models)).answer
 
 
+def _load_tag(models: Path, plugin: str) -> Callable[[Any], object]:
+    from kilocam.analysis.picture_reader import PictureReader
+    from kilocam.enrichments.tags.engine import TagEngine
+
+    return TagEngine(plugin, models, PictureReader()).do
+
+
 TaskLoader = Callable[..., Callable[[Any], object]]
 _TASK_LOADERS: Mapping[str, TaskLoader] = {
     "look": _load_analyse,
@@ -230,6 +238,7 @@ _TASK_LOADERS: Mapping[str, TaskLoader] = {
     "embed_picture": _load_embed_picture,
     "embed_text": _load_embed_text,
     "vision": _load_vision,
+    "tag": _load_tag,
 }
 """Each function imports only what it needs. Its arguments are the models folder and the references
 of the models."""

@@ -12,7 +12,7 @@ from kilocam.core import format_time
 from kilocam.core.languages import add_colours, translate, translate_noun, translate_term
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
-from kilocam.core.types.event_attributes import attributes_of
+from kilocam.core.types.event_attributes import MAX_EVENT_TAGS, attributes_of
 from kilocam.core.types.plates import PLATE_PATTERN, plate_key
 from kilocam.events.types import Event
 
@@ -36,6 +36,9 @@ Description = Annotated[
     ),
 ]
 DescribedBy = Annotated[str, Field(description="Model that wrote `description`.")]
+Tags = Annotated[
+    Sequence[str], Field(description="Words that enrichment plug-ins have given the object.")
+]
 Share = Annotated[float, Field(ge=-1, le=2)]
 
 SITE_SCORE_DIGITS = 3
@@ -88,6 +91,7 @@ class EventOut(PlateOut):
             "clothes."
         ),
     ]
+    tags: Tags = ()
     title: str
     score: float
     start: str
@@ -130,6 +134,9 @@ class SiteEventIn(ApiModel):
     ] = ()
     colours: Annotated[tuple[str, ...], Field(max_length=10)] = ()
     plate: Annotated[str, Field(pattern=PLATE_PATTERN)] = ""
+    tags: Annotated[
+        tuple[Annotated[str, Field(max_length=40)], ...], Field(max_length=MAX_EVENT_TAGS)
+    ] = ()
     text: Annotated[str, Field(max_length=10_000)] = ""
     description: Annotated[str, Field(max_length=10_000)] = ""
     described_by: Annotated[str, Field(max_length=200)] = ""

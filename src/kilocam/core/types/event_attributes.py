@@ -20,12 +20,16 @@ class EventAttributes:
     """The object's main colours, the largest area first."""
     plate: str = ""
     """The number plate of a vehicle, as `normalise_plate` writes it."""
+    tags: tuple[str, ...] = ()
+    """Words that enrichment plug-ins have given the object."""
 
 
 ATTRIBUTES: Mapping[str, type] = {each.name: type(each.default) for each in fields(EventAttributes)}
 """`str` or `tuple`, by name."""
 UNSEARCHED_ATTRIBUTES = frozenset({"plate"})
 """These are no search words: a match would tell them to callers who may not see them."""
+TAG_PATTERN = r"^\w[\w-]{0,39}$"
+MAX_EVENT_TAGS = 32
 
 
 def attributes_of(source: object) -> dict[str, Any]:

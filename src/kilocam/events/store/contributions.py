@@ -80,7 +80,7 @@ async def add_contributions(
     before = await transaction.fetch(_SQL["drop_events"], tenant, touched, since_us)
     corrected = await _find_corrected(transaction, tenant, touched) if kind in _OF_OBJECTS else []
     known = {*(row["id"] for row in before), *corrected}
-    added = _with_plates(added, before)
+    added = _with_enrichments(added, before)
     whole: list[tuple[Window, Contribution]] = []
     others: list[tuple[Window, Contribution]] = []
     for window, contribution in added:
@@ -106,17 +106,19 @@ async def _find_corrected(
     return [row["id"] for row in rows]
 
 
-def _with_plates(
+def _with_enrichments(
     added: Sequence[tuple[Window, Contribution]], events: Sequence[Row]
 ) -> list[tuple[Window, Contribution]]:
-    """Copy the plates of events into new contributions, which may replace all that had them."""
-    plates = {row["id"]: row["plate"] for row in events if row["plate"]}
-    return [
-        (window, replace(each, plate=each.plate or plates[each.event_id]))
-        if each.event_id in plates
-        else (window, each)
-        for window, each in added
-    ]
+    """Copy plates and tags of events into new contributions, which may replace all others."""
+    rows = {row["id"]: row for row in events if row["plate"] or row["tags"]}
+
+    def complete(each: Contribution) -> Contribution:
+        if (row := rows.get(each.event_id)) is None:
+            return each
+        tags = each.tags or tuple(row["tags"].split())
+        return replace(each, plate=each.plate or row["plate"], tags=tags)
+
+    return [(window, complete(each)) for window, each in added]
 
 
 async def load_last_objects(

@@ -1,10 +1,10 @@
-"""Stores OCR text, transcripts, plates and captions.
+"""Stores OCR text, transcripts, plates, captions and tags.
 
 OCR text of a window replaces its earlier text. Audio has no windows: a camera's sound is
 transcribed in ranges. A transcript and the progress of its range are saved in one transaction, so
 two analysts cannot save it twice. An event gets one caption. Captions are counted before the model
 is called, so a tenant's daily budget holds even if an analyst crashes. An event gets one
-plate, which never changes.
+plate, which never changes. Tags are only added.
 """
 
 from collections import defaultdict
@@ -21,6 +21,7 @@ from kilocam.core.types.analysis_results import (
     ResultRejected,
     TimedBox,
 )
+from kilocam.core.types.event_attributes import MAX_EVENT_TAGS
 from kilocam.database import DatabaseError, Row, TenantDatabase
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import map_storage_errors
@@ -35,10 +36,11 @@ from kilocam.events.store.contributions import (
 _SQL = load_event_queries()
 _OCR_SQL = load_event_queries("kilocam.events.store", "ocr_texts.sql")
 _PLATE_SQL = load_event_queries("kilocam.events.store", "plates.sql")
+_TAG_SQL = load_event_queries("kilocam.events.store", "tags.sql")
 
 
 class EnrichmentStore:
-    """Stores OCR text, transcripts, plates and captions.
+    """Stores OCR text, transcripts, plates, captions and tags.
 
     Every call may raise `DatabaseError` and can be repeated.
     """
@@ -267,3 +269,19 @@ class EnrichmentStore:
                     changes = compare_events(key.tenant, [{**row, "plate": ""}], [row])
                     await publish_changes(transaction, key.camera, changes)
         return row is not None
+
+    async def add_tags(self, key: CameraKey, event_id: str, tags: Sequence[str]) -> None:
+        """Add the tags that an event lacks, up to `MAX_EVENT_TAGS`, and publish the change.
+
+        Raises:
+            ResultRejected: the tags can never be stored.
+        """
+        at = (key.tenant, event_id, earliest_row_us([event_id]))
+        with map_storage_errors():
+            async with self._database.for_tenant(key.tenant) as transaction:
+                await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
+                known = (await transaction.fetchval(_TAG_SQL["tags"], *at) or "").split()
+                if new := [e for e in tags if e not in known][: MAX_EVENT_TAGS - len(known)]:
+                    rows = await transaction.fetch(_TAG_SQL["add_tags"], *at, " ".join(new))
+                    changes = compare_events(key.tenant, [{**e, "tags": ""} for e in rows], rows)
+                    await publish_changes(transaction, key.camera, changes)

@@ -32,6 +32,21 @@ update contribution set plate = '' from cleared
 where contribution.tenant = cleared.tenant and event = cleared.id
   and start >= $3::timestamptz - interval '1 hour';
 
+-- name: delete_tags
+-- The same for tags, which are search words too.
+with cleared as (
+  update event set tags = '', words = (
+    select concat_ws(' ', {{attribute_words}}, class, event.camera, nullif(text, ''), description)
+    from (select '' as tags) emptied)
+  from unnest($1::text[], $2::text[]) each (tenant, camera)
+  where event.tenant = each.tenant and event.camera = each.camera and start >= $3 and start < $4
+    and tags <> ''
+  returning event.tenant, event.id
+)
+update contribution set tags = '' from cleared
+where contribution.tenant = cleared.tenant and event = cleared.id
+  and start >= $3::timestamptz - interval '1 hour';
+
 -- name: delete_embeddings
 -- Deletes the embeddings of some cameras' pictures of [$3, $4).
 delete from likeness using unnest($1::text[], $2::text[]) each (tenant, camera)

@@ -9,6 +9,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass, replace
 from functools import partial
+from importlib.metadata import entry_points
 from typing import Any
 
 from kilocam.analysis import PieceSource, PoolOptions, WorkerPool, models_directory, worker_command
@@ -33,8 +34,10 @@ from kilocam.enrichments.embeddings.image_model import is_joint_model
 from kilocam.enrichments.embeddings.service import EmbeddingService
 from kilocam.enrichments.ocr.service import OcrService
 from kilocam.enrichments.plates.service import PlateService
+from kilocam.enrichments.plugin import ENTRY_POINT_GROUP
 from kilocam.enrichments.runner import EnrichmentRunner
 from kilocam.enrichments.strong_look.service import ObjectStorage, StrongLookService
+from kilocam.enrichments.tags.service import TagService
 from kilocam.events import EnrichmentStore, SimilarityIndex
 from kilocam.llm import llm_endpoint
 from kilocam.llm.client import LanguageModel
@@ -44,7 +47,8 @@ _log = logging.getLogger(__name__)
 
 _POOL = PoolOptions(workers=1, idle_s=1800.0, start_s=300.0, task_s=120.0)
 """Long timeouts, because these workers get only a tenth of a core while detection is busy."""
-_SETTLE_US = 8_000_000
+_PLUGIN_POOL = replace(_POOL, start_s=120.0, task_s=60.0, max_rss_bytes=3 * 1024**3)
+_SETTLE_US, _PLUGIN_SETTLE_US = 8_000_000, 2_000_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -69,6 +73,7 @@ async def enrichment_runner(parts: EnrichmentParts) -> AsyncIterator[EnrichmentR
     async with AsyncExitStack() as stack:
         embeddings = list(_embeddings(parts))
         declared = [*_text(parts), _audio(parts), *embeddings, _strong_look(parts, embeddings)]
+        declared += (_plugin(parts, name) for name in entry_points(group=ENTRY_POINT_GROUP).names)
         if parts.settings.llm.describes:
             declared.append(await _captions(parts, stack))
         runner = EnrichmentRunner(declared, models_directory(), parts.clock)
@@ -166,4 +171,19 @@ async def _captions(parts: EnrichmentParts, stack: AsyncExitStack) -> Enrichment
     return Enrichment(
         name="captions", title="captions", service=service, workers=pool,
         share=lambda _: 0.05, overload_share=0.01,
+    )  # fmt: skip
+
+
+def _plugin(parts: EnrichmentParts, name: str) -> Enrichment:
+    """Its first failure shows in Health, because one that hangs takes minutes for each."""
+    pool = _pool("tag", name, options=_PLUGIN_POOL)
+    service = TagService(
+        parts.footage, parts.clock, pool, EnrichmentStore(parts.database).add_tags,
+        parts.switches.masks, lambda model: is_installed(model, models_directory()),
+        settle_us=_PLUGIN_SETTLE_US,
+    )  # fmt: skip
+    return Enrichment(
+        name=f"plugin:{name}", title=f"plug-in {name}", service=service, max_failures=1,
+        share=lambda _: service.options.core_share, overload_share=0.005,
+        models=lambda: [service.options.model], workers=pool,
     )  # fmt: skip

@@ -22,6 +22,7 @@ from kilocam.events.public_event import (
     DescribedBy,
     Description,
     PlateOut,
+    Tags,
 )
 
 
@@ -67,6 +68,7 @@ class ResultOut(PlateOut):
     kind: Annotated[str, Field(description="`event`, `text`, `speech` or `sound`.")]
     label: Annotated[str, Field(alias="class")]
     colours: Annotated[list[str], Field(description="As in the event.")]
+    tags: Tags = ()
     camera: str
     start: str
     end: str

@@ -1,0 +1,1 @@
+"""Plug-ins that give objects tags: the worker that runs one, and its service."""
