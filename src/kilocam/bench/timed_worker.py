@@ -5,8 +5,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
+from kilocam.analysis.workers.worker import load_analyser, prepare_process, serve_tasks
 from kilocam.core.types.accelerators import split_accelerator
-from kilocam.enrichments.worker import load_analyser, prepare_process, serve_tasks
 
 
 def main() -> None:

@@ -37,6 +37,7 @@ from kilocam.core.machine.kernel_clock import synchronised_time_us
 from kilocam.core.settings import LlmSettings, Settings
 from kilocam.core.types.accelerators import Accelerator, with_accelerator
 from kilocam.enrichments.embeddings.image_model import check_embedding_model
+from kilocam.enrichments.worker import enrichment_command
 from kilocam.ingest import scanner_name
 from kilocam.installation.installation import Installation
 from kilocam.llm import llm_endpoint
@@ -231,9 +232,9 @@ def examine_models(
         ("likeness", likeness, check_embedding_model, "embed"),
     ):
         if reference:
-            command = worker_command(folder, kind, reference)
+            command = enrichment_command(folder, kind, reference)
             if kind == "look":
-                command = with_accelerator(command, accelerator)
+                command = with_accelerator(worker_command(folder, kind, reference), accelerator)
             yield _run_model(name, reference, check, command, folder)
 
 

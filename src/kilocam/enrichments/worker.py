@@ -1,153 +1,27 @@
-"""A worker process: reads tasks from standard input and writes answers to standard output.
+"""The worker process of an enrichment; `analysis/workers/worker.py` serves its tasks."""
 
-Native code decodes the footage here, so the process may crash, hang or use too much memory. Its
-parent then kills and replaces it (`worker_pool.py`). When the parent exits, standard input closes
-and the worker exits too. Its priority is low, so that recording comes first.
-"""
-
-import fcntl
-import gc
-import os
-import resource
-import signal
 import sys
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, BinaryIO
+from typing import Any
 
-from kilocam.analysis.errors import AnalysisError, FootageAwayError, FootageError, format_error
-from kilocam.analysis.hardware_decoders import has_video_device
 from kilocam.analysis.models.manifest import (
-    DETECTOR_MODEL,
     EMBEDDING_MODEL,
     OCR_MODEL,
     SOUND_MODEL,
     has_sound_model,
     load_model,
 )
-from kilocam.analysis.workers.ipc import (
-    Answer,
-    BatchDone,
-    FootageUnreadable,
-    Outcome,
-    TaskDone,
-    WorkerFailed,
-    WorkerReady,
-    encode,
-    read_tasks,
-)
-from kilocam.core.machine.heap import keep_freed_memory
-from kilocam.core.types.accelerators import GRAPHICS_ACCELERATORS, Accelerator, split_accelerator
+from kilocam.analysis.workers.worker import NICENESS, prepare_process, serve_tasks
 from kilocam.core.types.model_states import VISION_MODEL
 
-if TYPE_CHECKING:
-    from kilocam.analysis.detection.pipeline import WindowAnalyser
-
-NICENESS = {
-    "look": 5, "read": 15, "listen": 15, "compare": 15, "cut": 15, "embed": 15, "embed_text": 5,
-    "embed_picture": 5, "embed_asked": 10, "seek": 15, "strong_look": 15, "vision": 10,
-    "tag": 15,
-}  # fmt: skip
-"""Niceness added to that of the analysis process. Object detection comes before slower tasks."""
-ADDRESS_SPACE = 6 * 1024**3
-"""Bytes of address space, so that a faulty decoder cannot use up the machine's memory."""
-GRAPHICS_DATA_BYTES = 16 * 1024**3
-"""The limit on writable memory that replaces it, because graphics drivers reserve far more."""
-_PIPE_BYTES = 512 * 1024
-"""A batch of windows fits, so that it is passed in one step."""
-_PAGE = resource.getpagesize()
-_STATM = "/proc/self/statm"
+_AWAITED = {"embed_text": 5, "embed_picture": 5, "embed_asked": 10, "vision": 10}
+"""The niceness of the kinds for which somebody waits."""
 
 
-def serve_tasks(
-    prepare: Callable[[], Callable[[Any], Outcome]],
-    tasks: BinaryIO,
-    answers: BinaryIO,
-    first_step: Callable[[list[Any]], Sequence[object]] = lambda batch: batch,
-) -> None:
-    """Answer tasks until standard input closes; `prepare` loads the models.
-
-    `first_step` completes the tasks of a batch before any is done. Its code then stays in the
-    CPU's caches. `Any`: the pool and the worker are started for the same kind of task.
-    """
-    # Kept open, because opening the file takes ten times as long as reading it.
-    statm = os.open(_STATM, os.O_RDONLY)
-
-    def rss_bytes() -> int:
-        return int(os.pread(statm, 80, 0).split()[1]) * _PAGE
-
-    def answer(message: object) -> None:
-        try:
-            answers.write(encode(message))
-            answers.flush()
-        except BrokenPipeError:
-            os._exit(0)  # the parent has exited; there is nothing to clean up
-
-    try:
-        do = prepare()
-    except AnalysisError as error:
-        answer(WorkerFailed(text=str(error)))
-        return
-    gc.collect()
-    gc.freeze()  # models and libraries stay until the worker exits
-    answer(WorkerReady())
-    while (batch := read_tasks(tasks)) is not None:
-        try:
-            done = [_do_task(do, task) for task in first_step(batch)]
-            answer(BatchDone(answers=done, rss_bytes=rss_bytes()))
-        except Exception as error:
-            answer(WorkerFailed(text=format_error(error)))  # else the parent sees only a crash
-            raise
-
-
-def _do_task(do: Callable[[object], object], task: object) -> Answer:
-    try:
-        return TaskDone(outcome=do(task))
-    except FootageError as error:
-        return FootageUnreadable(text=str(error), is_away=isinstance(error, FootageAwayError))
-
-
-def prepare_process(
-    kind: str = "look", accelerator: Accelerator = "cpu"
-) -> tuple[BinaryIO, BinaryIO]:
-    """Lower the process's priority and limits; returns its two pipes.
-
-    Standard output is redirected to standard error, so that stray prints cannot damage answers.
-    """
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent handles Ctrl-C
-    os.nice(NICENESS[kind])
-    if kind == "seek":  # a backfill may take days, so it uses idle time only
-        os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
-    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    if accelerator in GRAPHICS_ACCELERATORS or (kind == "look" and has_video_device()):
-        resource.setrlimit(resource.RLIMIT_DATA, (GRAPHICS_DATA_BYTES, GRAPHICS_DATA_BYTES))
-    else:
-        resource.setrlimit(resource.RLIMIT_AS, (ADDRESS_SPACE, ADDRESS_SPACE))
-    tasks, answers = os.fdopen(os.dup(0), "rb"), os.fdopen(os.dup(1), "wb")
-    os.dup2(2, 1)
-    if kind == "look":
-        keep_freed_memory()
-        with suppress(OSError):  # the system's limit is lower; small pipes are only slower
-            for pipe in (tasks, answers):
-                fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, _PIPE_BYTES)
-    return tasks, answers
-
-
-def load_analyser(
-    models: Path, detector: str = DETECTOR_MODEL, *, accelerator: Accelerator = "cpu"
-) -> "WindowAnalyser":
-    """Load an analyser for tasks that contain their footage."""
-    from kilocam.analysis.detection.footage_analyser import FootageAnalyser
-    from kilocam.analysis.detection.plugins import make_detector
-
-    return FootageAnalyser(make_detector(load_model(detector, models), accelerator))
-
-
-def _load_analyse(
-    models: Path, *detector: str, accelerator: Accelerator = "cpu"
-) -> Callable[[Any], object]:
-    return load_analyser(models, *detector, accelerator=accelerator).analyse
+def enrichment_command(models: Path, kind: str, *names: str) -> tuple[str, ...]:
+    """Command that starts a worker of one kind with models from a folder."""
+    return (sys.executable, "-m", "kilocam.enrichments.worker", kind, str(models), *names)
 
 
 def _load_ocr(models: Path) -> Callable[[Any], object]:
@@ -167,17 +41,6 @@ def _load_audio(models: Path, model: str = "") -> Callable[[Any], object]:
     # The sound model is optional, but a damaged one must be reported.
     sounds = SoundClassifier(load_model(SOUND_MODEL, models)) if has_sound_model(models) else None
     return Transcriber(SpeechModelChoice(models, model), sounds).process
-
-
-def _load_compare(
-    models: Path, current: str, candidate: str, accelerator: Accelerator = "cpu"
-) -> Callable[[Any], object]:
-    from kilocam.analysis.canary.comparison import DetectorComparer
-    from kilocam.analysis.detection.plugins import make_detector
-    from kilocam.analysis.picture_reader import PictureReader
-
-    detectors = [make_detector(load_model(n, models), accelerator) for n in (current, candidate)]
-    return DetectorComparer(detectors[0], detectors[1], PictureReader()).compare
 
 
 def _load_strong_look(models: Path) -> Callable[[Any], object]:
@@ -227,10 +90,8 @@ def _load_tag(models: Path, plugin: str) -> Callable[[Any], object]:
 
 TaskLoader = Callable[..., Callable[[Any], object]]
 _TASK_LOADERS: Mapping[str, TaskLoader] = {
-    "look": _load_analyse,
     "read": _load_ocr,
     "listen": _load_audio,
-    "compare": _load_compare,
     "cut": _load_crop,
     "strong_look": _load_strong_look,
     "embed": _load_embed,
@@ -246,10 +107,9 @@ of the models."""
 
 def main() -> None:
     """`python -m kilocam.enrichments.worker KIND MODELS_DIRECTORY [MODEL...]`."""
-    accelerator, (_, kind, directory, *names) = split_accelerator(sys.argv)
-    options = {} if accelerator == "cpu" else {"accelerator": accelerator}  # only for detectors
-    pipes = prepare_process(kind, accelerator)
-    serve_tasks(lambda: _TASK_LOADERS[kind](Path(directory), *names, **options), *pipes)
+    _, kind, directory, *names = sys.argv
+    pipes = prepare_process(kind, niceness=_AWAITED.get(kind, NICENESS))
+    serve_tasks(lambda: _TASK_LOADERS[kind](Path(directory), *names), *pipes)
 
 
 if __name__ == "__main__":

@@ -11,7 +11,6 @@ import numpy as np
 from PIL import Image, ImageDraw
 
 from kilocam.analysis.detection.detector import THRESHOLD, Pixels
-from kilocam.analysis.detection.detr import DetrDetector
 from kilocam.analysis.detection.plugins import (
     Detector,
     ScalingDetector,
@@ -28,6 +27,7 @@ from kilocam.enrichments.audio.sound_classifier import SoundClassifier
 from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
 from kilocam.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.enrichments.embeddings.types import TextEmbeddingTask
+from kilocam.enrichments.strong_look.detr import DetrDetector
 from kilocam.enrichments.vision_language.engine import VisionEngine
 from kilocam.enrichments.vision_language.types import VisionTask
 from kilocam.media import decode_audio_file, encode_jpeg

@@ -15,9 +15,9 @@ from kilocam.analysis.streams.alignment import StreamAlignment
 from kilocam.analysis.streams.comparison import FootageLookup, StreamComparison, compare_streams
 from kilocam.analysis.streams.measurement import MEASURE_EVERY_US, StreamMeasurement
 from kilocam.analysis.sub_stream_analysis import analyse_sub_stream
+from kilocam.analysis.workers.worker import load_analyser
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.geometry import iou
-from kilocam.enrichments.worker import load_analyser
 
 S = 1_000_000
 KEY = CameraKey("default", "street")

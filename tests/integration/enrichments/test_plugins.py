@@ -27,6 +27,8 @@ from kilocam.enrichments.runner import EnrichmentRunner
 from kilocam.enrichments.tags.engine import check_tags
 from kilocam.events import EventFilter, EventQueries
 from kilocam.events.public_event import event_out
+from kilocam.fleet import CameraInput, Fleet, Keyring
+from kilocam.fleet.rules import CameraRuleStore
 from kilocam.roles.analyst.main import LiveResultStorage
 
 __all__ = ["database"]
@@ -111,6 +113,19 @@ async def test_example_tags_are_found_and_stay_when_the_event_grows(database, in
     assert (id_, sorted(tags)) == (objects[0].event_id, ["vest", "worker"])
     assert (await find(database, "worker"))[objects[1].event_id] == ("worker",)
     assert await find(database, "dog") == {objects[2].event_id: ()}
+
+
+@pytest.mark.asyncio
+async def test_object_that_touches_a_mask_gets_no_tags(database, install, tmp_path: Path) -> None:
+    install()
+    fleet = Fleet(database, Keyring.open(tmp_path / "keys.json"))
+    await fleet.add_camera("default", CameraInput(id=GATE.camera, url="rtsp://h/"), actor="a")
+    mask = {"kind": "mask", "polygon": [[0, 0], [0.11, 0], [0.11, 1], [0, 1]]}
+    await CameraRuleStore(database).put(*GATE, "private", mask, actor="a")
+    async with running(database) as (runner, storage):
+        await storage.write_all([result(FakeClock(T0), seen(0, IN_VEST))])
+        await until(lambda: runner.loops["plugin:vest"].service.counts["masked"])
+    assert await find(database, "vest") == {}
 
 
 @pytest.mark.asyncio

@@ -7,9 +7,9 @@ import pytest
 from bench.harness.large_models import link_model
 
 from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.detr import DetrDetector
 from kilocam.analysis.models.manifest import STRONG_MODEL, Model, load_model
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.enrichments.strong_look.detr import DetrDetector
 from kilocam.model_catalogue.trial import known_picture, try_joint_model
 
 

@@ -63,7 +63,8 @@ async def test_enrichments_go_with_the_footage_of_their_camera(
             await env.windows.write(make_result(number, person, *texts, key=key))
     async with env.database.for_tenant("default") as transaction:
         await transaction.execute(
-            "update event set description = 'pin', words = words || ' pin' where class = 'person'"
+            "update event set description = 'pin', tags = 'pin', words = words || ' pin'"
+            " where class = 'person'"
         )
         await transaction.execute(
             "insert into likeness select tenant, camera, start, id, class, 'm', start, '[1]'"

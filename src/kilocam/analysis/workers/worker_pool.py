@@ -85,8 +85,8 @@ class PoolCounts:
 
 
 def worker_command(models: Path, kind: str = "look", *names: str) -> tuple[str, ...]:
-    """Command that starts a worker of one kind (see `worker.py`) with models from a folder."""
-    return (sys.executable, "-m", "kilocam.enrichments.worker", kind, str(models), *names)
+    """Command that starts a worker of the kind `look` or `compare`, with detectors of a folder."""
+    return (sys.executable, "-m", "kilocam.analysis.workers.worker", kind, str(models), *names)
 
 
 class WorkerPool(Generic[Task, Outcome]):

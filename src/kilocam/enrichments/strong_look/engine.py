@@ -72,8 +72,8 @@ class StrongLookEngine:
             ModelError: it is missing, damaged or too large for the memory; one line.
         """
         # The analysis process imports this module for its types alone.
-        from kilocam.analysis.detection.detr import DetrDetector
         from kilocam.analysis.picture_reader import PictureReader
+        from kilocam.enrichments.strong_look.detr import DetrDetector
 
         return cls(DetrDetector(load_model(STRONG_MODEL, models)), PictureReader())
 

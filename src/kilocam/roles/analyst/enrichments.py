@@ -12,7 +12,7 @@ from functools import partial
 from importlib.metadata import entry_points
 from typing import Any
 
-from kilocam.analysis import PieceSource, PoolOptions, WorkerPool, models_directory, worker_command
+from kilocam.analysis import PieceSource, PoolOptions, WorkerPool, models_directory
 from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.models.manifest import (
@@ -38,6 +38,7 @@ from kilocam.enrichments.plugin import ENTRY_POINT_GROUP
 from kilocam.enrichments.runner import EnrichmentRunner
 from kilocam.enrichments.strong_look.service import ObjectStorage, StrongLookService
 from kilocam.enrichments.tags.service import TagService
+from kilocam.enrichments.worker import enrichment_command
 from kilocam.events import EnrichmentStore, SimilarityIndex
 from kilocam.llm import llm_endpoint
 from kilocam.llm.client import LanguageModel
@@ -84,7 +85,7 @@ async def enrichment_runner(parts: EnrichmentParts) -> AsyncIterator[EnrichmentR
 
 def _pool(kind: str, *names: str, options: PoolOptions = _POOL) -> WorkerPool[Any, Any]:
     """`Any`: the kind of a worker decides on its tasks."""
-    return WorkerPool(worker_command(models_directory(), kind, *names), options)
+    return WorkerPool(enrichment_command(models_directory(), kind, *names), options)
 
 
 def _text(parts: EnrichmentParts) -> Iterator[Enrichment]:

@@ -19,9 +19,9 @@ from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.analysis.retry import TEMPORARY_ERRORS
 from kilocam.analysis.sub_stream_analysis import analyse_sub_stream, footage_to_read
+from kilocam.analysis.workers.worker import load_analyser, prepare_process, serve_tasks
 from kilocam.core import CameraKey, GapCause
 from kilocam.core.types.accelerators import split_accelerator
-from kilocam.enrichments.worker import load_analyser, prepare_process, serve_tasks
 from kilocam.footage_server import UnsealedFileClient
 from kilocam.record import Archive
 from kilocam.record.read.batch_reader import BatchReader

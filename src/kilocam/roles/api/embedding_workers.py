@@ -20,7 +20,6 @@ from kilocam.analysis import (
     WorkerError,
     WorkerPool,
     load_manifest,
-    worker_command,
 )
 from kilocam.analysis.errors import WorkerStartError
 from kilocam.analysis.models.manifest import is_installed
@@ -37,6 +36,7 @@ from kilocam.enrichments.embeddings.types import (
     ObjectEmbeddingTask,
     TextEmbeddingTask,
 )
+from kilocam.enrichments.worker import enrichment_command
 from kilocam.events import Event, EventsUnavailable, InvalidEventRequest
 
 _log = logging.getLogger(__name__)
@@ -160,7 +160,7 @@ class EmbeddingWorkers:
 
     async def _do(self, kind: str, model: str, task: _Task) -> EmbeddingOutcome:
         if (kind, model) not in self.pools:
-            command = worker_command(self._directory, kind, model)
+            command = enrichment_command(self._directory, kind, model)
             options = PoolOptions(workers=1, idle_s=_TEXT_IDLE_S if kind == _TEXT else IDLE_S)
             self.pools[kind, model] = WorkerPool(command, options)
         return await self.pools[kind, model].do(task)

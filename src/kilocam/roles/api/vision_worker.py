@@ -19,7 +19,6 @@ from kilocam.analysis import (
     WorkerError,
     WorkerPool,
     load_manifest,
-    worker_command,
 )
 from kilocam.analysis.errors import AnalysisError, WorkerStartError
 from kilocam.analysis.models.manifest import is_installed
@@ -27,6 +26,7 @@ from kilocam.core.background import in_background
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.enrichments.vision_language.types import VisionTask
+from kilocam.enrichments.worker import enrichment_command
 
 _log = logging.getLogger(__name__)
 IDLE_S = 300.0
@@ -73,7 +73,7 @@ class LocalVisionModel(InstalledVisionModel):
     def __init__(self, directory: Path, idle_s: float = IDLE_S) -> None:
         super().__init__(directory)
         options = replace(_OPTIONS, idle_s=idle_s)
-        self.pool = WorkerPool[VisionTask, float](worker_command(directory, "vision"), options)
+        self.pool = WorkerPool[VisionTask, float](enrichment_command(directory, "vision"), options)
         self._urgent: deque[_WaitingPicture] = deque()
         self._others: deque[_WaitingPicture] = deque()
         self._wake = asyncio.Event()

@@ -14,7 +14,7 @@ from kilocam.analysis.detection.pipeline import (
     WindowFindings,
 )
 from kilocam.analysis.errors import FootageError, ModelError
-from kilocam.enrichments.worker import prepare_process, serve_tasks
+from kilocam.analysis.workers.worker import prepare_process, serve_tasks
 
 ONCE = Path(sys.argv[1])
 

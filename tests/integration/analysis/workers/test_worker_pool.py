@@ -20,6 +20,7 @@ from kilocam.analysis.models.manifest import models_directory
 from kilocam.analysis.workers.worker_pool import AnalysisPool, PoolOptions, worker_command
 from kilocam.core import CameraKey, Window
 from kilocam.core.background import in_background
+from kilocam.enrichments.worker import enrichment_command
 from kilocam.roles.analyst.worker import installation_worker_command
 
 FAULTY = Path(__file__).with_name("faulty_worker.py")
@@ -260,7 +261,7 @@ async def test_cancelled_task_leaves_no_process(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("reads_settings", [False, True])
 def test_starting_worker_exits_silently_with_its_parent(tmp_path: Path, reads_settings) -> None:
-    command = worker_command(tmp_path, "cut")
+    command = enrichment_command(tmp_path, "cut")
     if reads_settings:  # they are in the parent's memory
         command = installation_worker_command(tmp_path, tmp_path / "gone", "detector")
     with subprocess.Popen(command, stdin=PIPE, stdout=PIPE, stderr=PIPE) as worker:

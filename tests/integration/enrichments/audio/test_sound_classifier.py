@@ -15,11 +15,12 @@ from numpy.typing import NDArray
 from kilocam.analysis import WorkerPool
 from kilocam.analysis.models.manifest import SOUND_MODEL, cache_directory, load_model
 from kilocam.analysis.models.speech_models import SpeechModelChoice
-from kilocam.analysis.workers.worker_pool import PoolOptions, worker_command
+from kilocam.analysis.workers.worker_pool import PoolOptions
 from kilocam.core import CameraKey
 from kilocam.enrichments.audio.sound_classifier import SoundClassifier
 from kilocam.enrichments.audio.speech_recognition import Transcriber
 from kilocam.enrichments.audio.types import AudioOutcome, AudioTask
+from kilocam.enrichments.worker import enrichment_command
 
 S = 1_000_000
 RATE = 16_000
@@ -100,7 +101,7 @@ async def test_worker_classifies_sounds_only_with_the_optional_model(
     models: Path,
 ) -> None:
     async def heard(folder: Path) -> set[str]:
-        async with WorkerPool(worker_command(folder, "listen"), PoolOptions(workers=1)) as pool:
+        async with WorkerPool(enrichment_command(folder, "listen"), PoolOptions(workers=1)) as pool:
             return _labels(await pool.do(_task(silence(2), _smoke_alarm(8), session=904)))
 
     assert "smoke alarm" in await heard(models)

@@ -8,10 +8,11 @@ from av.video.frame import VideoFrame
 from PIL import Image
 from tests.fakes.encoded_footage import T0, Recording, encode, record
 
-from kilocam.analysis import PoolOptions, WorkerPool, models_directory, worker_command
+from kilocam.analysis import PoolOptions, WorkerPool, models_directory
 from kilocam.analysis.errors import FootageError
 from kilocam.core.types.geometry import MIN_SHOWN_SHARE, Box, expand_box
 from kilocam.enrichments.captions.crop import CropTask
+from kilocam.enrichments.worker import enrichment_command
 
 BLUE, RED, GREY = (0, 0, 255), (255, 0, 0), (127, 127, 127)
 TENTH_US = 100_000
@@ -40,7 +41,7 @@ def _is(pixel: object, colour: tuple[int, int, int]) -> bool:
 
 @pytest.mark.asyncio
 async def test_crop_is_tight_and_square(moving: Recording) -> None:
-    pool = WorkerPool(worker_command(models_directory(), "cut"), PoolOptions(workers=1))
+    pool = WorkerPool(enrichment_command(models_directory(), "cut"), PoolOptions(workers=1))
     async with pool:
         for number, left in ((0, 0.1), (5, 0.1), (10, 0.7), (17, 0.7)):
             task = _task(moving, T0 + number * TENTH_US, (left, 1 / 3, 0.2, 1 / 3))
@@ -58,7 +59,7 @@ async def test_large_crop_is_reduced() -> None:
     large = VideoFrame.from_ndarray(np.full((1440, 2560, 3), RED, np.uint8), format="rgb24")
     camera = record("wide", encode([large] * 5, size=(2560, 1440)))
     async with WorkerPool(
-        worker_command(models_directory(), "cut"), PoolOptions(workers=1)
+        enrichment_command(models_directory(), "cut"), PoolOptions(workers=1)
     ) as pool:
         outcome = await pool.do(_task(camera, T0, (0.3, 0.3, 0.4, 0.4)))
         assert Image.open(BytesIO(outcome.jpeg)).size == (512, 512)

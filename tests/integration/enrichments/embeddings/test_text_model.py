@@ -10,11 +10,12 @@ import numpy as np
 import pytest
 from tests.fakes.text_image_model import DIMENSIONS, install_joint_model
 
-from kilocam.analysis import ModelError, PoolOptions, WorkerPool, worker_command
+from kilocam.analysis import ModelError, PoolOptions, WorkerPool
 from kilocam.analysis.models.manifest import Model, ModelManifest, load_model
 from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
 from kilocam.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.enrichments.embeddings.types import TextEmbeddingTask
+from kilocam.enrichments.worker import enrichment_command
 
 RED, BLUE = (220, 20, 30), (10, 30, 200)
 
@@ -51,7 +52,7 @@ def test_text_may_have_any_length(model: Model) -> None:
 
 @pytest.mark.asyncio
 async def test_worker_embeds_texts(tmp_path: Path) -> None:
-    command = worker_command(tmp_path, "embed_text", install_joint_model(tmp_path))
+    command = enrichment_command(tmp_path, "embed_text", install_joint_model(tmp_path))
     async with WorkerPool(command, PoolOptions(workers=1)) as pool:
         here = TextEmbedder(load_model("joint", tmp_path)).embed(TextEmbeddingTask(text="red"))
         assert (await pool.do(TextEmbeddingTask(text="red"))).vector == pytest.approx(here.vector)

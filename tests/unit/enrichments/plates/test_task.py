@@ -9,7 +9,7 @@ from kilocam.core import CameraKey
 from kilocam.enrichments.plates.types import PlateTask
 
 FAILING_WORKER = """
-from kilocam.enrichments.worker import prepare_process, serve_tasks
+from kilocam.analysis.workers.worker import prepare_process, serve_tasks
 serve_tasks(lambda: lambda task: exit(1), *prepare_process("read"))
 """
 
