@@ -15,11 +15,11 @@ MOVED: dict[str, dict[str, str]] = {
     "kilocam.analyse": {
         "Analyst": "kilocam.analysis:AnalysisService",
         "BusWindows": "kilocam.analysis:BusWindowSource",
-        "Describing": "kilocam.enrichments.captions.service:CaptionService",
+        "Describing": "kilocam.enrichments.released:Describing",
         "KINDS": "kilocam.analysis:KINDS",
         "Model": "kilocam.analysis:Model",
         "NotYet": "kilocam.analysis:ResultDeferred",
-        "Reading": "kilocam.enrichments.ocr.service:OcrService",
+        "Reading": "kilocam.enrichments.released:Reading",
         "Refused": "kilocam.analysis:ResultRejected",
         "Resume": "kilocam.analysis:ResumePoint",
         "WindowResult": "kilocam.analysis:WindowResult",

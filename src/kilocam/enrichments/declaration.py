@@ -57,7 +57,7 @@ class EnrichmentService(ABC, Generic[RequestT]):
 
     footage: PieceSource
     clock: Clock
-    counts: Counter[str] = field(init=False, default_factory=Counter)
+    counts: Counter[str] = field(kw_only=True, default_factory=Counter)
     """Requests by outcome, and `cost_us`, the CPU time."""
     queues: Sequence[WorkQueue[Any]] = field(init=False, default=())
     """The runner records how long their requests have waited. `Any`: it does not read them."""

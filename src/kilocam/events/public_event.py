@@ -37,7 +37,7 @@ Description = Annotated[
 ]
 DescribedBy = Annotated[str, Field(description="Model that wrote `description`.")]
 Tags = Annotated[
-    Sequence[str], Field(description="Words that enrichment plug-ins have given the object.")
+    list[str], Field(description="Words that enrichment plug-ins have given the object.")
 ]
 Share = Annotated[float, Field(ge=-1, le=2)]
 
@@ -91,7 +91,7 @@ class EventOut(PlateOut):
             "clothes."
         ),
     ]
-    tags: Tags = ()
+    tags: Tags = Field(default=[])
     title: str
     score: float
     start: str
@@ -134,20 +134,25 @@ class SiteEventIn(ApiModel):
     ] = ()
     colours: Annotated[tuple[str, ...], Field(max_length=10)] = ()
     plate: Annotated[str, Field(pattern=PLATE_PATTERN)] = ""
-    tags: Annotated[
-        tuple[Annotated[str, Field(max_length=40)], ...], Field(max_length=MAX_EVENT_TAGS)
-    ] = ()
     text: Annotated[str, Field(max_length=10_000)] = ""
     description: Annotated[str, Field(max_length=10_000)] = ""
     described_by: Annotated[str, Field(max_length=200)] = ""
 
 
+class TaggedSiteEventIn(SiteEventIn):
+    """The same with the fields that a central server of release 0.3 refuses."""
+
+    tags: Annotated[
+        tuple[Annotated[str, Field(max_length=40)], ...], Field(max_length=MAX_EVENT_TAGS)
+    ] = ()
+
+
 def site_event_body(shown: Mapping[str, Any], positions: Sequence[TimedBox]) -> dict[str, Any]:
-    """The JSON of `SiteEventIn` from that of `EventOut`.
+    """The JSON of `TaggedSiteEventIn` from that of `EventOut`.
 
     Empty fields are left out: they cost bandwidth, and a central server refuses unknown ones.
     """
-    names = (field.alias or name for name, field in SiteEventIn.model_fields.items())
+    names = (field.alias or name for name, field in TaggedSiteEventIn.model_fields.items())
     return {
         **{name: shown[name] for name in names if shown.get(name)},
         "text": "".join(shown["text"]),

@@ -35,6 +35,10 @@ _REMEDIES = {
 }
 
 
+class UnknownCall(OutputUnavailable):
+    """The server does not have the path: it is older, or not Kilocam."""
+
+
 class CentralClient:
     """Client of the central server's API; an async context manager."""
 
@@ -169,4 +173,5 @@ class CentralClient:
         if status == 507:
             raise RemoteDiskFull(text)
         wait = answer.headers.get("retry-after", "")
-        raise OutputUnavailable(text, wait_us=parse_retry_after(wait, self._clock.wall_us()))
+        error = UnknownCall if status == 404 else OutputUnavailable
+        raise error(text, wait_us=parse_retry_after(wait, self._clock.wall_us()))

@@ -7,6 +7,7 @@ most. Requested footage goes before automatic uploads.
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol, Self
@@ -20,7 +21,7 @@ from kilocam.outputs.errors import OutputRefused, RemoteDiskFull
 from kilocam.outputs.interfaces import OutgoingEvent
 from kilocam.record import MAX_CLOCK_AHEAD_US, FootageLocked
 from kilocam.record.scratch_key import ScratchKey
-from kilocam.sites.central_client import CentralClient
+from kilocam.sites.central_client import CentralClient, UnknownCall
 
 _log = logging.getLogger(__name__)
 REPORT_S, ACCOUNT_S = 5.0, 60.0
@@ -130,10 +131,19 @@ class CentralEventOutput(_CentralOutput):
         del after
         await self._masks_reported.wait()  # or viewers could see OCR text from masked areas
         try:
-            await self._central.post("/v1/site/events", {"events": [dict(i.body) for i in items]})
+            await self._send([dict(each.body) for each in items])
         except OutputRefused as error:  # the delivery soon gives that event up
             _report_loss("sending events to the central server", error)
             raise
+
+    async def _send(self, events: Sequence[dict[str, object]]) -> None:
+        """An older central server gets the events without their tags."""
+        if any("tags" in each for each in events):
+            with suppress(UnknownCall):
+                await self._central.post("/v1/site/tagged-events", {"events": events})
+                return
+        plain = [{name: v for name, v in each.items() if name != "tags"} for each in events]
+        await self._central.post("/v1/site/events", {"events": plain})
 
 
 class CentralFootageOutput(_CentralOutput):

@@ -229,6 +229,7 @@ async def test_events_have_the_documented_shape(gateway: GatewayFixture) -> None
         "camera": "gate",
         "class": "person",
         "colours": ["red"],
+        "tags": [],
         "plate": "",
         "known_plates": [],
         "plate_match": "",
@@ -312,7 +313,7 @@ async def test_search_results_link_to_footage(gateway: GatewayFixture) -> None:
     assert set(found) == {
         "score", "kind", "camera", "start", "end", "title", "text", "description",
         "described_by", "box", "event_id", "source", "snapshot_url", "clip_url", "by_picture",
-        "plate", "known_plates", "plate_match", "class", "colours",
+        "plate", "known_plates", "plate_match", "class", "colours", "tags",
     }  # fmt: skip
     assert answer.json()["unmatched"] == ["wooden"]
     assert found["box"] == [0.1, 0.2, 0.25, 0.5]

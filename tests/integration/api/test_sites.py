@@ -139,6 +139,14 @@ async def test_site_changes_only_its_own_cameras(gateway: GatewayFixture) -> Non
     assert (event.id, event.camera) == (seen["id"], "north-gate")
 
 
+async def test_tags_of_a_site_are_stored(gateway: GatewayFixture) -> None:
+    async with await gateway.client("north") as north:
+        assert (await north.post("/v1/site/report", json=_report("gate"))).is_success
+        tagged = {"events": [{**_event("gate"), "tags": ["vest"]}]}
+        assert (await north.post("/v1/site/tagged-events", json=tagged)).is_success
+    assert [each.tags for each in await gateway.events()] == [("vest",)]
+
+
 async def test_cameras_match_the_site_after_a_restart(
     gateway: GatewayFixture,
 ) -> None:

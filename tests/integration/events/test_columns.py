@@ -10,7 +10,7 @@ from kilocam.api.operations.sites.sites import _site_event
 from kilocam.core.types.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES, attributes_of
 from kilocam.events import Event, EventFilter, SiteEventStore
 from kilocam.events.columns import load_event_queries
-from kilocam.events.public_event import SiteEventIn, event_out, site_event_body
+from kilocam.events.public_event import TaggedSiteEventIn, event_out, site_event_body
 
 pytestmark = pytest.mark.asyncio
 
@@ -58,7 +58,7 @@ async def test_each_attribute_reaches_search_api_and_central_server(
 
     shown = event_out(event).model_dump(by_alias=True)
     positions = await env.queries.object_positions("default", event.id)
-    sent = SiteEventIn.model_validate(site_event_body(shown, positions))
+    sent = TaggedSiteEventIn.model_validate(site_event_body(shown, positions))
     await SiteEventStore(env.database).save("other", [_site_event("north-gate", sent)])
     [copy] = (await env.queries.events("other", words)).items
     assert attributes_of(copy) == values

@@ -3,9 +3,10 @@
 import asyncio
 import errno
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, cast
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, call
 
 import pytest
 
@@ -13,7 +14,7 @@ from kilocam.core import SystemClock, now_us
 from kilocam.core.settings import EdgeSettings
 from kilocam.outputs.errors import OutputRefused
 from kilocam.outputs.interfaces import OutgoingEvent
-from kilocam.sites.central_client import CentralClient
+from kilocam.sites.central_client import CentralClient, UnknownCall
 from kilocam.sites.uplink import CentralEventOutput, CentralFootageOutput, SiteSync
 
 S = 1_000_000
@@ -190,3 +191,16 @@ async def test_refused_footage_of_the_future_holds_up_nothing(tmp_path: Path) ->
     assert central.upload_part.await_count == 1
     with pytest.raises(OutputRefused):
         await footage.deliver([_event("car", 10, 11)], "")
+
+
+@pytest.mark.asyncio
+async def test_older_central_server_gets_events_without_tags() -> None:
+    centre, reported = AsyncMock(), asyncio.Event()
+    centre.post.side_effect = [UnknownCall("status 404"), None]
+    reported.set()
+    tagged = replace(_event("person", 1, 2), body={"id": "1", "tags": ["vest"]})
+    await CentralEventOutput(centre, reported).deliver([tagged], "")
+    assert centre.post.await_args_list == [
+        call("/v1/site/tagged-events", {"events": [tagged.body]}),
+        call("/v1/site/events", {"events": [{"id": "1"}]}),
+    ]

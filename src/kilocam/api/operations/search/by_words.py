@@ -277,7 +277,7 @@ def _result(
         kind=event.label if event.label in TEXT_AND_AUDIO_CLASSES else "event",
         label=event.label,
         colours=list(event.colours),
-        tags=event.tags,
+        tags=list(event.tags),
         camera=event.camera,
         start=format_time(event.start_us),
         end=format_time(event.end_us),

@@ -68,7 +68,7 @@ class ResultOut(PlateOut):
     kind: Annotated[str, Field(description="`event`, `text`, `speech` or `sound`.")]
     label: Annotated[str, Field(alias="class")]
     colours: Annotated[list[str], Field(description="As in the event.")]
-    tags: Tags = ()
+    tags: Tags = Field(default=[])
     camera: str
     start: str
     end: str

@@ -8,7 +8,7 @@ from pydantic import AfterValidator, Field
 from kilocam.api.catalogue import Body
 from kilocam.core.settings.site import SiteAllowance, SiteEventMode
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
-from kilocam.events.public_event import SiteEventIn
+from kilocam.events.public_event import SiteEventIn, TaggedSiteEventIn
 
 Count = Annotated[int, Field(ge=0, le=2**53)]
 Why = Annotated[str, AfterValidator(lambda text: text[:500])]
@@ -101,6 +101,12 @@ class SiteEvents(SiteMessage):
     """Events of a site, in order of their changes."""
 
     events: Annotated[list[SiteEventIn], Field(max_length=500)]
+
+
+class TaggedSiteEvents(SiteMessage):
+    """Events of a site, of which some have tags."""
+
+    events: Annotated[list[TaggedSiteEventIn], Field(max_length=500)]
 
 
 class PartIn(ApiModel):

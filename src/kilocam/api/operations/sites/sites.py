@@ -24,13 +24,14 @@ from kilocam.api.operations.sites.site_messages import (
     SiteMessage,
     SiteOrderOut,
     SiteReport,
+    TaggedSiteEvents,
 )
 from kilocam.api.operations.sites.site_sharing import SiteSharing, SiteTurn, hash_masks
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, format_time, now_us
 from kilocam.core.types.analysis_results import TimedBox
-from kilocam.core.types.event_attributes import attributes_of
+from kilocam.core.types.event_attributes import ATTRIBUTES
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.events.public_event import SiteEventIn
@@ -175,6 +176,11 @@ class SiteOperations:
             takes=SiteEvents, gives=Nothing, call=self.events,
         ))  # fmt: skip
         add(Operation(
+            name="tell_tagged_events", summary="For sites: send events with their tags.",
+            method="POST", path="/v1/site/tagged-events", needs=Role.SITE, status=204,
+            takes=TaggedSiteEvents, gives=Nothing, call=self.events,
+        ))  # fmt: skip
+        add(Operation(
             name="tell_hours", summary="For sites: send the counts of analysed windows.",
             method="POST", path="/v1/site/hours", needs=Role.SITE, status=204,
             takes=SiteHours, gives=Nothing, call=self.hours,
@@ -233,7 +239,7 @@ class SiteOperations:
             for order in orders
         ])  # fmt: skip
 
-    async def events(self, caller: Caller, given: SiteEvents) -> Nothing:
+    async def events(self, caller: Caller, given: SiteEvents | TaggedSiteEvents) -> Nothing:
         """Store events of a site; search, rules and outputs include them."""
         await self._sharing.admit(_turn(caller, given))
         names = await self._sites.camera_names(caller.tenant, _site(caller))
@@ -320,5 +326,5 @@ def _site_event(camera: str, event: SiteEventIn) -> SiteEvent:
         text=event.text,
         description=event.description,
         described_by=event.described_by,
-        **attributes_of(event),
+        **{name: value for name, value in event if name in ATTRIBUTES},
     )
