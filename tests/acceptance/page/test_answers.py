@@ -6,8 +6,9 @@ from typing import Any
 
 from bench.harness.accessibility import find_serious_faults
 from playwright.sync_api import Locator, Page, Route, expect
-from tests.acceptance.page.screen import PHONE, NewPage
+from tests.acceptance.page.screen import PHONE
 from tests.acceptance.page.shared_system import RunningSystem, see
+from tests.acceptance.page.test_cases import join  # noqa: F401
 
 from kilocam.core import parse_time
 
@@ -103,18 +104,19 @@ def test_summary_begins_at_the_end_of_the_last_visit(phone: Page, system: Runnin
     expect(picture).not_to_have_js_property("naturalWidth", 0)
 
 
-def test_spanish_sentence_becomes_an_alert(new_page: NewPage, system: RunningSystem) -> None:
-    page = new_page(locale="es-MX", **PHONE)
+def test_spanish_sentence_becomes_an_alert(join, system: RunningSystem) -> None:  # noqa: F811
+    page = join("Paz", "operator", locale="es-MX", **PHONE).page
     page.goto(f"{system.url}/#/search")
     assert ask(page, "穿红衣服的人")["language"] == "es"
     ask(page, "avísame cuando haya un perro en cam-0 después de las 22:00")
-    expect(page.get_by_test_id("plan")).to_contain_text("Perros")
+    button(page, "Crear alerta").click()
+    expect(page.get_by_test_id("alert-sentence")).to_contain_text("Perros")
     page.get_by_label("Nombre").fill("Noche")
     page.get_by_label("Nombre").press("Enter")
-    alert = page.get_by_test_id("alerts").locator("span", has_text="Noche")
-    expect(alert).to_contain_text("Perros · cam-0 · 22:00")
-    alert.get_by_role("button").click()
-    expect(alert).to_have_count(0)
+    expect(page.get_by_role("dialog")).to_be_hidden()
+    page.goto(f"{system.url}/#/notifications")
+    alert = page.get_by_test_id("notification-rule").filter(has_text="Noche")
+    expect(alert).to_contain_text("Perros en cam-0, 22:00")
 
 
 def test_model_is_added_and_checks_pictures(page: Page, system: RunningSystem) -> None:

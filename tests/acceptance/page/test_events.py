@@ -7,10 +7,7 @@ from playwright.sync_api import Page, expect
 from tests.acceptance.page.screen import (
     LINES,
     WIDER,
-    advance_until,
-    eventually,
     grab,
-    hold_requests,
     one_event,
 )
 from tests.acceptance.page.shared_system import RunningSystem, numbers_near, see
@@ -129,14 +126,3 @@ def test_unplayable_clip_is_replaced_by_its_picture(page: Page, system: RunningS
     with page.expect_response("**/clip.mp4?*"):
         page.get_by_role("button", name="Play sheep").press("Enter")
     expect(page.get_by_role("button", name="Play sheep")).to_be_visible()
-
-
-def test_alert_stream_reconnects_after_a_refusal(page: Page, system: RunningSystem) -> None:
-    page.clock.install()
-    saved = {"name": "a", "query": "a", "classes": [], "cameras": [], "words": [], "zones": []}
-    page.route("**/v1/searches", lambda route: route.fulfill(json={"items": [saved]}))
-    asked = hold_requests(page, "**/v1/alerts/stream")
-    page.goto(f"{system.url}/#/search")
-    eventually(page, lambda: asked)
-    asked.pop().fulfill(status=503)
-    advance_until(page, lambda: asked)

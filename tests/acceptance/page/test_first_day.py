@@ -162,6 +162,7 @@ def ask_for_notifications(owner):
     owner.submit("Save", {"Name": "Main Entrance"})
     owner.click("New alert for Main Entrance")
     expect(owner.field("Main Entrance (Front door)")).to_be_checked()
+    owner.click("Add a condition", "Times of day")
     owner.sees("New York time, now")
     owner.check("rule")
     owner.click("Save", "Settings")
@@ -195,7 +196,7 @@ def watch_two_cameras(owner):
     owner.sees("Person · Front door")
     rules = owner.page.get_by_test_id("notification-rule")
     expect(rules).to_contain_text(
-        ["Any fault at any camera", re.compile("People at Front door in the zone .*Last fired")]
+        ["Any problem", re.compile("People at Front door in the zone .*Last fired")]
     )
     owner.check("notification")
     owner.click("Turn push on for this device")
@@ -265,7 +266,9 @@ def change_and_undo(owner):
     expect(owner.page.locator(".event-card.seen")).to_have_count(1)
     expect(owner.page.locator(".event-card.seen .picture")).to_have_css("opacity", "1")
     owner.click("Alert me")
-    owner.sees("You get a message for each new match")
+    owner.sees("People at any camera.")
+    owner.submit("Save", {"Name": "Anybody"})
+    owner.sees("The alert is on.")
     owner.check("search")
     owner.page.reload()
     expect(owner.page.get_by_role("searchbox")).to_have_value("person")
@@ -286,7 +289,7 @@ def change_and_undo(owner):
 
 def place_cameras_on_a_plan(owner):
     owner.page.get_by_test_id("notifications").click()
-    owner.sees("Matches of “person” at any camera")
+    owner.sees(re.compile("Anybody.?People at any camera"))
     owner.click("Live", "Wall options", "Save a layout")
     owner.field("Site plan, if you have one").set_input_files(PLAN)
     owner.submit("Save", {"Name": "Ground floor"})

@@ -134,8 +134,7 @@ def search(request: Request) -> dict[str, Any]:
 
 
 def test_search_shows_more_pages_and_its_link_resets_it(opened: Open) -> None:
-    nothing = {"items": [], "next_cursor": None}
-    page = opened("UTC", "UTC", "#/search", search=search, searches=nothing, alerts=nothing)
+    page = opened("UTC", "UTC", "#/search", search=search)
     page.get_by_role("searchbox").fill("person in a jacket on 19 december between 1 and 4")
     cards = page.get_by_test_id("event")
     expect(cards).to_have_count(2)
@@ -324,10 +323,33 @@ def test_late_alert_is_marked_as_not_checked(opened: Open) -> None:
     late = {"id": 1, "not_checked": True, "at": at}
     message = late | {"rule_name": "Helmet", "camera": "gate", "label": "person", "event_id": ""}
     page = opened(
-        "UTC", "UTC", "#/search", session=ADMIN, notifications={"items": [message]},
-        searches={"items": [{"name": "Helmet", "description": "a worker without a helmet"}]},
+        "UTC", "UTC", "#/notifications", session=ADMIN, notifications={"items": [message]},
+        searches={"items": [{"name": "Helmet", "condition": {"description": "no helmet"}}]},
         alerts={"items": [late | {"search": "Helmet", "event": event(1, at)}]},
+        **{"notification-rules": {"items": []}},
     )  # fmt: skip
-    expect(page.get_by_test_id("alerts").get_by_role("link").last).to_contain_text("not checked")
-    page.get_by_test_id("notifications").click()
+    expect(page.get_by_test_id("saved-search")).to_contain_text("not checked")
     expect(page.get_by_test_id("notification")).to_contain_text("not checked")
+
+
+def test_messages_of_hits_absences_and_problems_say_what_happened(opened: Open) -> None:
+    at = "2026-12-19T09:00:00Z"
+    crossing = {"rule": "door", "kind": "line", "direction": "right_to_left"}
+    messages: dict[str, dict[str, Any]] = {
+        "Person · Went out at Shop door · Loading bay": {"label": "person", "detail": crossing},
+        "Nothing happened since": {"detail": {"absence": "nothing", "since": at}},
+        "Could not see": {"detail": {"absence": "blind", "since": at}},
+        "Resolved: An output fails · kafka": {
+            "problem_kind": "output_failing", "is_over": True, "label": "kafka", "camera": "",
+        },
+    }  # fmt: skip
+    common = {"at": at, "camera": "gate", "label": "", "event_id": "", "count": 1}
+    items = [common | each | {"id": number} for number, each in enumerate(messages.values())]
+    rules = {"items": [{"name": "door", "title": "Shop door", "kind": "line"}]}
+    page = opened(
+        "UTC", "UTC", "#/notifications", session=ADMIN, cameras=NAMED,
+        notifications={"items": items}, **{"cameras/gate/rules": rules},
+    )  # fmt: skip
+    links = page.get_by_test_id("notification").get_by_role("link")
+    expect(links).to_contain_text(list(messages))
+    expect(links.last).to_have_attribute("href", "#/health")

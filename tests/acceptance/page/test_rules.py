@@ -255,6 +255,39 @@ def small(request: pytest.FixtureRequest, new_page: NewPage) -> Page:
     return new_page(**request.param)
 
 
+def test_line_is_begun_without_scrolling_and_drawn_by_a_drag(
+    small: Page, system: RunningSystem
+) -> None:
+    open_picture(small, system)
+    expect(small.get_by_role("button", name="Add a rule")).to_be_in_viewport(ratio=1)
+    add_rule(small, "line")
+    drawing = small.get_by_test_id("rules-over")
+    box = drawing.bounding_box()
+    assert box is not None
+    path = [
+        {"x": box["x"] + box["width"] / 2, "y": box["y"] + y * box["height"]}
+        for y in (0.8, 0.5, 0.2)
+    ]
+    if small.evaluate("navigator.maxTouchPoints"):
+        touch = small.context.new_cdp_session(small)
+        steps = ("touchStart", "touchMove", "touchMove", "touchEnd")
+        for kind, fingers in zip(steps, [*([each] for each in path), []], strict=True):
+            touch.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": fingers})
+    else:
+        small.mouse.move(**path[0])
+        small.mouse.down()
+        small.mouse.move(**path[2], steps=3)
+        small.mouse.up()
+    arrow = drawing.locator(".draft .arrow").bounding_box()
+    assert arrow is not None
+    assert arrow["width"] > 30
+    assert arrow["x"] + arrow["width"] / 2 > path[1]["x"]  # upwards: the way in is to the right
+    save(small, "dragged")
+    expect(small.get_by_label("New alert for dragged")).to_be_in_viewport()
+    [rule] = asked(system, "GET", "rules")["items"]
+    assert rule["line"] == [pytest.approx(each, abs=0.05) for each in ([0.5, 0.8], [0.5, 0.2])]
+
+
 def test_refused_drawing_scrolls_to_its_reason(small: Page, system: RunningSystem) -> None:
     open_picture(small, system)
     add_rule(small, "line")

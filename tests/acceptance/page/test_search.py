@@ -135,18 +135,21 @@ def test_dropped_picture_finds_its_event(phone: Page, system: RunningSystem) -> 
 
 def test_saved_search_alerts_about_new_events(page: Page, system: RunningSystem) -> None:
     start_us = system.hour.truth.spec.start_us
+    page.route("**/v1/users", lambda route: route.fulfill(json={"items": [{"name": "Ann"}]}))
     page.goto(f"{system.url}/#/search")
     page.get_by_role("searchbox").fill("giraffe")
     page.get_by_role("button", name="Alert me").click()
-    alerts = page.get_by_test_id("alerts")
-    expect(alerts).to_contain_text("giraffe")
+    expect(page.get_by_test_id("alert-sentence")).to_contain_text("giraffe")
+    page.get_by_label("Name", exact=True).fill("Tall")
+    page.get_by_role("button", name="Save", exact=True).click()
+    expect(page.get_by_text("The search is saved")).to_be_visible()
     see(system, "giraffe", start_us + 84_000_000)
-    expect(alerts.get_by_role("link", name="giraffe: giraffe at hour")).to_have_count(1)
-    page.get_by_role("searchbox").fill("")
-    alerts.get_by_role("link", name="giraffe", exact=True).click()
-    expect(page.get_by_test_id("event")).to_contain_text("giraffe")
-    page.get_by_role("button", name="No more alerts of giraffe").click()
-    expect(alerts.get_by_role("link")).to_have_count(0)
+    page.get_by_test_id("notifications").click()
+    saved = page.get_by_test_id("saved-search").filter(has_text="Tall")
+    expect(saved.get_by_role("link", name="giraffe at hour")).to_have_count(1)
+    page.on("dialog", lambda dialog: dialog.accept())
+    saved.get_by_role("button", name="Remove").click()
+    expect(saved).to_have_count(0)
 
 
 def test_answer_is_shown_beside_its_footage(page: Page, system: RunningSystem) -> None:

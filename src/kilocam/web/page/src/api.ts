@@ -1,7 +1,7 @@
 // Requests to the server. `api` calls any operation with the types of operations.ts.
 import { isDataSaverOn } from "./ui/DataSaver";
 import { chosenStream } from "./player/streamChoice";
-import { AskOut, CameraOut, CameraStateOut, Operations, ROUTES, SavedOut, StepOut } from "./operations";
+import { AskOut, CameraOut, CameraStateOut, Operations, ROUTES, StepOut } from "./operations";
 import { parseAnswer } from "./serverText";
 import { shownZone } from "./format";
 import { inRegion } from "./regions/chosenRegion";
@@ -231,19 +231,6 @@ export async function ask(given: Operations["ask"][0], tell: (step: StepOut) => 
   }
 }
 
-export type Alert = { id: number; search: string; event: CameraEvent; not_checked: boolean };
-
-export const savedSearches = (): Promise<Page<SavedOut>> => call("/v1/searches");
-export const alerts = (): Promise<{ items: Alert[] }> => call("/v1/alerts?limit=5");
-
-export const searchName = (query: string): string => [...query].slice(0, 100).join("").trim();
-
-export const saveSearch = (query: string) =>
-  api("save_search", { name: searchName(query), query });
-
-export const removeSearch = (name: string): Promise<void> =>
-  call(`/v1/searches/${encodeURIComponent(name)}`, { method: "DELETE" });
-
 export type Compared = {
   items: (CameraEvent & { likeness: number | null; reason?: string })[];
   progress?: Progress | null;
@@ -260,45 +247,6 @@ export const searchByPicture = (picture: Blob, signal: AbortSignal): Promise<Com
     body: picture,
     signal,
   });
-
-const AGAIN_MS = 3000;
-const AGAIN_MOST_MS = 60_000; // whoever is refused for long asks seldom
-
-/** Calls `changed` when a saved search finds something, until the returned function is called.
- * Also once the stream is open: what came between the list and that moment is told by nobody. No
- * stream is open while nobody sees the page: browsers allow six connections, of all tabs together. */
-export function followAlerts(changed: () => void): () => void {
-  let source: EventSource | undefined;
-  let timer = 0;
-  let wait = AGAIN_MS;
-  const close = () => {
-    clearTimeout(timer);
-    source?.close();
-  };
-  const open = () => {
-    close();
-    if (document.hidden) return;
-    source = new EventSource("/v1/alerts/stream");
-    source.onopen = () => {
-      wait = AGAIN_MS;
-      changed();
-    };
-    source.onmessage = changed;
-    source.addEventListener("alert", changed);
-    source.onerror = () => {
-      // A broken stream is opened again by the browser, one that was refused by nobody but us.
-      if (source?.readyState !== EventSource.CLOSED) return;
-      timer = window.setTimeout(open, wait);
-      wait = Math.min(AGAIN_MOST_MS, 2 * wait);
-    };
-  };
-  open();
-  document.addEventListener("visibilitychange", open);
-  return () => {
-    document.removeEventListener("visibilitychange", open);
-    close();
-  };
-}
 
 export type Stage = {
   name: string;

@@ -213,6 +213,17 @@ export function formatDuration(ms: number): string {
   return `${Math.floor(seconds / 3600)} h ${Math.floor((seconds % 3600) / 60)} min`;
 }
 
+/** `90 s`, `2 min` or `3 h`: exact, for a time that somebody has set. */
+export const formatSeconds = (seconds: number): string =>
+  seconds % 60 || !seconds ? `${seconds} s` : seconds % 3600 ? `${seconds / 60} min` : `${seconds / 3600} h`;
+
+const MAX_NAMED = 5;
+
+export const listed = (names: string[]): string =>
+  names.length > MAX_NAMED
+    ? `${names.slice(0, MAX_NAMED).join(", ")} ${t("and {0} more", names.length - MAX_NAMED)}`
+    : names.join(", ");
+
 export const formatBitrate = (bps: number): string =>
   bps >= 1e6 ? `${(bps / 1e6).toFixed(1)} Mbit/s` : `${Math.round(bps / 1e3)} kbit/s`;
 

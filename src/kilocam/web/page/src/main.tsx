@@ -58,8 +58,13 @@ function WithSession({ route }: { route: Route }) {
     [mayList, fleet.cameras?.length],
     (found) => (found?.length === 0 ? RENEW_MS : SITES_MS),
   );
+  const mayBeFirst = mayList && session.role === "admin" && !session.user;
+  const isFirst = useLoad(
+    async () => session && mayBeFirst && !(await api("list_users", {})).items.length,
+    [!session, mayBeFirst],
+  ).data;
   return (
-    <SharedContext.Provider value={{ session: session!, cameras: fleet.cameras ?? [], sites, reloadCameras }}>
+    <SharedContext.Provider value={{ session: session!, cameras: fleet.cameras ?? [], sites, isFirst, reloadCameras }}>
       {fleet.signedOut ? (
         <SignInForm refused={route.place === "link-refused"} />
       ) : session ? (
@@ -73,7 +78,7 @@ function WithSession({ route }: { route: Route }) {
 }
 
 function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
-  const { session } = useShared();
+  const { session, isFirst } = useShared();
   const { place, id } = route;
   const { silentSince } = fleet;
   const [wanted, want] = useSearch(route);
@@ -85,8 +90,6 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
     [],
     isPerson ? INBOX_MS : 0,
   );
-  const mayBeFirst = session.role === "admin" && !session.user;
-  const isFirst = useLoad(async () => mayBeFirst && !(await api("list_users", {})).items.length).data;
   useEffect(() => void (isPerson && renewPush().catch(() => undefined)), []);
 
   const content = () => {
@@ -107,7 +110,7 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
       {!session.live_only && (
         <>
           <Navigation key={region} place={place} />
-          <TopBar {...{ place, wanted, want, isFirst }} unseen={inbox.data?.filter((each) => !each.acknowledged).length}>
+          <TopBar {...{ place, wanted, want }} unseen={inbox.data?.filter((each) => !each.acknowledged).length}>
             {isRegional(place) && <RegionSwitch {...{ region, setRegion }} />}
           </TopBar>
           <SilentRegionsBanner view={[place, id, region, wanted.words].join()} />

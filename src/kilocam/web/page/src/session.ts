@@ -6,7 +6,13 @@ import { Camera } from "./api";
 import { camerasOfRegion } from "./regions/chosenRegion";
 import { SessionOut, SiteOut } from "./operations";
 
-export type Shared = { session: SessionOut; cameras: Camera[]; sites?: SiteOut[]; reloadCameras: () => void };
+export type Shared = {
+  session: SessionOut;
+  cameras: Camera[];
+  sites?: SiteOut[];
+  isFirst?: boolean; // the tenant has no user yet
+  reloadCameras: () => void;
+};
 export const SharedContext = createContext<Shared>(null!);
 export const useShared = (): Shared => useContext(SharedContext);
 

@@ -18,10 +18,11 @@ export const NewPassword = () => (
   />
 );
 
-async function accept(invitation: string, password: string, next = "#/"): Promise<void> {
+async function accept(invitation: string, password: string, next = "#/", onAccepted?: () => void): Promise<void> {
   const { tenant } = await api("check_invitation", { invitation });
   await api("accept_invitation", { invitation, password });
   localStorage.setItem("tenant", tenant);
+  onAccepted?.();
   restart(next);
 }
 
@@ -44,11 +45,13 @@ export function Invitation({ invitation }: { invitation: string }) {
   );
 }
 
+type FirstProps = { next?: string; beside?: ComponentChildren; onCreated?: () => void };
+
 /** The administrator of the printed link invites herself; `next` is the address to go on at. */
-export function FirstAdministrator({ next, beside }: { next?: string; beside?: ComponentChildren }) {
+export function FirstAdministrator({ next, beside, onCreated }: FirstProps) {
   const create = async ({ text }: Values) => {
     const { id, link } = await api("invite_user", { name: text("name"), role: "admin" });
-    await accept(link.split("/").at(-1)!, text("password"), next).catch(async (error) => {
+    await accept(link.split("/").at(-1)!, text("password"), next, onCreated).catch(async (error) => {
       await api("remove_user", { id });
       throw error;
     });

@@ -2,7 +2,8 @@
 import { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { snapshotUrl } from "../api";
-import { AlertProposal } from "./AlertProposal";
+import { AlertMe } from "../alerts/openAlert";
+import { alertFor } from "../alerts/SentenceForm";
 import { Card } from "../events/EventCard";
 import { Trouble } from "../ui/Form";
 import { formatWhen } from "../format";
@@ -19,14 +20,13 @@ const PICTURE_WIDTH = 960;
 type Props = {
   answer: AnswerState;
   askPlan: (plan?: Plan) => void; // without a plan, the sentence is asked again
-  onAlert: () => void;
   showCard: (card: Card, place: string) => ComponentChildren;
 };
 
-export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, askPlan, onAlert, showCard }: Props) {
+export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, askPlan, showCard }: Props) {
   const { sections = [], pictures = [], unchecked = 0, missing_model: missing } = reply ?? {};
   const isBusy = !reply && !trouble;
-  const isProposal = reply?.plan?.intent === "alert" && !reply.refused;
+  const proposal = reply?.refused ? null : reply?.condition;
   const askAgain = () => askPlan(plan);
   // The text of a summary consists of its sections, and of notes around them.
   const text = sections.reduce((rest, section) => rest.replace(section.text, ""), reply?.answer ?? "").trim();
@@ -35,7 +35,7 @@ export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, ask
   return (
     <div class="answer-view">
       <section class="answer" data-testid="answer" aria-busy={isBusy}>
-        {plan && <PlanChips {...{ plan, askPlan }} />}
+        {plan && !proposal && <PlanChips {...{ plan, askPlan }} />}
         <p class="lines" aria-live="polite" lang={reply?.language}>
           {isBusy ? t("Looking…") : text}
         </p>
@@ -46,7 +46,7 @@ export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, ask
         {unchecked > 0 && (
           <button onClick={askAgain}>{t("Check more pictures ({0} left)", unchecked.toLocaleString(language))}</button>
         )}
-        {isProposal && <AlertProposal plan={reply.plan!} onCreated={onAlert} />}
+        {proposal && <AlertMe class="main" label={t("Create alert")} start={{ alert: alertFor(proposal) }} />}
         {!trouble && <Evidence {...{ steps, reply }} />}
       </section>
       {!!pictures.length && (
@@ -62,7 +62,7 @@ export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, ask
           {wall([...new Set(ids)].flatMap((id) => cards.filter((card) => card.id === id)), kind)}
         </section>
       ))}
-      {isProposal && !!cards.length && <h2>{t("What it would have found yesterday")}</h2>}
+      {proposal && !!cards.length && <h2>{t("What it would have found yesterday")}</h2>}
       {!sections.length && wall(cards, "cited")}
     </div>
   );

@@ -1,12 +1,12 @@
 // The parts of a plan: how each reads as a chip, its fields, and the plan without it.
 import { ComponentChildren } from "preact";
 import { ApiError, iso } from "../api";
-import { Choices, Field, Option, Values, cameraOptions } from "../ui/Form";
-import { describeClock, formatPeriod, fromInput, midnight, shownZone, toInput } from "../format";
-import { HoursFields, readHours, useZoneOptions } from "../notifications/RuleForm";
-import { describeHours, labelsOf, listed } from "../notifications/ruleText";
+import { Choices, Field, Option, Values, cameraOptions, labelsOf } from "../ui/Form";
+import { describeClock, formatPeriod, formatSeconds, fromInput, listed, midnight, shownZone, toInput } from "../format";
+import { HoursFields, describeHours, readHours } from "../ui/HoursFields";
 import { Plan, PlanPart } from "../operations";
 import { useShared } from "../session";
+import { useZoneOptions } from "../alerts/places";
 import { t } from "../i18n";
 
 type NameOf = (camera: string) => string;
@@ -157,7 +157,7 @@ const ZONES: Part = {
     zones.length ? t("Zone {0}", listed(zones.map((zone) => titleOf(zone, cameras)))) : "",
   Fields: ({ plan }) => (
     <>
-      <Choices name="zones" label={t("Only in these zones")} options={useZoneOptions(plan.cameras ?? [], [])} initial={plan.zones} />
+      <Choices name="zones" label={t("Only in these zones")} options={useZoneOptions({ cameras: plan.cameras })} initial={plan.zones} />
       <small>{t("Zones are drawn on the page of a camera.")}</small>
     </>
   ),
@@ -223,8 +223,7 @@ const HOURS: Part = {
 
 const DURATION: Part = {
   label: t("Duration"),
-  describe: ({ min_seconds: seconds }) =>
-    seconds ? t("at least {0}", seconds % MINUTE_S ? `${seconds} s` : `${seconds / MINUTE_S} min`) : "",
+  describe: ({ min_seconds: seconds }) => (seconds ? t("at least {0}", formatSeconds(seconds)) : ""),
   Fields: ({ plan }) => (
     <Field
       name="min_seconds"
@@ -298,11 +297,3 @@ export function changePlan(plan: Plan, change: Partial<Plan>): Plan {
     .flat();
   return { ...changed, versus: { ...versus, ...Object.fromEntries(shared.map((field) => [field, changed[field]])) } };
 }
-
-const CONDITIONS: Part[] = [OBJECTS, WORDS, CAMERAS, ZONES, HOURS, DURATION];
-
-/** `People · Gate · 22:00 to 06:00`: what an alert waits for. */
-export const describeAlert = (alert: Partial<Plan>, nameOf: NameOf): string =>
-  CONDITIONS.map(({ describe }) => describe({ ...alert, intent: "alert" }, nameOf))
-    .filter(Boolean)
-    .join(" · ");

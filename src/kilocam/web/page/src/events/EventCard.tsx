@@ -18,7 +18,7 @@ import { undoCorrection, useCorrections } from "../corrections/changes";
 import "./search.css";
 
 /** The server's names of colours are also those of CSS. */
-const COLOURS: Record<string, string> = {
+export const COLOURS: Record<string, string> = {
   black: t("Black"),
   grey: t("Grey"),
   white: t("White"),

@@ -2,7 +2,7 @@
 import { ArrowLeft, Route, SearchX } from "lucide-preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { api } from "../api";
-import { AlertList } from "./AlertList";
+import { AlertMe } from "../alerts/openAlert";
 import { AnalysisWarning } from "./AnalysisStatus";
 import { AnswerView } from "../ask/AnswerView";
 import { AskedEvent } from "./AskedEvent";
@@ -49,7 +49,6 @@ type Given = { query: URLSearchParams; wanted: SearchInput; want: (wanted: Searc
 
 export function SearchPage({ query, wanted, want }: Given) {
   const [choice, choose] = useChoice(query, wanted);
-  const [newAlerts, setNewAlerts] = useState(0);
   const { asked, picture } = wanted;
   const words = wanted.words.trim();
   const isEmpty = !choice.like && !picture && !words;
@@ -91,26 +90,20 @@ export function SearchPage({ query, wanted, want }: Given) {
         <h1 class="visually-hidden">{t("Search")}</h1>
       )}
       {picture && <LikePicture picture={picture} back={() => want(EMPTY_INPUT)} />}
-      {asked && (
-        <AnswerView
-          {...{ answer, showCard }}
-          askPlan={(plan) => want({ ...wanted, plan })}
-          onAlert={() => setNewAlerts(newAlerts + 1)}
-        />
-      )}
+      {asked && <AnswerView {...{ answer, showCard }} askPlan={(plan) => want({ ...wanted, plan })} />}
       {alsoSearches && list?.answer && showsSearch && (
         <h2 class="further">{t("More results of the search for “{0}”", words)}</h2>
       )}
       {list?.answer && showsSearch && (
         <div class="bar">
           <SearchFilters answer={list.answer} only={choice} choose={choose} />
+          {words && <AlertMe class="chip" label={t("Alert me")} start={{ sentence: words }} />}
           {!asked && <ModelHint answer={list.answer} />}
         </div>
       )}
       <UncheckedEvents progress={list?.progress} problem={list?.problem} />
       {showsSearch && <Trouble text={trouble} />}
       {isEmpty && <SearchExamples />}
-      <AlertList key={newAlerts} query={list?.answer ? words : ""} showsAll={isEmpty || newAlerts > 0} />
       <AnalysisWarning />
       {!isEmpty && !list && !trouble && !asked && <p class="note">{t("Loading…")}</p>}
       {list && !asked && !cards.length && !closest.length && <NothingFound />}

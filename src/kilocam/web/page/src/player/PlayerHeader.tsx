@@ -7,7 +7,8 @@ import { t } from "../i18n";
 import { CameraStateLabel, isRecording } from "../live/LiveView";
 import { NextIncident } from "../review/NextIncident";
 import { playerOrigin } from "../route";
-import { isOperator, useCameraName, useShared } from "../session";
+import { AddRuleMenu } from "../rules/RulesEditor";
+import { isOperator, operates, useCameraName, useShared } from "../session";
 import { DataSaverButton } from "../ui/DataSaver";
 import { openDialog } from "../ui/Dialog";
 import { IconButton } from "../ui/IconButton";
@@ -20,8 +21,10 @@ const DAY_MS = 86_400_000;
 type ExportName = "get_clip" | "get_timelapse";
 
 export function PlayerHeader({ player, silentSince }: { player: Player; silentSince: number | null }) {
-  const { ids, camera, several, clip, video } = player;
+  const { id, ids, camera, several, clip, video, rules } = player;
+  const mayDraw = operates(useShared().session, id) && !several && rules.isLoaded;
   const showLabel = !useMedia(PHONE);
+  const isWide = useMedia("(min-width: 1000px)");
   const origin = playerOrigin();
   const toList = /^#\/\w/.test(origin);
   const hasTrouble =
@@ -51,6 +54,7 @@ export function PlayerHeader({ player, silentSince }: { player: Player; silentSi
           onClick={player.toggleWhy}
         />
       )}
+      {mayDraw && <AddRuleMenu {...rules} showLabel={isWide} />}
       {player.maySave && (
         <IconButton
           icon={icons.Scissors}

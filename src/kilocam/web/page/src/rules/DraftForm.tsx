@@ -6,7 +6,7 @@ import { BLURRED, KINDS, Rule, hidesParts } from "./kinds";
 import { Choices, Field, Form, Option, Values } from "../ui/Form";
 import { DRAWING_KEYS } from "./RulesOverlay";
 import { Draft, Rules } from "./useRules";
-import { HoursFields } from "../notifications/RuleForm";
+import { HoursFields } from "../ui/HoursFields";
 import { IconButton } from "../ui/IconButton";
 import { chooseName, clockOf, hoursOf, readDefinition, sidesOf } from "./definition";
 import { className } from "../ui/classes";

@@ -1,31 +1,32 @@
 // One rule of a camera, with what it counted today.
-import { BellPlus, ChartColumn, History, Pencil, Trash2 } from "lucide-preact";
+import { Bell, BellPlus, ChartColumn, History, Pencil, Trash2 } from "lucide-preact";
 import { api } from "../api";
 import { ApplyToPast } from "./ApplyToPast";
 import { BLURRED, KINDS, Rule, hasHits, pointsOf } from "./kinds";
-import { CountOut } from "../operations";
+import { CountOut, NotificationRuleOut } from "../operations";
 import { IconButton } from "../ui/IconButton";
+import { Loaded } from "../ui/useLoad";
 import { Menu } from "../ui/Menu";
-import { RuleForm } from "../notifications/RuleForm";
 import { Rules } from "./useRules";
 import { announce, attempt, openDialog } from "../ui/Dialog";
 import { className } from "../ui/classes";
-import { labelsOf } from "../notifications/ruleText";
+import { labelsOf } from "../ui/Form";
+import { mayOpenAlert, openAlert } from "../alerts/openAlert";
 import { operates, useShared } from "../session";
 import { t } from "../i18n";
 
-export function RuleRow({ camera, rule, rules, counts, draw, reload }: Rules & { camera: string; rule: Rule }) {
+type Given = { camera: string; rule: Rule; alerts: Loaded<NotificationRuleOut[]> };
+
+export function RuleRow({ camera, rule, alerts, rules, counts, draw, reload }: Rules & Given) {
   const { session } = useShared();
   const { name, title, kind } = rule;
   const { icon: Icon, name: kindName } = KINDS[kind];
-  const classes = rule.classes?.length ? rule.classes : undefined;
-  const alert = { name: title, cameras: [camera], zones: [name], classes };
   const applyToPast = () => openDialog(title, <ApplyToPast {...{ camera, name, reload }} />);
   const remove = async () => {
     const users = rules.filter(({ zone }) => zone === name).map((each) => each.title);
     if (users.length) return announce(t("First remove the rules that use this zone: {0}.", users.join(", ")));
     const operation = kind === "ignore" ? "remove_ignored_area" : "remove_rule";
-    if (await confirmRemoval(camera, rule)) await api(operation, { id: camera, name }).then(reload);
+    if (await confirmRemoval({ camera, rule, alerts })) await api(operation, { id: camera, name }).then(reload);
   };
   return (
     <li class="card" data-kind={kind}>
@@ -44,13 +45,7 @@ export function RuleRow({ camera, rule, rules, counts, draw, reload }: Rules & {
           href={`#/charts?camera=${camera}&${kind}=${name}`}
         />
       )}
-      {session.user && kind === "zone" && (
-        <IconButton
-          icon={BellPlus}
-          label={t("New alert for {0}", title)}
-          onClick={() => openDialog(t("New alert"), <RuleForm rule={alert} />)}
-        />
-      )}
+      {hasHits(kind) && mayOpenAlert(session) && <RuleBell {...{ camera, rule, alerts }} />}
       {operates(session, camera) && (
         <Menu label={t("More for {0}", title)}>
           <IconButton
@@ -69,10 +64,35 @@ export function RuleRow({ camera, rule, rules, counts, draw, reload }: Rules & {
   );
 }
 
-/** The question names the alerts that wait for a zone. */
-async function confirmRemoval(camera: string, { name, title, kind }: Rule): Promise<boolean> {
+/** The alerts that wait for a zone, or for the hits of another rule. */
+const alertsOf = ({ camera, rule: { name }, alerts }: Given): NotificationRuleOut[] =>
+  (alerts.data ?? []).filter(
+    ({ cameras = [], groups = [], zones = [], rules = [] }) =>
+      [...zones, ...rules].includes(name) && (cameras.includes(camera) || !(cameras.length || groups.length)),
+  );
+
+/** Opens the user's alert for a rule, or starts one. */
+function RuleBell(given: Given) {
+  const { camera, rule: { name, title, kind, classes = [] }, alerts } = given;
+  const { user } = useShared().session;
+  const own = alertsOf(given).find((each) => each.user === user);
+  const place = kind === "zone" ? { zones: [name], classes: classes.length ? classes : ["person"] } : { rules: [name] };
+  return (
+    <IconButton
+      icon={own ? Bell : BellPlus}
+      class={own && "has-alert"}
+      label={own ? t("Change the alert for {0}", title) : t("New alert for {0}", title)}
+      onClick={() => openAlert({ alert: own ?? { name: title, cameras: [camera], ...place } }, alerts.reload)}
+    />
+  );
+}
+
+/** The question names the alerts that wait for the rule. */
+async function confirmRemoval(given: Given): Promise<boolean> {
+  const { camera, rule: { name, title, kind } } = given;
   const zones = kind === "zone" ? (await api("list_zones", {})).items : [];
-  const { rules = [], other_rules = 0 } = zones.find((zone) => zone.camera === camera && zone.name === name) ?? {};
+  const zone = zones.find((each) => each.camera === camera && each.name === name);
+  const { rules, other_rules } = zone ?? { rules: alertsOf(given).map((each) => each.name), other_rules: 0 };
   const names = [...rules, ...(other_rules ? [t("{0} of other people", other_rules)] : [])];
   const question = t("Remove {0}?", title);
   if (!names.length) return confirm(question);

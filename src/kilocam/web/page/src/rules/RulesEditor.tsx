@@ -1,42 +1,43 @@
 // The rules of a camera below its picture: their list, or the form of one of them.
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { Plus } from "lucide-preact";
+import { PencilRuler } from "lucide-preact";
+import { api } from "../api";
 import { DraftForm } from "./DraftForm";
 import { KINDS, Kind } from "./kinds";
 import { Menu } from "../ui/Menu";
 import { RuleRow } from "./RuleRow";
 import { Rules } from "./useRules";
 import { operates, useShared } from "../session";
+import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 import "./rules.css";
 
-
 export function RulesEditor(given: Rules & { camera: string }) {
   const { camera, rules, draft, isLoaded } = given;
-  const mayChange = operates(useShared().session, camera);
+  const { session } = useShared();
+  const mayChange = operates(session, camera);
+  const alerts = useLoad(async () => (session.user ? (await api("list_notification_rules", {})).items : []));
   const panel = useRef<HTMLElement>(null);
   const hadDraft = useRef(false);
   useLayoutEffect(() => {
-    if (hadDraft.current) panel.current?.querySelector("button")?.focus(); // the form had the focus
+    // The form had the focus.
+    if (hadDraft.current && !draft) panel.current?.focus();
     hadDraft.current = !!draft;
   }, [!draft]);
   if (!mayChange && !rules.length) return null;
   return (
-    <section ref={panel} class="rules-panel" data-testid="rules">
+    <section ref={panel} class="rules-panel" data-testid="rules" tabindex={-1} aria-label={t("Rules")}>
       {draft ? (
         <DraftForm {...given} draft={draft} />
       ) : (
         <>
-          <div class="bar">
-            <h2 class="spread">{t("Rules")}</h2>
-            {mayChange && isLoaded && <AddMenu {...given} />}
-          </div>
+          <h2>{t("Rules")}</h2>
           {isLoaded && !rules.length && (
-            <small>{t("Count who enters a zone or crosses a line, or hide a part of the picture.")}</small>
+            <small>{t("“Add a rule” counts who enters a zone or crosses a line, or hides a part of the picture.")}</small>
           )}
           <ul class="rule-list">
             {rules.map((rule) => (
-              <RuleRow key={rule.name} {...given} rule={rule} />
+              <RuleRow key={rule.name} {...given} rule={rule} alerts={alerts} />
             ))}
           </ul>
         </>
@@ -45,11 +46,11 @@ export function RulesEditor(given: Rules & { camera: string }) {
   );
 }
 
-function AddMenu({ rules, draw }: Rules) {
+export function AddRuleMenu({ rules, draw, showLabel }: Rules & { showLabel: boolean }) {
   const has = (kind: Kind) => rules.some((rule) => rule.kind === kind);
   const kinds = (Object.keys(KINDS) as Kind[]).filter((kind) => kind !== "blur" || !has(kind));
   return (
-    <Menu icon={Plus} label={t("Add a rule")} showLabel>
+    <Menu icon={PencilRuler} label={t("Add a rule")} showLabel={showLabel}>
       {kinds.map((kind) => {
         const { icon: Icon, name, needsZone } = KINDS[kind];
         const lacksZone = needsZone && !has("zone");

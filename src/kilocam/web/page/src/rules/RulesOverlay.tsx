@@ -3,13 +3,14 @@ import { RefObject } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Draft, Rules } from "./useRules";
 import { KINDS, Kind, Point, pointsOf } from "./kinds";
-import { addCorner, moveCorner, moveShape, pressKey } from "./drawing";
+import { addCorner, dragLine, moveCorner, moveShape, pressKey } from "./drawing";
 import { labelFont, placeLabels } from "./ruleLabels";
 import { t } from "../i18n";
 
 const CORNER_PX = 5;
 const REACH_PX = { mouse: 12, finger: 22 };
 const TAP_PX = 6; // a pointer that goes further drags
+const ARROW_PX = 38;
 
 export const DRAWING_KEYS = t(
   "Enter adds a corner, Space chooses the next, Delete removes it. Arrows move it, with Shift all.",
@@ -65,7 +66,7 @@ export function RulesOverlay({ rules, draft, draw }: Rules) {
   );
 }
 
-/** A tap adds a corner. Dragging moves the corner under the pointer, or else the whole shape. */
+/** A tap adds a corner. Dragging draws a new line, or moves the corner under the pointer, or else the whole shape. */
 function useDrawing(svg: RefObject<SVGSVGElement>, picture: Picture, draft: Draft | null, draw: Rules["draw"]) {
   const held = useRef<{ from: Point; before: Draft; isCorner: boolean; hasMoved: boolean }>();
   if (!draft) return {};
@@ -93,9 +94,13 @@ function useDrawing(svg: RefObject<SVGSVGElement>, picture: Picture, draft: Draf
     onPointerMove: (event: PointerEvent) => {
       if (!held.current || !event.isPrimary) return;
       const [{ from, before, isCorner }, to] = [held.current, pointOf(event)];
-      held.current.hasMoved ||= !!before.points.length && pixels(from, to) > TAP_PX;
-      if (held.current.hasMoved)
-        draw((isCorner ? moveCorner : moveShape)(before, [to[0] - from[0], to[1] - from[1]]));
+      const isNewLine = before.kind === "line" && before.points.length < 2;
+      // A finger that slips while it marks an end draws no line.
+      const least = isNewLine ? REACH_PX.finger : before.points.length ? TAP_PX : Infinity;
+      held.current.hasMoved ||= pixels(from, to) > least;
+      if (!held.current.hasMoved) return;
+      if (isNewLine) draw(dragLine(before, from, to));
+      else draw((isCorner ? moveCorner : moveShape)(before, [to[0] - from[0], to[1] - from[1]]));
     },
     onPointerUp: () => {
       const was = held.current;
@@ -112,27 +117,24 @@ function useDrawing(svg: RefObject<SVGSVGElement>, picture: Picture, draft: Draf
   };
 }
 
-function Outline({ kind, points, width, height }: Picture & { kind: Kind; points: Point[] }) {
+function Outline({ kind, points, width, height, unit }: Picture & { kind: Kind; points: Point[] }) {
   const path = points.map(([x, y]) => `${x * width},${y * height}`).join(" ");
   if (kind !== "line") return path ? <polygon points={path} /> : null;
   const hasLength = new Set(points.map(String)).size === 2;
   return (
     <>
       <polyline points={path} />
-      {hasLength && <polyline points={arrow(points, width, height)} />}
+      {hasLength && <Arrow {...{ points, width, height, unit }} />}
     </>
   );
 }
 
 /** From a line's middle to the right of who goes along it: where `left_to_right` leads. */
-function arrow([a, b]: Point[], width: number, height: number): string {
-  const [dx, dy] = [(b![0] - a![0]) * width, (b![1] - a![1]) * height];
-  const size = (height * 0.05) / Math.hypot(dx, dy);
+function Arrow({ points: [a, b], width, height, unit }: Picture & { points: Point[] }) {
+  const degrees = (Math.atan2((b![1] - a![1]) * height, (b![0] - a![0]) * width) * 180) / Math.PI;
   const [x, y] = [((a![0] + b![0]) / 2) * width, ((a![1] + b![1]) / 2) * height];
-  const tip = [x - dy * size, y + dx * size] as const;
-  const back = (along: number) =>
-    `${tip[0] + (dy + dx * along) * size * 0.35},${tip[1] - (dx - dy * along) * size * 0.35}`;
-  return `${x},${y} ${tip.join()} ${back(1)} ${tip.join()} ${back(-1)}`;
+  const transform = `translate(${x} ${y}) rotate(${degrees}) scale(${ARROW_PX * unit})`;
+  return <path class="arrow" d="M-.08 0V.55H-.3L0 1L.3 .55H.08V0Z" transform={transform} />;
 }
 
 type Picture = { width: number; height: number; unit: number }; // unit: what a pixel on the screen is

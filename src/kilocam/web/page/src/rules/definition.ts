@@ -6,7 +6,7 @@ import { KINDS, Kind, Rule } from "./kinds";
 import { Values, newId } from "../ui/Form";
 import { cameraZone, slug } from "../format";
 import { distance } from "./drawing";
-import { readHours } from "../notifications/RuleForm";
+import { readHours } from "../ui/HoursFields";
 import { t } from "../i18n";
 
 type Definition = Omit<Operations["put_rule"][0], "id" | "name" | "kind"> & { kind: Kind };

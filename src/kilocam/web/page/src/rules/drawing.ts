@@ -27,6 +27,13 @@ export function moveShape(draft: Draft, step: Point): Draft {
   return { ...draft, points: draft.points.map(([x, y]) => inside([x + dx!, y + dy!])) };
 }
 
+/** A line that lacks an end follows the pointer. */
+export const dragLine = (draft: Draft, from: Point, to: Point): Draft => ({
+  ...draft,
+  points: [draft.points[0] ?? inside(from), inside(to)],
+  corner: 1,
+});
+
 function insertCorner(draft: Draft, corner: number, point: Point): Draft {
   if (draft.points.length >= KINDS[draft.kind].shape!.most) return draft;
   const points = [...draft.points.slice(0, corner), inside(point), ...draft.points.slice(corner)];

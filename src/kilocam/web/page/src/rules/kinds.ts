@@ -19,7 +19,7 @@ export const KINDS: Record<Kind, KindInfo> = {
   line: {
     icon: Spline,
     name: t("Counting line"),
-    how: t("Mark the line's two ends. The arrow shows the way in"),
+    how: t("Drag a line, or mark its two ends. The arrow shows the way in"),
     shape: { field: "line", least: 2, most: 2 },
   },
   speed: {

@@ -16,7 +16,7 @@ function loadZones(): Promise<ZoneOut[]> {
 }
 
 /** The titles of the zones with a name, at some cameras or at all. A removed zone has only its name. */
-export function titleZone(zones: ZoneOut[], name: string, cameras: string[] = []): string {
+export function titleZone(zones: Pick<ZoneOut, "name" | "title" | "camera">[], name: string, cameras: string[] = []): string {
   const named = zones.filter((each) => each.name === name && (!cameras.length || cameras.includes(each.camera)));
   return [...new Set(named.map(({ title }) => title))].join(" / ") || name;
 }

@@ -22,12 +22,11 @@ type Given = {
   wanted: SearchInput;
   want: (next: SearchInput) => void;
   unseen?: number;
-  isFirst?: boolean; // the tenant has no user yet
   children?: ComponentChildren;
 };
 
-export function TopBar({ place, wanted, want, unseen, isFirst, children }: Given) {
-  const { session, cameras, sites } = useShared();
+export function TopBar({ place, wanted, want, unseen, children }: Given) {
+  const { session, cameras, sites, isFirst } = useShared();
   const isPhone = useMedia(PHONE);
   const example = cameras.find(({ status }) => status.state === "recording") ?? cameras[0];
   return (
@@ -45,13 +44,11 @@ export function TopBar({ place, wanted, want, unseen, isFirst, children }: Given
       )}
       <OperationsSign />
       <HealthStatus />
-      {session.user && (
-        <a href="#/notifications" class="button icon" title={t("Alerts")} data-testid="notifications">
-          <Bell aria-hidden="true" />
-          <span class="visually-hidden">{t("Alerts")}</span>
-          {!!unseen && <b class="badge">{unseen}</b>}
-        </a>
-      )}
+      <a href="#/notifications" class="button icon" title={t("Alerts")} data-testid="notifications">
+        <Bell aria-hidden="true" />
+        <span class="visually-hidden">{t("Alerts")}</span>
+        {!!unseen && <b class="badge">{unseen}</b>}
+      </a>
       <Menu label={t("Account")} icon={CircleUser}>
         <IconButton icon={UserCog} label={t("My account")} href="#/settings/account" showLabel />
         <IconButton icon={ListChecks} label={t("Operations")} href="#/operations" showLabel />

@@ -1,5 +1,6 @@
 // The view for each address. Any other address shows the wall.
 import { ComponentChild, ComponentProps } from "preact";
+import { AlertsPage } from "../alerts/AlertsPage";
 import { AnalysisStatus } from "../events/AnalysisStatus";
 import { CameraListState } from "../useCameras";
 import { CameraPage, isCameraId } from "../player/CameraPage";
@@ -9,7 +10,6 @@ import { DigestPage } from "../events/DigestPage";
 import { FollowPage } from "../follow/FollowPage";
 import { SearchPage } from "../events/SearchPage";
 import { HealthPage } from "../health/HealthPage";
-import { NotificationsPage } from "../notifications/NotificationsPage";
 import { OperationsPage } from "../operations/OperationsPage";
 import { ReviewPage } from "../review/ReviewPage";
 import { Route } from "../route";
@@ -21,7 +21,7 @@ type Given = Route & {
   fleet: CameraListState;
   wanted: SearchInput;
   want: (next: SearchInput) => void;
-  inbox: ComponentProps<typeof NotificationsPage>["inbox"];
+  inbox: ComponentProps<typeof AlertsPage>["inbox"];
 };
 
 export function viewOf({ place, id, query, visit, fleet, wanted, want, inbox }: Given): ComponentChild {
@@ -46,7 +46,7 @@ export function viewOf({ place, id, query, visit, fleet, wanted, want, inbox }: 
     case "system":
       return <AnalysisStatus />;
     case "notifications":
-      return <NotificationsPage inbox={inbox} />;
+      return <AlertsPage inbox={inbox} />;
     case "operations":
       return <OperationsPage />;
     case "settings":

@@ -78,6 +78,8 @@ export function Form({ submit, onSubmit, beside, children }: FormProps) {
 
 export type Option = readonly [value: string, label: string];
 export const plain = (values: string[]): Option[] => values.map((value) => [value, value]);
+export const labelsOf = (values: string[], options: Option[]): string[] =>
+  values.map((value) => options.find(([each]) => each === value)?.[1] ?? value);
 
 type FieldProps = Pick<
   JSX.IntrinsicElements["input"],
@@ -141,10 +143,12 @@ export function Field({
   );
 }
 
-export function Check({ name, label, initial }: { name: string; label: string; initial?: boolean }) {
+type CheckProps = { name: string; label: string; initial?: boolean; onValue?: (isChecked: boolean) => void };
+
+export function Check({ name, label, initial, onValue }: CheckProps) {
   return (
     <label class="check">
-      <input type="checkbox" name={name} defaultChecked={initial} />
+      <input type="checkbox" name={name} defaultChecked={initial} onChange={(event) => onValue?.(event.currentTarget.checked)} />
       {label}
     </label>
   );

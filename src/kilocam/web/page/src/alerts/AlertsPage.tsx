@@ -1,22 +1,24 @@
-// The user's alerts, the mode home or away, and push on this device.
-import { useState } from "preact/hooks";
+// Alerts: the user's messages, beside the alerts that send them, the mode, and push on this device.
+import { useEffect, useState } from "preact/hooks";
 import * as icons from "lucide-preact";
 import { api, iso } from "../api";
-import { announce, attempt, openDialog } from "../ui/Dialog";
+import { announce, attempt } from "../ui/Dialog";
 import { classIcon } from "../ui/classes";
 import { describeActions } from "./ActionFields";
-import { describeLastFired, describeRule } from "./ruleText";
-import { findSubscription, turnPushOff, turnPushOn } from "./push";
+import { findSubscription, turnPushOff, turnPushOn } from "../notifications/push";
 import { formatWhen } from "../format";
 import { IconButton } from "../ui/IconButton";
+import { Inbox } from "../notifications/Inbox";
 import { isOperator, useCameraName, useShared } from "../session";
 import { Menu } from "../ui/Menu";
-import { MODES, OBSTACLES, RuleForm, putRuleAgain } from "./RuleForm";
+import { MODES, useSentence } from "./parts";
+import { describeObstacle, putAgain, removeAlert } from "./AlertForm";
 import { MutedCameras, SWITCHES_EVERY_MS } from "./MutedCameras";
 import { NotificationOut, NotificationRuleOut } from "../operations";
+import { SavedSearches } from "./SavedSearches";
 import { Trouble } from "../ui/Form";
-import { useLoad } from "../ui/useLoad";
-import { useZoneTitle } from "../rules/useZoneTitle";
+import { Loaded, useLoad } from "../ui/useLoad";
+import { mayOpenAlert, openAlert, openWaitingAlert } from "./openAlert";
 import { t } from "../i18n";
 
 const PAUSES: [number, string][] = [
@@ -25,17 +27,18 @@ const PAUSES: [number, string][] = [
   [168, t("Pause for a week")],
 ];
 
-export function MyAlerts({ newest }: { newest?: NotificationOut }) {
-  const { session } = useShared();
+export const AlertsPage = ({ inbox }: { inbox: Loaded<NotificationOut[]> }) => (
+  <section class="column halves alerts-view">
+    <Inbox inbox={inbox} />
+    <MyAlerts newest={inbox.data?.[0]} />
+  </section>
+);
+
+function MyAlerts({ newest }: { newest?: NotificationOut }) {
+  const { session, isFirst } = useShared();
   const { data, trouble, reload } = useLoad(() => api("list_notification_rules", {}), [newest?.id, newest?.count], SWITCHES_EVERY_MS);
-  const add = () => openDialog(t("New alert"), <RuleForm reload={reload} />);
-  if (!session.user)
-    return (
-      <div class="form">
-        <p class="dim">{t("Alerts are personal. Sign in with your name to set one up.")}</p>
-        <MutedCameras />
-      </div>
-    );
+  const add = () => openAlert({ alert: { classes: ["person"] } }, reload);
+  useEffect(() => openWaitingAlert(reload), []);
   return (
     <div class="form">
       <div class="bar">
@@ -52,9 +55,16 @@ export function MyAlerts({ newest }: { newest?: NotificationOut }) {
             </button>
           ))}
         </span>
-        <IconButton class="main" icon={icons.Plus} label={t("New alert")} onClick={add} showLabel />
+        {mayOpenAlert(session) && <IconButton class="main" icon={icons.Plus} label={t("New alert")} onClick={add} showLabel />}
       </div>
       <Trouble text={trouble} />
+      {!session.user && (
+        <p class="dim">
+          {isFirst
+            ? t("Alerts go to a person. “New alert” first creates your account.")
+            : t("Alerts are personal. Sign in with your name to set one up.")}
+        </p>
+      )}
       <ul class="alert-cards">
         {data?.items
           .filter((rule) => rule.user === session.user)
@@ -62,8 +72,9 @@ export function MyAlerts({ newest }: { newest?: NotificationOut }) {
             <AlertCard key={rule.id} {...{ rule, reload }} />
           ))}
       </ul>
+      {data && <SavedSearches rules={data.items} reload={reload} />}
       <MutedCameras />
-      <PushSwitch />
+      {session.user && <PushSwitch />}
     </div>
   );
 }
@@ -86,17 +97,22 @@ function PushSwitch() {
 
 type Given = { rule: NotificationRuleOut; reload: () => void };
 
-function iconOf({ paused_until, trigger, plates, classes: [first] = [] }: NotificationRuleOut) {
+function iconOf({ paused_until, trigger, absence, rules, plates, classes: [first] = [] }: NotificationRuleOut) {
   if (paused_until) return icons.BellOff;
   if (trigger !== "event") return trigger === "search" ? icons.Search : icons.TriangleAlert;
+  if (absence || rules?.length) return absence ? icons.Clock : icons.Spline;
   return plates ? icons.Car : first ? classIcon(first) : icons.Bell;
 }
 
+const describeLastFired = ({ last_fired }: NotificationRuleOut): string =>
+  last_fired ? t("Last fired: {0}", formatWhen(Date.parse(last_fired))) : t("Has not fired in the last 30 days");
+
 function AlertCard({ rule, reload }: Given) {
-  const { name, obstacle, paused_until, service_names } = rule;
+  const { name, paused_until, service_names } = rule;
+  const obstacle = describeObstacle(rule);
   const Icon = iconOf(rule);
   const nameOf = useCameraName();
-  const sentence = describeRule(rule, nameOf, useZoneTitle());
+  const sentence = useSentence(rule);
   const receivers = [...service_names, ...describeActions(rule, nameOf)];
   const state = paused_until ? [t("Paused until {0}", formatWhen(Date.parse(paused_until)))] : receivers;
   return (
@@ -105,14 +121,10 @@ function AlertCard({ rule, reload }: Given) {
       <div class="alert-text">
         <b>{name}</b>
         {sentence}
-        {obstacle && <p class="trouble">{OBSTACLES[obstacle]}</p>}
+        {obstacle && <p class="trouble">{obstacle}</p>}
         <small>{[describeLastFired(rule), ...state].join(" · ")}</small>
       </div>
-      <IconButton
-        icon={icons.Pencil}
-        label={t("Change {0}", name)}
-        onClick={() => openDialog(name, <RuleForm {...{ rule, reload }} />)}
-      />
+      <IconButton icon={icons.Pencil} label={t("Change {0}", name)} onClick={() => openAlert({ alert: rule }, reload)} />
       <AlertMenu {...{ rule, reload }} />
     </li>
   );
@@ -121,9 +133,7 @@ function AlertCard({ rule, reload }: Given) {
 function AlertMenu({ rule, reload }: Given) {
   const pause = (hours: number) =>
     attempt(async () => {
-      await putRuleAgain({ ...rule, paused_until: hours ? iso(Date.now() + hours * 3_600_000) : null }).then(
-        reload,
-      );
+      await putAgain({ ...rule, paused_until: hours ? iso(Date.now() + hours * 3_600_000) : null }).then(reload);
       announce(t("Change saved"));
     });
   const testLabel = rule.turn || rule.webhook_host ? t("Test message and actions") : t("Send a test message");
@@ -143,6 +153,7 @@ function AlertMenu({ rule, reload }: Given) {
         <IconButton key={hours} icon={icons.BellOff} label={text} onClick={pause(hours)} showLabel />
       ))}
       <IconButton icon={icons.Send} label={testLabel} onClick={attempt(test)} showLabel />
+      <IconButton icon={icons.Trash2} label={t("Remove")} onClick={attempt(() => removeAlert(rule, reload))} showLabel />
     </Menu>
   );
 }

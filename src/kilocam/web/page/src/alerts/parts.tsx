@@ -1,0 +1,221 @@
+// The parts of an alert's condition: the fields of each, and its words in the alert's sentence.
+// A new field of the server's `Condition` needs one entry in PARTS.
+import { FunctionComponent } from "preact";
+import * as fields from "./partFields";
+import { COLOURS } from "../events/EventCard";
+import { Choices, Field, Option, labelsOf } from "../ui/Form";
+import { Draft, FieldsProps, nameClass, problemsOf } from "./partFields";
+import { DrawnRule, useDrawnRules } from "./places";
+import { titleOf } from "../health/problemText";
+import { cameraZone, formatSeconds, listed, zoneLabel } from "../format";
+import { ClassFamily, classFamily } from "../ui/classes";
+import { describeHours } from "../ui/HoursFields";
+import { titleZone, useZoneTitle } from "../rules/useZoneTitle";
+import { useCameraName } from "../session";
+import { t } from "../i18n";
+
+/** What an alert waits for. The API stores `absence` as the trigger `event`. */
+export type Trigger = NonNullable<Draft["trigger"]> | "absence";
+export const triggerOf = ({ trigger = "event", absence }: Draft): Trigger => (absence ? "absence" : trigger);
+
+type Names = { camera: (id: string) => string; zone: (name: string, cameras: string[]) => string; drawn: DrawnRule[] };
+export type Part = {
+  /** The fields of the API that it edits. */
+  names: (keyof Draft)[];
+  /** Its name in "Add a condition". Without one, the form always shows it. */
+  label?: string;
+  /** Default: something is seen, or nothing is. */
+  triggers?: Trigger[];
+  /** What it sets when it is added. */
+  start?: (alert: Draft) => Draft;
+  /** Default: one of its fields has a value. */
+  isSet?: (alert: Draft) => boolean;
+  Fields: FunctionComponent<FieldsProps>;
+  /** The sentence so far, with this part. A part with a label is asked only if it is set. */
+  say: (sentence: string, alert: Draft, names: Names) => string;
+};
+
+const ALL: Trigger[] = ["event", "absence", "search", "health"];
+const nameClasses = (labels: string[] = []) => listed(labels.map(nameClass));
+const quoted = (texts: string[] = []) => listed(texts.map((text) => t("“{0}”", text)));
+/** Plates belong to vehicles, and phrases to no object. */
+const keepClasses = (family: ClassFamily) => ({ classes = [] }: Draft) => ({
+  classes: classes.filter((each) => classFamily(each) === family),
+});
+
+type Plain = Pick<Part, "names" | "label" | "Fields">;
+type Input = Omit<Parameters<typeof Field>[0], "name" | "label"> & { read?: (text: string) => unknown };
+
+/** A part that is one line of text, a number, or with `type: "lines"` a list. */
+const input = (name: keyof Draft, label: string, { read = (text) => text.trim(), ...more }: Input = {}): Plain => ({
+  names: [name],
+  label,
+  Fields: ({ alert, change }) => (
+    <Field
+      {...{ name, label, ...more }}
+      initial={[alert[name] || []].flat().join("\n")}
+      onValue={(text) => change({ [name]: read(text) })}
+    />
+  ),
+});
+const lines = (text: string) => text.split("\n").map((line) => line.trim()).filter(Boolean);
+
+const choices = (name: "colours", label: string, options: Option[]): Plain => ({
+  names: [name],
+  label,
+  Fields: ({ alert, change }) => (
+    <Choices {...{ name, label, options }} initial={alert[name]} onValue={(chosen) => change({ [name]: chosen })} />
+  ),
+});
+
+const classes = (name: "excluded_classes" | "with_classes", label: string): Plain => ({
+  names: [name],
+  label,
+  Fields: (given) => <fields.ClassFields {...{ ...given, name, label }} />,
+});
+
+function sayRules(sentence: string, { rules = [], direction }: Draft, { drawn }: Names): string {
+  if (!rules.length) return sentence;
+  const titles = quoted(rules.map((name) => titleZone(drawn, name)));
+  if (direction === "left_to_right") return t("{0} crossing {1} inwards", sentence, titles);
+  if (direction === "right_to_left") return t("{0} crossing {1} outwards", sentence, titles);
+  const areLines = rules.every((name) => drawn.some((each) => each.name === name && each.kind === "line"));
+  return areLines ? t("{0} crossing {1}", sentence, titles) : t("{0} setting off the rule {1}", sentence, titles);
+}
+
+/** In the order of the sentence. */
+export const PARTS: Part[] = [
+  {
+    names: ["classes", "any_event"],
+    Fields: fields.ObjectFields,
+    say: (_, { classes, any_event, words, phrases }) =>
+      nameClasses(classes) || (any_event || words?.length || phrases?.length ? t("Any event") : t("Any object")),
+  },
+  {
+    names: ["search"],
+    triggers: ["search"],
+    Fields: fields.SearchFields,
+    say: (_, { search }) => t("Matches of “{0}”", search),
+  },
+  {
+    names: ["problems", "faults", "classes"],
+    triggers: ["health"],
+    Fields: fields.ProblemFields,
+    say: (_, alert) => listed(problemsOf(alert).map(titleOf)) || t("Any problem"),
+  },
+  {
+    ...classes("excluded_classes", t("Except these objects")),
+    say: (sentence, { excluded_classes }) => t("{0} except {1}", sentence, nameClasses(excluded_classes)),
+  },
+  {
+    ...choices("colours", t("Colours"), Object.entries(COLOURS)),
+    say: (sentence, { colours = [] }) => t("{0} in {1}", sentence, labelsOf(colours, Object.entries(COLOURS)).join(" / ")),
+  },
+  {
+    ...input("min_count", t("Least number at once"), { type: "number", min: 0, read: Number }),
+    start: () => ({ min_count: 2 }),
+    say: (sentence, { min_count }) => t("{0} (at least {1} at once)", sentence, min_count),
+  },
+  {
+    ...classes("with_classes", t("Together with")),
+    say: (sentence, { with_classes }) => t("{0} together with {1}", sentence, nameClasses(with_classes)),
+  },
+  {
+    names: ["plates", "plate_lists"],
+    label: t("Lists of plates"),
+    start: (alert) => ({ plates: "unlisted", ...keepClasses("vehicle")(alert) }),
+    Fields: fields.PlateListFields,
+    say: (sentence, { plates }) =>
+      plates === "listed" ? t("{0} with a plate on the list", sentence) : t("{0} with a plate that is not on the list", sentence),
+  },
+  {
+    ...input("plate", t("Number plate"), { hint: t("Write * for any plate that is read.") }),
+    start: keepClasses("vehicle"),
+    say: (sentence, { plate }) => (plate === "*" ? t("{0} with any plate", sentence) : t("{0} with the plate {1}", sentence, plate)),
+  },
+  {
+    ...input("words", t("Words"), { type: "lines", read: lines, hint: t("Spoken, written or in a caption. One in each line.") }),
+    start: keepClasses("other"),
+    say: (sentence, { words }) => t("{0} with the words {1}", sentence, quoted(words)),
+  },
+  {
+    ...input("phrases", t("Exact phrases"), { type: "lines", read: lines, hint: t("Spoken or written. One in each line.") }),
+    start: keepClasses("other"),
+    say: (sentence, { phrases }) => t("{0} with the phrase {1}", sentence, quoted(phrases)),
+  },
+  {
+    ...input("description", t("What the picture shows"), {
+      hint: t("A vision model checks it. In English, such as: {0}", "a worker without a helmet"),
+    }),
+    say: (sentence, { description }) => t("{0} whose picture shows “{1}”", sentence, description),
+  },
+  {
+    names: ["cameras", "groups"],
+    triggers: ALL,
+    Fields: fields.CameraFields,
+    say: (sentence, { trigger, cameras = [], groups = [] }, { camera }) => {
+      const places = [...cameras.map(camera), ...groups.map((name) => t("Group {0}", name))];
+      if (places.length) return t("{0} at {1}", sentence, listed(places));
+      return trigger === "health" ? sentence : t("{0} at any camera", sentence);
+    },
+  },
+  {
+    names: ["zones"],
+    triggers: ["event", "absence", "search"],
+    Fields: fields.ZoneFields,
+    say: (sentence, { zones = [], cameras = [], groups = [] }, { zone }) =>
+      zones.length
+        ? t("{0} in the zone {1}", sentence, listed(zones.map((name) => zone(name, groups.length ? [] : cameras))))
+        : sentence,
+  },
+  { names: ["rules", "direction"], Fields: fields.DrawnRuleFields, say: sayRules },
+  {
+    ...input("min_seconds", t("Shortest stay in seconds"), { type: "number", min: 0, read: Number }),
+    start: () => ({ min_seconds: 60 }),
+    say: (sentence, { min_seconds = 0 }) => t("{0} for at least {1}", sentence, formatSeconds(min_seconds)),
+  },
+  {
+    names: ["absence"],
+    triggers: ["absence"],
+    Fields: fields.AbsenceFields,
+    say: (sentence, { absence }) =>
+      absence!.by
+        ? t("Not seen from {1} to {2}: {0}", sentence, absence!.since ?? "00:00", absence!.by)
+        : t("Not seen for {1}: {0}", sentence, formatSeconds(absence!.for_s ?? 0)),
+  },
+  {
+    names: ["hours", "timezone"],
+    label: t("Times of day"),
+    triggers: ALL,
+    isSet: ({ hours }) => !!describeHours(hours),
+    Fields: fields.TimeFields,
+    say: (sentence, { hours, timezone }) => `${sentence}, ${describeHours(hours)} (${zoneLabel(timezone || cameraZone())})`,
+  },
+];
+
+export const MODES: Option[] = [
+  ["home", t("Home")],
+  ["away", t("Away")],
+];
+
+export const isSet = (part: Part, alert: Draft): boolean =>
+  part.isSet?.(alert) ?? part.names.some((name) => [alert[name]].flat().some(Boolean));
+
+export const partsFor = (trigger: Trigger): Part[] =>
+  PARTS.filter(({ triggers = ["event", "absence"] }) => triggers.includes(trigger));
+
+/** The alert without the fields of some parts; the server gives them their defaults. */
+export function without(alert: Draft, parts: Part[]): Draft {
+  const names: string[] = parts.flatMap((part) => part.names);
+  return Object.fromEntries(Object.entries(alert).filter(([name]) => !names.includes(name)));
+}
+
+/** `People at Front door in the zone Porch, 20:00 to 08:00 (Berlin time).` */
+export function useSentence(alert: Draft): string {
+  const names = { camera: useCameraName(), zone: useZoneTitle(), drawn: useDrawnRules(alert, !!alert.rules?.length) };
+  const sentence = partsFor(triggerOf(alert))
+    .filter((part) => !part.label || isSet(part, alert))
+    .reduce((sentence, part) => part.say(sentence, alert, names), "");
+  const { mode = "always" } = alert;
+  return `${mode === "always" ? sentence : t("{0}, in the mode {1}", sentence, labelsOf([mode], MODES)[0])}.`;
+}

@@ -1,0 +1,126 @@
+// The user's messages.
+import { useEffect, useRef, useState } from "preact/hooks";
+import { Bell, Check, CheckCheck, CircleCheck, Clock, EyeOff, TriangleAlert } from "lucide-preact";
+import { api, iso } from "../api";
+import { attempt } from "../ui/Dialog";
+import { classIcon, className } from "../ui/classes";
+import { EmptyState } from "../ui/EmptyState";
+import { EventPicture } from "../events/EventPicture";
+import { KINDS, Kind } from "../rules/kinds";
+import { titleOf } from "../health/problemText";
+import { formatWhen } from "../format";
+import { IconButton } from "../ui/IconButton";
+import { Loaded, useLoad } from "../ui/useLoad";
+import { NotChecked } from "../events/PictureMatches";
+import { NotificationOut } from "../operations";
+import { Trouble } from "../ui/Form";
+import { useCameraName } from "../session";
+import { titleZone } from "../rules/useZoneTitle";
+import { useDrawnRules } from "../alerts/places";
+import { t } from "../i18n";
+
+const LEAD_MS = 4000;
+const FIRST_COUNT = 6; // on a phone the alerts come after the messages
+
+/** What happened, without the camera. `rule` is the title of the drawn rule that was hit. */
+function describe({ label, problem_kind, is_over, camera, detail = {} }: NotificationOut, rule: string): string[] {
+  if (problem_kind) return [is_over ? t("Resolved: {0}", titleOf(problem_kind)) : titleOf(problem_kind), camera ? "" : label];
+  const since = detail.since && formatWhen(Date.parse(detail.since));
+  if (detail.absence === "blind") return [t("Could not see all that happened since {0}", since)];
+  if (detail.absence) return [t("Nothing happened since {0}", since)];
+  const what = label === "event" ? t("Event") : className(label); // its region is silent, or has deleted it
+  if (detail.direction) return [what, detail.direction === "left_to_right" ? t("Went in at {0}", rule) : t("Went out at {0}", rule)];
+  const kind = KINDS[detail.kind as Kind]?.name;
+  return [detail.kind === "crowd" ? "" : what, kind && kind !== rule ? `${kind}: ${rule}` : rule];
+}
+
+function iconOf({ label, problem_kind, is_over, detail }: NotificationOut) {
+  if (problem_kind) return is_over ? CircleCheck : TriangleAlert;
+  return detail?.absence ? (detail.absence === "blind" ? EyeOff : Clock) : classIcon(label);
+}
+
+export function Inbox({ inbox }: { inbox: Loaded<NotificationOut[]> }) {
+  const [showsAll, setShowsAll] = useState(false);
+  const messages = inbox.data ?? [];
+  const markSeen = (ids: number[]) =>
+    attempt(() => api("acknowledge_notifications", { ids }).then(inbox.reload));
+  const unseen = messages.filter((each) => !each.acknowledged).map(({ id }) => id);
+  const shown = messages.filter((each, n) => showsAll || n < FIRST_COUNT || !each.acknowledged);
+  const cameras = shown.filter(({ detail }) => detail?.rule).map(({ camera }) => camera);
+  const drawn = useDrawnRules({ cameras }, !!cameras.length);
+  const ruleOf = ({ detail, camera }: NotificationOut) => titleZone(drawn, detail?.rule ?? "", [camera]);
+  return (
+    <div class="form">
+      <div class="bar">
+        <h1 class="spread">{t("Alerts")}</h1>
+        {!!unseen.length && (
+          <IconButton
+            icon={CheckCheck}
+            label={t("Mark all as seen")}
+            onClick={markSeen(unseen)}
+            showLabel
+          />
+        )}
+      </div>
+      <Trouble text={inbox.trouble} />
+      {inbox.data?.length === 0 && (
+        <EmptyState icon={Bell} title={t("No messages yet")}>
+          <p>{t("When one of your alerts fires, its message appears here.")}</p>
+        </EmptyState>
+      )}
+      <ul class="alert-cards">
+        {shown.map((each) => (
+          <Message key={each.id} {...each} rule={ruleOf(each)} markSeen={markSeen([each.id])} />
+        ))}
+      </ul>
+      {shown.length < messages.length && (
+        <button onClick={() => setShowsAll(true)}>{t("Show older ones")}</button>
+      )}
+    </div>
+  );
+}
+
+function Message({ markSeen, rule, ...message }: NotificationOut & { rule: string; markSeen: () => void }) {
+  const { rule_name, problem_kind, camera, event_id, count, acknowledged, problem, not_checked, detail } = message;
+  const nameOf = useCameraName();
+  const at = Date.parse(message.at);
+  const moment = event_id ? `?at=${iso(at - LEAD_MS)}&event=${event_id}` : detail?.since ? `?at=${detail.since}` : "";
+  const more = count - 1 + Number(detail?.other_cameras ?? 0);
+  return (
+    <li class="card alert-message" data-unseen={!acknowledged} data-testid="notification">
+      <a href={camera ? `#/camera/${camera}${moment}` : problem_kind ? "#/health" : "#/review"} onClick={markSeen}>
+        <MessagePicture {...message} />
+        <span class="alert-text">
+          <b>{[...describe(message, rule), nameOf(camera)].filter(Boolean).join(" · ")}</b>
+          <small>
+            {formatWhen(at)} {more > 0 && `· ${t("and {0} more", more)}`}
+          </small>
+          <small>
+            {rule_name} {not_checked && <NotChecked />}
+          </small>
+          {problem && <span class="trouble">{problem}</span>}
+        </span>
+      </a>
+      {!acknowledged && <IconButton icon={Check} label={t("Mark as seen")} onClick={markSeen} />}
+    </li>
+  );
+}
+
+/** The event is fetched when its message comes into sight. Without one, an icon stays. */
+function MessagePicture(message: NotificationOut) {
+  const id = message.event_id;
+  const frame = useRef<HTMLSpanElement>(null);
+  const [isWanted, setWanted] = useState(false);
+  useEffect(() => {
+    const observer = new IntersectionObserver((all) => all.some((each) => each.isIntersecting) && setWanted(true));
+    if (id) observer.observe(frame.current!);
+    return () => observer.disconnect();
+  }, []);
+  const { data: event } = useLoad(async () => isWanted && api("get_event", { id }), [isWanted]);
+  const Icon = iconOf(message);
+  return (
+    <span ref={frame} class="alert-picture">
+      {event ? <EventPicture event={event} /> : <Icon aria-hidden="true" />}
+    </span>
+  );
+}
