@@ -18,7 +18,7 @@ with relabelled as (
   returning c.*
 )
 insert into dismissed_contribution (tenant, event, start, content)
-select $1, event, start, to_jsonb(dismissed) - 'plate' from dismissed
+select $1, event, start, to_jsonb(dismissed) - 'plate' - 'tags' from dismissed
 on conflict (tenant, event, start) do update set content = excluded.content;
 
 -- name: drop_hits
