@@ -118,12 +118,10 @@ def _place_before(
         or (kind_of(following) and not following.endswith(("one", "body")) and not is_place(typed))
     ):
         return end - 1, []
-    fitting = _cameras_at(typed, cameras)
     is_known = is_side or not _parts(typed).isdisjoint(_MEANING)
     is_name_part = re.search(r"\b(?:at|in|on|near|by) the $", before) and not is_common(typed)
-    return (
-        (start, fitting) if fitting and (is_known or is_name_part or is_camera) else (end - 1, [])
-    )
+    fitting = _cameras_at(typed, cameras) if is_known or is_name_part or is_camera else []
+    return start if fitting else end - 1, fitting
 
 
 def _is_alone(before: str, following: str, is_common: _IsCommon) -> bool:
