@@ -6,13 +6,7 @@ Never does: packets, files, input or output; it imports no other Kilocam package
 Start reading at: `h264_nal.py`, then `h264_sps.py`.
 """
 
-from kilocam.bitstream.aac import (
-    AdtsHeader,
-    AudioSpecificConfig,
-    parse_adts,
-    parse_audio_config,
-    split_adts,
-)
+from kilocam.bitstream.aac import AudioSpecificConfig, parse_adts, parse_audio_config, split_adts
 from kilocam.bitstream.avc_config import build_avc_config, parse_avc_config
 from kilocam.bitstream.bit_reader import BitReader, BitWriter
 from kilocam.bitstream.errors import BitsExhausted, BitstreamError
@@ -50,7 +44,6 @@ from kilocam.bitstream.h265_pps import H265Pps, parse_h265_pps
 from kilocam.bitstream.h265_slice import H265SliceHeader, H265SliceKind, parse_h265_slice
 from kilocam.bitstream.h265_sps import (
     H265SliceContext,
-    H265Sps,
     h265_reorder_frames,
     parse_h265_slice_context,
     parse_h265_sps,
@@ -63,7 +56,6 @@ from kilocam.bitstream.opus import opus_samples
 from kilocam.bitstream.slice_qp import H264QpReader, H265QpReader
 
 __all__ = [
-    "AdtsHeader",
     "AudioSpecificConfig",
     "BitReader",
     "BitWriter",
@@ -82,7 +74,6 @@ __all__ = [
     "H265SliceContext",
     "H265SliceHeader",
     "H265SliceKind",
-    "H265Sps",
     "StreamMuxConfig",
     "build_avc_config",
     "build_h265_config",

@@ -9,16 +9,9 @@ from kilocam.ingest.camera_status import CameraSpec, CameraState, CameraStatus
 from kilocam.ingest.compiled_loop import scanner_name
 from kilocam.ingest.connect import CameraConnection, Dialler, PipelineHandle, TcpDialler, connect
 from kilocam.ingest.connection_manager import ConnectionManager
-from kilocam.ingest.errors import ConnectFailed, IngestError
-from kilocam.ingest.gstreamer_source import PipelineRunner, connect_camera, gstreamer_pipeline_for
-from kilocam.ingest.piece_sink import PieceSink
-from kilocam.ingest.probe import (
-    ProbeReport,
-    TrackReport,
-    advise_on_track,
-    describe_sample,
-    probe,
-)
+from kilocam.ingest.errors import ConnectFailed
+from kilocam.ingest.gstreamer_source import connect_camera
+from kilocam.ingest.probe import TrackReport, advise_on_track, probe
 from kilocam.ingest.transport.certificate_pins import CertificatePins
 from kilocam.ingest.transport.choice import TransportChoice
 
@@ -31,19 +24,13 @@ __all__ = [
     "ConnectFailed",
     "ConnectionManager",
     "Dialler",
-    "IngestError",
-    "PieceSink",
     "PipelineHandle",
-    "PipelineRunner",
-    "ProbeReport",
     "TcpDialler",
     "TrackReport",
     "TransportChoice",
     "advise_on_track",
     "connect",
     "connect_camera",
-    "describe_sample",
-    "gstreamer_pipeline_for",
     "probe",
     "scanner_name",
 ]

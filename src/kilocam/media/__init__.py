@@ -5,7 +5,6 @@ nor wall time.
 Start reading at `samples.py`, then `fmp4.py`.
 """
 
-from kilocam.core.types.camera_rules import Redactions
 from kilocam.media.audio_decoder import (
     DECODED_AUDIO_RATE,
     AudioChunk,
@@ -22,12 +21,12 @@ from kilocam.media.codec_config import (
     rtp_audio_format,
     rtp_picture_format,
 )
-from kilocam.media.errors import DecodeError, MediaError, PipelineError
+from kilocam.media.errors import DecodeError, MediaError
 from kilocam.media.file_transcoder import H265Encoding, VideoEncoding
 from kilocam.media.fisheye import DewarpedArea
 from kilocam.media.fmp4 import fragment, init_segment
 from kilocam.media.footage_reader import FootageReader, timestamp_at
-from kilocam.media.gstreamer_process import GStreamerPipelines, RunningPipeline
+from kilocam.media.gstreamer_process import GStreamerPipelines
 from kilocam.media.h264_transcoder import (
     EncodedPicture,
     H264Transcoder,
@@ -67,7 +66,6 @@ from kilocam.media.samples import (
     AnyAudioFormat,
     H264Format,
     H265Format,
-    JpegFormat,
     MediaTrack,
     Mp4AudioFormat,
     Mpeg4Format,
@@ -90,13 +88,12 @@ from kilocam.media.video_decoder import (
     open_residual_decoder,
     open_video_decoder,
 )
-from kilocam.media.video_redaction import FINDER_INPUT_SIDE, ObjectFinder
+from kilocam.media.video_redaction import ObjectFinder
 from kilocam.media.view_options import UNALTERED_VIEW, ViewOptions
 
 __all__ = [
     "AAC_FRAME",
     "DECODED_AUDIO_RATE",
-    "FINDER_INPUT_SIDE",
     "LONGEST_SAMPLE",
     "UNALTERED_VIEW",
     "AacFormat",
@@ -117,7 +114,6 @@ __all__ = [
     "H264Transcoder",
     "H265Encoding",
     "H265Format",
-    "JpegFormat",
     "KeyFrameDecoder",
     "MediaError",
     "MediaFile",
@@ -135,10 +131,7 @@ __all__ = [
     "PictureArray",
     "PictureFormat",
     "PictureRegion",
-    "PipelineError",
     "Pixels",
-    "Redactions",
-    "RunningPipeline",
     "Sample",
     "StillSpec",
     "TimelapseEncoder",

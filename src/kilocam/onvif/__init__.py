@@ -7,7 +7,7 @@ library before the first connection.
 Start reading at: `device.py`. `docs/design/onvif.md` has an overview.
 """
 
-from kilocam.onvif.device import DeviceInformation, OnvifDevice, connect_camera, connect_device
+from kilocam.onvif.device import OnvifDevice, connect_camera, connect_device
 from kilocam.onvif.errors import (
     OnvifAnswerError,
     OnvifError,
@@ -19,7 +19,6 @@ from kilocam.onvif.errors import (
 from kilocam.onvif.profiles import MediaProfile, choose_streams, read_profiles
 
 __all__ = [
-    "DeviceInformation",
     "MediaProfile",
     "OnvifAnswerError",
     "OnvifDevice",

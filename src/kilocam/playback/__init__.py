@@ -5,9 +5,9 @@ It does not store or analyse footage, and knows neither HTTP nor the bus nor the
 Start reading at `service.py`, then `segmenter.py`. docs/design/playback.md gives the reasons.
 """
 
-from kilocam.media import UNALTERED_VIEW, DewarpedArea, ViewOptions
-from kilocam.playback.access_units import TimedAccessUnit, TimedAccessUnitReader
-from kilocam.playback.clip import Clip, clip
+from kilocam.media import UNALTERED_VIEW, ViewOptions
+from kilocam.playback.access_units import TimedAccessUnitReader
+from kilocam.playback.clip import clip
 from kilocam.playback.clip_file import ClipFile
 from kilocam.playback.errors import (
     Busy,
@@ -26,13 +26,12 @@ from kilocam.playback.footage_source import FootageSource, LiveFootageSource
 from kilocam.playback.hls import CONTENT_TYPE, playlist
 from kilocam.playback.live_broadcaster import LiveBroadcaster
 from kilocam.playback.live_fragments import LiveFragment, LiveInit, LiveMessage
-from kilocam.playback.live_muxer import LiveMuxer
-from kilocam.playback.playable_tracks import PlayableTracks, playable_tracks
+from kilocam.playback.playable_tracks import playable_tracks
 from kilocam.playback.segment_muxer import SegmentMuxer, init_name, make_init
 from kilocam.playback.segmenter import Segment, SegmentName, SegmentPlan
 from kilocam.playback.service import UNMASKED_VIEW, ClipStream, Jpeg, Playback, masked_view
 from kilocam.playback.signed_urls import MediaUrlKeys, sign_media_url, verify_media_url
-from kilocam.playback.snapshot import Snapshot, first_picture, snapshot
+from kilocam.playback.snapshot import first_picture, snapshot
 from kilocam.playback.timeline import FootageTimeline, footage
 from kilocam.playback.webrtc_sessions import AccessCheck
 from kilocam.playback.worker_threads import PlaybackLimits
@@ -43,10 +42,8 @@ __all__ = [
     "UNMASKED_VIEW",
     "AccessCheck",
     "Busy",
-    "Clip",
     "ClipFile",
     "ClipStream",
-    "DewarpedArea",
     "ExportResult",
     "FootageCache",
     "FootageRange",
@@ -58,7 +55,6 @@ __all__ = [
     "LiveFragment",
     "LiveInit",
     "LiveMessage",
-    "LiveMuxer",
     "MediaUrlKeys",
     "MediaUrlRefused",
     "NoFootage",
@@ -67,7 +63,6 @@ __all__ = [
     "NoSuchSession",
     "NotPlayable",
     "OfferRefused",
-    "PlayableTracks",
     "Playback",
     "PlaybackError",
     "PlaybackLimits",
@@ -75,8 +70,6 @@ __all__ = [
     "SegmentMuxer",
     "SegmentName",
     "SegmentPlan",
-    "Snapshot",
-    "TimedAccessUnit",
     "TimedAccessUnitReader",
     "ViewOptions",
     "clip",

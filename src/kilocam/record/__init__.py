@@ -20,13 +20,7 @@ from kilocam.record.maintain.footage_transfer import (
     tolerated_ahead_us,
 )
 from kilocam.record.maintain.retention_clock import BootTimeClock, RetentionClock
-from kilocam.record.maintain.retention_policy import (
-    EventTimes,
-    EventTimeSource,
-    RetentionPolicy,
-    RewritePlan,
-    plan_rewrite,
-)
+from kilocam.record.maintain.retention_policy import EventTimes, RetentionPolicy, plan_rewrite
 from kilocam.record.maintain.rewrite import origin_of, read_contents, rewrite_file
 from kilocam.record.maintain.storage_usage import StorageUsage
 from kilocam.record.maintain.thinner import Thinner
@@ -52,7 +46,6 @@ __all__ = [
     "Damage",
     "DiskIdentities",
     "DiskStatus",
-    "EventTimeSource",
     "EventTimes",
     "FileOk",
     "FootageAway",
@@ -74,7 +67,6 @@ __all__ = [
     "RecordSource",
     "RetentionClock",
     "RetentionPolicy",
-    "RewritePlan",
     "SourceEntries",
     "StorageUsage",
     "Thinner",

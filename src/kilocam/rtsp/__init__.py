@@ -9,7 +9,6 @@ Start reading at: `handshake.py`, then `server.py`, then `access_unit_reader.py`
 
 from kilocam.rtsp.access_unit_reader import (
     AccessUnitReader,
-    SenderClock,
     TrackLike,
     aac_config_of_track,
     depacketizer_for,
@@ -18,7 +17,6 @@ from kilocam.rtsp.access_unit_reader import (
 from kilocam.rtsp.auth import Authenticator
 from kilocam.rtsp.av_sync import SYNC_PERIOD_US, SYNC_WINDOW_US, AvSync, measure_av_sync
 from kilocam.rtsp.depacketize import AccessUnit, Depacketizer, RawDepacketizer, UnitKind
-from kilocam.rtsp.depacketize_aac import aac_config
 from kilocam.rtsp.depacketize_h264 import is_key_start, sprop_parameter_sets
 from kilocam.rtsp.depacketize_h265 import (
     H265_SPROPS,
@@ -64,14 +62,7 @@ from kilocam.rtsp.rtcp import (
     parse_sender_reports,
     receiver_report,
 )
-from kilocam.rtsp.rtp import (
-    RtpPacket,
-    SequenceTracker,
-    TimestampUnwrapper,
-    build_rtp,
-    parse_rtp,
-    signed_step,
-)
+from kilocam.rtsp.rtp import RtpPacket, build_rtp, parse_rtp, signed_step
 from kilocam.rtsp.sdp import Sdp, SdpMedia, build_sdp, parse_sdp
 from kilocam.rtsp.server import RtspServer
 from kilocam.rtsp.server_quirks import ServerQuirk
@@ -131,9 +122,7 @@ __all__ = [
     "RtspServer",
     "Sdp",
     "SdpMedia",
-    "SenderClock",
     "SenderReport",
-    "SequenceTracker",
     "ServedTrack",
     "ServerQuirk",
     "ServerTransports",
@@ -143,13 +132,11 @@ __all__ = [
     "SrtpCipher",
     "SrtpKey",
     "SrtpSuite",
-    "TimestampUnwrapper",
     "TornDown",
     "TrackLike",
     "TrackPacketFilter",
     "TransportRequest",
     "UnitKind",
-    "aac_config",
     "aac_config_of_track",
     "build_mikey",
     "build_rtp",

@@ -8,25 +8,12 @@ Start reading at: `packet_loop.py` (data shared by all cameras), then `connectio
 record of one connection). `docs/design/simulate.md` has an overview.
 """
 
-from kilocam.simulate.connection_history import (
-    ConnectionHistory,
-    SentPacket,
-    SentPosition,
-    SentTrack,
-)
-from kilocam.simulate.control_socket import ControlSocket
-from kilocam.simulate.errors import LedgerError, ListenError, SimulateError
+from kilocam.simulate.connection_history import ConnectionHistory
+from kilocam.simulate.errors import ListenError, SimulateError
 from kilocam.simulate.faults import FaultInterval, Faults, OfflineMode
 from kilocam.simulate.fleet import CameraGroup, FootageInput, SimulatedFleet
-from kilocam.simulate.ledger import Ledger, PacketDifference, SendingGap, ShownPicture
-from kilocam.simulate.packet_loop import PacketLoop
-from kilocam.simulate.run import (
-    PASSWORD_VARIABLE,
-    fleet_from_files,
-    run_simulator,
-    run_until_signal,
-    simulate,
-)
+from kilocam.simulate.ledger import Ledger
+from kilocam.simulate.run import PASSWORD_VARIABLE, run_simulator, run_until_signal, simulate
 from kilocam.simulate.server import Simulator
 from kilocam.simulate.transports import SimulatedTransports, SrtpMode
 
@@ -34,27 +21,17 @@ __all__ = [
     "PASSWORD_VARIABLE",
     "CameraGroup",
     "ConnectionHistory",
-    "ControlSocket",
     "FaultInterval",
     "Faults",
     "FootageInput",
     "Ledger",
-    "LedgerError",
     "ListenError",
     "OfflineMode",
-    "PacketDifference",
-    "PacketLoop",
-    "SendingGap",
-    "SentPacket",
-    "SentPosition",
-    "SentTrack",
-    "ShownPicture",
     "SimulateError",
     "SimulatedFleet",
     "SimulatedTransports",
     "Simulator",
     "SrtpMode",
-    "fleet_from_files",
     "run_simulator",
     "run_until_signal",
     "simulate",
