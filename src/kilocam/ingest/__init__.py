@@ -11,7 +11,7 @@ from kilocam.ingest.connect import CameraConnection, Dialler, PipelineHandle, Tc
 from kilocam.ingest.connection_manager import ConnectionManager
 from kilocam.ingest.errors import ConnectFailed
 from kilocam.ingest.gstreamer_source import connect_camera
-from kilocam.ingest.probe import TrackReport, advise_on_track, probe
+from kilocam.ingest.probe import TrackReport, advise_on_track
 from kilocam.ingest.transport.certificate_pins import CertificatePins
 from kilocam.ingest.transport.choice import TransportChoice
 
@@ -31,6 +31,5 @@ __all__ = [
     "advise_on_track",
     "connect",
     "connect_camera",
-    "probe",
     "scanner_name",
 ]

@@ -31,7 +31,6 @@ from kilocam.ingest.rtsp_session import reference_track
 from kilocam.ingest.transport.certificate_pins import CertificatePins
 from kilocam.rtsp import AccessUnit, AccessUnitReader, UnitKind
 
-_PLAY_S = 6.0
 _FIRST_S = 10.0
 """A camera may wait for its next key frame before it sends data."""
 _POLL_INTERVAL_US = 20_000
@@ -84,7 +83,7 @@ class _MemorySink:
         self.pieces: list[Piece] = []
 
     def open_session(self, session: CameraSession) -> None:
-        """Does nothing, as `probe` creates the only session itself."""
+        """Does nothing, as `_sample` creates the only session itself."""
 
     def append(self, piece: Piece) -> None:
         self.pieces.append(piece)
@@ -110,21 +109,6 @@ class _Limit:
         return 0
 
 
-async def probe(
-    url: str,
-    *,
-    seconds: float = _PLAY_S,
-    runner: PipelineRunner | None = None,
-    transport: Transport = "auto",
-) -> ProbeReport:
-    """Connect, play for `seconds` from the first packet on, and describe the tracks.
-
-    Raises:
-        ConnectFailed: the camera does not play; the text has the reason.
-    """
-    return (await play_camera(url, seconds, runner, transport)).report
-
-
 async def play_camera(
     url: str,
     seconds: float,
@@ -132,7 +116,13 @@ async def play_camera(
     transport: Transport = "auto",
     pins: CertificatePins | None = None,
 ) -> CameraSample:
-    """Like `probe`, with the received data; `pins` are for a camera that is recorded already."""
+    """Connect, play for `seconds` from the first packet on, and describe the tracks.
+
+    `pins` are for a camera that is recorded already.
+
+    Raises:
+        ConnectFailed: the camera does not play; the text has the reason.
+    """
     # Otherwise a probe is a first use: it accepts a self-signed certificate, but stores no pin.
     pins = pins or CertificatePins()
     connected = await open_camera(url, TcpDialler(), runner, transport=transport, pins=pins)

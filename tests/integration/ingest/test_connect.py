@@ -19,8 +19,8 @@ from kilocam.ingest import (
     ConnectionManager,
     TcpDialler,
     connect,
-    probe,
 )
+from kilocam.ingest.probe import play_camera
 from kilocam.ingest.connect import ADDRESS_S
 from kilocam.ingest.rtsp_session import MEDIA_SILENCE_US
 from kilocam.ingest.transport.dns import Address, DnsResolver
@@ -293,7 +293,7 @@ async def test_probe_time_begins_with_the_first_packet() -> None:
         return good(camera, n) if n > 60 else b""
 
     async with server(plays(hesitates)) as port:
-        report = await probe(f"rtsp://127.0.0.1:{port}/cam", seconds=0.5)
+        report = (await play_camera(f"rtsp://127.0.0.1:{port}/cam", 0.5, None)).report
     assert report.packets
 
 
@@ -313,7 +313,7 @@ async def test_cancelled_probe_disconnects() -> None:
         return b""
 
     async with server(watched) as port:
-        probing = asyncio.create_task(probe(f"rtsp://127.0.0.1:{port}/cam", seconds=30))
+        probing = asyncio.create_task(play_camera(f"rtsp://127.0.0.1:{port}/cam", 30, None))
         async with asyncio.timeout(20):
             await playing.wait()
         probing.cancel()

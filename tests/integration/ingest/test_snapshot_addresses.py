@@ -19,7 +19,7 @@ from kilocam.core import CameraKey, CameraSession, GapCause, PieceFlag, SystemCl
 from kilocam.ingest import CameraSpec, ConnectFailed, ConnectionManager, TcpDialler
 from kilocam.ingest.any_camera import open_camera, start_session
 from kilocam.ingest.media_clock import ArrivalClock
-from kilocam.ingest.probe import probe
+from kilocam.ingest.probe import play_camera
 from kilocam.ingest.snapshot_address import parse_snapshot_address
 from kilocam.ingest.transport.certificate_pins import CertificatePins
 from kilocam.playback import Playback
@@ -210,7 +210,7 @@ async def test_recorder_and_probe_take_a_snapshot_address() -> None:
     )
     async with SnapshotCamera("digest").serving() as camera, asyncio.timeout(60):
         url = camera.url("/a#fps=25")
-        (track,) = (await probe(url, seconds=0.05)).tracks
+        (track,) = (await play_camera(url, 0.05, None)).report.tracks
         manager.apply([CameraSpec(tenant=KEY.tenant, camera=KEY.camera, url=url)])
         running = asyncio.create_task(manager.run())
         while len(sink.pieces) < 4:

@@ -23,8 +23,8 @@ from kilocam.ingest import (
     TcpDialler,
     TransportChoice,
     connect,
-    probe,
 )
+from kilocam.ingest.probe import play_camera
 from kilocam.media import MediaFile, PatternSpec, pattern_media
 from kilocam.rtsp import RECEIVER_SSRC, Credentials, SessionRequest
 from kilocam.simulate import (
@@ -185,7 +185,7 @@ async def test_wrong_password_is_tried_with_one_transport() -> None:
 
 async def test_encrypted_camera_is_never_played_over_plain_udp() -> None:
     async with simulator("tcp", "udp", tls=True) as camera:
-        report = await probe(url_of(camera), seconds=0.1, transport="udp")
+        report = (await play_camera(url_of(camera), 0.1, None, "udp")).report
     assert report.transport == "tcp+tls"
     assert len(report.fingerprint) == 64
     assert len(camera.ledger.connections(0)) == 1

@@ -15,7 +15,8 @@ from kilocam.analysis.detection.detector import SsdliteDetector
 from kilocam.analysis.detection.pipeline import AnalysisTask, DetectionState, WindowAnalyser
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core import CameraKey, CameraSession, GopRef, Piece, SystemClock, Window
-from kilocam.ingest import CameraSpec, ConnectionManager, TcpDialler, probe
+from kilocam.ingest import CameraSpec, ConnectionManager, TcpDialler
+from kilocam.ingest.probe import play_camera
 from kilocam.record.gop_tracker import GopTracker
 from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
 
@@ -70,8 +71,8 @@ def _windows(session: CameraSession, pieces: list[Piece]) -> list[GopRef]:
 async def test_h265_camera_is_recorded_and_analysed(film: Path, detector: SsdliteDetector) -> None:
     async with Simulator(SimulatedFleet(groups=[CameraGroup(source=film, count=1)])) as simulator:
         url = simulator.url(0)
-        report, sink = await asyncio.gather(probe(url, seconds=3), _recorded(url, 5))
-    (track,) = report.tracks
+        sample, sink = await asyncio.gather(play_camera(url, 3, None), _recorded(url, 5))
+    (track,) = sample.report.tracks
     assert (track.codec, track.width, track.height) == ("h265", 640, 360)
     assert (round(track.fps), track.key_frame_s) == (10, 1.0)
     (session,) = sink.sessions
