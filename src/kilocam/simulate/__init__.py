@@ -13,7 +13,7 @@ from kilocam.simulate.errors import ListenError, SimulateError
 from kilocam.simulate.faults import FaultInterval, Faults, OfflineMode
 from kilocam.simulate.fleet import CameraGroup, FootageInput, SimulatedFleet
 from kilocam.simulate.ledger import Ledger
-from kilocam.simulate.run import PASSWORD_VARIABLE, run_simulator, run_until_signal, simulate
+from kilocam.simulate.run import PASSWORD_VARIABLE, run_simulator, run_until_signal
 from kilocam.simulate.server import Simulator
 from kilocam.simulate.transports import SimulatedTransports, SrtpMode
 
@@ -34,5 +34,4 @@ __all__ = [
     "SrtpMode",
     "run_simulator",
     "run_until_signal",
-    "simulate",
 ]

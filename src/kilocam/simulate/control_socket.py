@@ -17,38 +17,21 @@ all cameras.
 import asyncio
 import json
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any
 
 from kilocam.core.network.stream_server import StreamServer
 from kilocam.simulate.camera import SimulatorCamera
 from kilocam.simulate.errors import SimulateError
+from kilocam.simulate.server import Simulator
 
 _MAX_LINE = 4096
-
-
-class ControlledSimulator(Protocol):
-    """The controlled `Simulator`."""
-
-    @property
-    def cameras(self) -> list[SimulatorCamera]:
-        """All cameras, by number."""
-        ...
-
-    @property
-    def worst_late_s(self) -> float:
-        """Longest delay of a block that the simulator itself caused."""
-        ...
-
-    async def save(self, path: Path) -> None:
-        """Write the ledger."""
-        ...
 
 
 class ControlSocket:
     """Listens at `path` while entered; without a path it does nothing."""
 
     def __init__(
-        self, simulator: ControlledSimulator, path: Path | None, ledger: Path | None
+        self, simulator: Simulator, path: Path | None, ledger: Path | None
     ) -> None:
         self._simulator = simulator
         self._path = path

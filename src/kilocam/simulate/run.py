@@ -6,15 +6,11 @@ import os
 import signal
 from collections.abc import Callable, Coroutine, Sequence
 from contextlib import AsyncExitStack
-from dataclasses import replace
 from pathlib import Path
-
-import uvloop
 
 from kilocam.rtsp import Credentials
 from kilocam.simulate.control_socket import ControlSocket
 from kilocam.simulate.errors import SimulateError
-from kilocam.simulate.faults import Faults
 from kilocam.simulate.fleet import CameraGroup, FootageInput, SimulatedFleet
 from kilocam.simulate.onvif.fleet import OnvifOptions, serve_devices, with_sub_streams
 from kilocam.simulate.server import Simulator
@@ -86,54 +82,6 @@ async def run_simulator(
             simulator.ledger.save(ledger)
 
 
-def simulate(
-    files: Sequence[FootageInput],
-    *,
-    cameras: int | None = None,
-    host: str = "127.0.0.1",
-    port: int = 0,
-    user: str | None = None,
-    password: str | None = None,
-    cache: Path | None = None,
-    ledger: Path | None = None,
-    control: Path | None = None,
-    announce: Callable[[Simulator], None] = lambda _: None,
-    onvif: OnvifOptions | None = None,
-    transports: SimulatedTransports | None = None,
-    faults: Faults | None = None,
-) -> None:
-    """Play files as cameras until SIGINT or SIGTERM; the function behind `kilocam simulate`.
-
-    The files are assigned to the cameras in turn. Without files, all cameras show the numbered test
-    pattern. By default there is one camera per file. The password may come from
-    KILOCAM_SIMULATE_PASSWORD, so that process lists do not show it.
-
-    Raises:
-        ConfigError: a file cannot be read.
-        SimulateError: the arguments are invalid, or the port is not available.
-    """
-    fleet = fleet_from_files(files, max(len(files), 1) if cameras is None else cameras)
-    if faults is not None:
-        fleet = replace(fleet, groups=[replace(group, faults=faults) for group in fleet.groups])
-    credentials = _credentials(user, password or os.environ.get(PASSWORD_VARIABLE))
-    uvloop.run(
-        run_until_signal(
-            run_simulator(
-                fleet,
-                host=host,
-                port=port,
-                credentials=credentials,
-                cache=cache,
-                ledger=ledger,
-                control=control,
-                announce=announce,
-                onvif=onvif,
-                transports=transports,
-            )
-        )
-    )
-
-
 def fleet_from_files(files: Sequence[FootageInput], cameras: int) -> SimulatedFleet:
     """Create cameras that play the files in turn, or the test pattern without files."""
     if not files:
@@ -143,7 +91,15 @@ def fleet_from_files(files: Sequence[FootageInput], cameras: int) -> SimulatedFl
     )
 
 
-def _credentials(user: str | None, password: str | None) -> Credentials | None:
+def read_credentials(user: str | None, password: str | None) -> Credentials | None:
+    """The login that clients must use; None without one.
+
+    The password may come from KILOCAM_SIMULATE_PASSWORD, so that process lists do not show it.
+
+    Raises:
+        SimulateError: only one of user and password is given.
+    """
+    password = password or os.environ.get(PASSWORD_VARIABLE)
     if user is None and password is None:
         return None
     if user is None or password is None:

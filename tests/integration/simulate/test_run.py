@@ -7,26 +7,15 @@ import socket
 import subprocess
 import sys
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
 
 from kilocam.media import PatternSpec, pattern_media
-from kilocam.simulate import Ledger, SimulateError, simulate
+from kilocam.simulate import Ledger, SimulateError
+from kilocam.simulate.run import read_credentials
 
-PROGRAM = """
-import sys
-from pathlib import Path
-from kilocam.simulate import simulate
-
-def announce(simulator):
-    print(simulator.port, flush=True)
-
-folder = Path(sys.argv[1])
-simulate(
-    [folder / "street.mp4"], cameras=2, user="operator", ledger=folder / "ledger.jsonl",
-    control=folder / "control", announce=announce,
-)
-"""
+OPTIONS = "--cameras 2 --port 0 --user operator --ledger ledger.jsonl --control control"
 
 
 @pytest.fixture
@@ -48,14 +37,15 @@ def order(path: Path, text: str) -> object:
 def test_simulator_plays_until_a_signal_and_writes_its_ledger(folder: Path) -> None:
     environment = os.environ | {"KILOCAM_SIMULATE_PASSWORD": "secret"}
     with subprocess.Popen(
-        [sys.executable, "-c", PROGRAM, str(folder)],
+        [sys.executable, "-m", "kilocam", "simulate", "street.mp4", *OPTIONS.split()],
+        cwd=folder,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         text=True,
         env=environment,
     ) as process:
         assert process.stdout is not None
-        port = int(process.stdout.readline())
+        port = urlsplit(json.loads(process.stdout.readline())["ready"]).port
         url = f"rtsp://operator:secret@127.0.0.1:{port}/cam/1"
         command = ["ffmpeg", "-v", "error", "-rtsp_transport", "tcp", "-i", url, "-t", "1"]
         player = subprocess.run(
@@ -81,4 +71,4 @@ def test_user_without_password_is_refused(
 ) -> None:
     monkeypatch.delenv("KILOCAM_SIMULATE_PASSWORD", raising=False)
     with pytest.raises(SimulateError, match="--user" if user is None else "--password"):
-        simulate([], user=user, password=password)
+        read_credentials(user, password)

@@ -1,16 +1,18 @@
 """`kilocam simulate`: runs simulated cameras that play files."""
 
 import json
+from dataclasses import replace
 from pathlib import Path
 
 import click
+import uvloop
 
 from kilocam.media import open_media
-from kilocam.simulate import PASSWORD_VARIABLE, Simulator
-from kilocam.simulate import simulate as run
+from kilocam.simulate import PASSWORD_VARIABLE, Simulator, run_simulator, run_until_signal
 from kilocam.simulate.faults import Faults
 from kilocam.simulate.onvif.fleet import OnvifOptions
 from kilocam.simulate.packetiser import as_latm
+from kilocam.simulate.run import fleet_from_files, read_credentials
 from kilocam.simulate.transports import TRANSPORT_NAMES, SimulatedTransports, SrtpMode
 from kilocam.supervisor.open_file_limit import raise_file_limit
 
@@ -109,13 +111,14 @@ def simulate(
 
     raise_file_limit((cameras or 1) + 100)
     media = [open_media(file, unchanged=True) for file in files if unchanged or latm]
-    run(
-        [as_latm(each) if latm else each for each in media] or files,
-        cameras=cameras,
+    sources = [as_latm(each) if latm else each for each in media] or files
+    fleet = fleet_from_files(sources, cameras or max(len(files), 1))
+    faults = Faults(lose=lose, reorder=reorder)
+    work = run_simulator(
+        replace(fleet, groups=[replace(group, faults=faults) for group in fleet.groups]),
         host=host,
         port=port,
-        user=user,
-        password=password,
+        credentials=read_credentials(user, password),
         ledger=ledger,
         control=control,
         announce=announce,
@@ -126,5 +129,5 @@ def simulate(
             certificate=certificate,
             srtp=SrtpMode(srtp) if srtp else None,
         ),
-        faults=Faults(lose=lose, reorder=reorder),
     )
+    uvloop.run(run_until_signal(work))
