@@ -23,12 +23,7 @@ from kilocam.bitstream.h264_nal import (
 )
 from kilocam.bitstream.h264_player_sps import player_sps
 from kilocam.bitstream.h264_pps import H264Pps, parse_h264_pps
-from kilocam.bitstream.h264_slice import (
-    H264SliceHeader,
-    H264SliceKind,
-    h264_slice_kind,
-    parse_h264_slice,
-)
+from kilocam.bitstream.h264_slice import H264SliceKind, h264_slice_kind, h264_slice_qp
 from kilocam.bitstream.h264_sps import H264Sps, H264Vui, parse_h264_sps
 from kilocam.bitstream.h265_nal import (
     H265NalKind,
@@ -64,7 +59,6 @@ __all__ = [
     "H264NalKind",
     "H264Pps",
     "H264QpReader",
-    "H264SliceHeader",
     "H264SliceKind",
     "H264Sps",
     "H264Vui",
@@ -81,6 +75,7 @@ __all__ = [
     "escape",
     "h264_nal_kind",
     "h264_slice_kind",
+    "h264_slice_qp",
     "h265_nal_kind",
     "h265_reorder_frames",
     "is_first_slice",
@@ -102,7 +97,6 @@ __all__ = [
     "parse_audio_config",
     "parse_avc_config",
     "parse_h264_pps",
-    "parse_h264_slice",
     "parse_h264_sps",
     "parse_h265_config",
     "parse_h265_pps",

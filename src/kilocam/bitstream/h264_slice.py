@@ -1,6 +1,5 @@
 """H.264 slice headers up to the quantiser (section 7.3.3)."""
 
-from dataclasses import dataclass
 from enum import IntEnum
 
 from kilocam.bitstream.bit_reader import BitReader
@@ -28,27 +27,8 @@ _INTRA = (H264SliceKind.I, H264SliceKind.SI)
 _WITH_HEADER = (H264NalKind.SLICE, H264NalKind.PARTITION_A, H264NalKind.IDR)
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class H264SliceHeader:
-    """A slice header."""
-
-    nal_kind: int
-    ref_idc: int
-    first_mb: int
-    kind: H264SliceKind
-    pps_id: int
-    frame_num: int
-    field: bool
-    bottom: bool
-    idr_pic_id: int
-    poc_lsb: int
-    delta_poc_bottom: int
-    delta_poc: tuple[int, int]
-    qp: int
-
-
-def parse_h264_slice(nal: bytes, sps: H264Sps, pps: H264Pps) -> H264SliceHeader:
-    """Parse a slice header; the first bytes are enough (about 40 without weights).
+def h264_slice_qp(nal: bytes, sps: H264Sps, pps: H264Pps) -> int:
+    """The quantiser of a slice; the first bytes are enough (about 40 without weights).
 
     Raises:
         BitstreamError: it is not a slice, is truncated, refers to another PPS, or has a value out
@@ -58,16 +38,19 @@ def parse_h264_slice(nal: bytes, sps: H264Sps, pps: H264Pps) -> H264SliceHeader:
         raise BitstreamError("not a slice of the primary coded picture")
     nal_kind, ref_idc = h264_nal_kind(nal), nal[0] >> 5 & 3
     bits = BitReader(unescape(nal[1:_MAX_BYTES]))
-    first_mb, kind, pps_id = bits.ue(), H264SliceKind(bits.ue() % 5), bits.ue()
+    bits.ue()  # first_mb_in_slice
+    kind, pps_id = H264SliceKind(bits.ue() % 5), bits.ue()
     if pps_id != pps.id:
         raise BitstreamError(f"the slice refers to picture parameter set {pps_id}, not {pps.id}")
     if sps.separate_planes:
         bits.u(2)
-    frame_num = bits.u(sps.frame_num_bits)
+    bits.u(sps.frame_num_bits)
     field = not sps.frame_mbs_only and bits.flag()
-    bottom = field and bits.flag()
-    idr_pic_id = bits.ue() if nal_kind == H264NalKind.IDR else 0
-    poc_lsb, delta_bottom, delta = _order(bits, sps, pps, field=field)
+    if field:
+        bits.u(1)  # bottom_field_flag
+    if nal_kind == H264NalKind.IDR:
+        bits.ue()  # idr_pic_id
+    _skip_order(bits, sps, pps, field=field)
     if pps.redundant_pictures:
         bits.ue()
     _references(bits, sps, pps, kind, field=field)
@@ -75,21 +58,7 @@ def parse_h264_slice(nal: bytes, sps: H264Sps, pps: H264Pps) -> H264SliceHeader:
         _skip_marking(bits, idr=nal_kind == H264NalKind.IDR)
     if pps.cabac and kind not in _INTRA:
         bits.ue()  # cabac_init_idc
-    return H264SliceHeader(
-        nal_kind=nal_kind,
-        ref_idc=ref_idc,
-        first_mb=first_mb,
-        kind=kind,
-        pps_id=pps_id,
-        frame_num=frame_num,
-        field=field,
-        bottom=bottom,
-        idr_pic_id=idr_pic_id,
-        poc_lsb=poc_lsb,
-        delta_poc_bottom=delta_bottom,
-        delta_poc=delta,
-        qp=pps.init_qp + bits.se(),
-    )
+    return pps.init_qp + bits.se()
 
 
 def h264_slice_kind(nal: bytes) -> H264SliceKind:
@@ -105,17 +74,15 @@ def h264_slice_kind(nal: bytes) -> H264SliceKind:
     return H264SliceKind(bits.ue() % 5)
 
 
-def _order(
-    bits: BitReader, sps: H264Sps, pps: H264Pps, *, field: bool
-) -> tuple[int, int, tuple[int, int]]:
-    both = pps.bottom_field_order and not field
+def _skip_order(bits: BitReader, sps: H264Sps, pps: H264Pps, *, field: bool) -> None:
     if sps.poc_type == 0:
-        lsb = bits.u(sps.poc_lsb_bits)
-        return lsb, bits.se() if both else 0, (0, 0)
-    if sps.poc_type == 1 and not sps.delta_pic_order_always_zero:
-        first = bits.se()
-        return 0, 0, (first, bits.se() if both else 0)
-    return 0, 0, (0, 0)
+        bits.u(sps.poc_lsb_bits)
+    elif sps.poc_type == 1 and not sps.delta_pic_order_always_zero:
+        bits.se()  # delta_pic_order_cnt[0]
+    else:
+        return
+    if pps.bottom_field_order and not field:
+        bits.se()  # delta_pic_order_cnt_bottom, or delta_pic_order_cnt[1]
 
 
 def _references(

@@ -55,9 +55,6 @@ class H264Sps:
     poc_type: int
     poc_lsb_bits: int
     delta_pic_order_always_zero: bool
-    offset_for_non_ref_pic: int
-    offset_for_top_to_bottom: int
-    offsets_for_ref_frame: tuple[int, ...]
     max_ref_frames: int
     frame_mbs_only: bool
     width_mbs: int
@@ -136,7 +133,7 @@ def read_up_to_vui(bits: BitReader) -> H264Sps:
     sps_id = _check_limit("seq_parameter_set_id", bits.ue(), 31)
     chroma_format, separate, depth, chroma_depth = _chroma(bits, profile)
     frame_num_bits = _check_limit("log2_max_frame_num_minus4", bits.ue(), 12) + 4
-    order = _order(bits)
+    poc_type, poc_lsb_bits, always_zero = _order(bits)
     max_ref_frames = _check_limit("max_num_ref_frames", bits.ue(), 32)
     bits.u(1)  # gaps_in_frame_num_value_allowed_flag
     width_mbs = _check_limit("pic_width_in_mbs_minus1", bits.ue(), _MAX_MACROBLOCKS) + 1
@@ -160,12 +157,9 @@ def read_up_to_vui(bits: BitReader) -> H264Sps:
         bit_depth=depth,
         chroma_bit_depth=chroma_depth,
         frame_num_bits=frame_num_bits,
-        poc_type=order[0],
-        poc_lsb_bits=order[1],
-        delta_pic_order_always_zero=order[2],
-        offset_for_non_ref_pic=order[3],
-        offset_for_top_to_bottom=order[4],
-        offsets_for_ref_frame=order[5],
+        poc_type=poc_type,
+        poc_lsb_bits=poc_lsb_bits,
+        delta_pic_order_always_zero=always_zero,
         max_ref_frames=max_ref_frames,
         frame_mbs_only=frame_mbs_only,
         width_mbs=width_mbs,
@@ -210,16 +204,19 @@ def _skip_scaling_lists(bits: BitReader, lists: int) -> None:
             last = scale
 
 
-def _order(bits: BitReader) -> tuple[int, int, bool, int, int, tuple[int, ...]]:
+def _order(bits: BitReader) -> tuple[int, int, bool]:
     poc_type = _check_limit("pic_order_cnt_type", bits.ue(), 2)
     if poc_type == 0:
         lsb_bits = _check_limit("log2_max_pic_order_cnt_lsb_minus4", bits.ue(), 12) + 4
-        return poc_type, lsb_bits, False, 0, 0, ()
+        return poc_type, lsb_bits, False
     if poc_type == 2:
-        return poc_type, 0, False, 0, 0, ()
-    always_zero, non_ref, top_to_bottom = bits.flag(), bits.se(), bits.se()
-    cycle = _check_limit("num_ref_frames_in_pic_order_cnt_cycle", bits.ue(), 255)
-    return poc_type, 0, always_zero, non_ref, top_to_bottom, tuple(bits.se() for _ in range(cycle))
+        return poc_type, 0, False
+    always_zero = bits.flag()
+    bits.se()  # offset_for_non_ref_pic
+    bits.se()  # offset_for_top_to_bottom_field
+    for _ in range(_check_limit("num_ref_frames_in_pic_order_cnt_cycle", bits.ue(), 255)):
+        bits.se()
+    return poc_type, 0, always_zero
 
 
 def _cropping(

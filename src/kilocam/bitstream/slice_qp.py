@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from kilocam.bitstream.errors import BitstreamError
 from kilocam.bitstream.h264_pps import parse_h264_pps
-from kilocam.bitstream.h264_slice import parse_h264_slice
+from kilocam.bitstream.h264_slice import h264_slice_qp
 from kilocam.bitstream.h264_sps import parse_h264_sps
 from kilocam.bitstream.h265_pps import parse_h265_pps
 from kilocam.bitstream.h265_slice import parse_h265_slice
@@ -169,7 +169,7 @@ class H264QpReader:
         if self._sps is None or self._pps is None:
             return None
         try:
-            return parse_h264_slice(head, self._sps, self._pps).qp
+            return h264_slice_qp(head, self._sps, self._pps)
         except BitstreamError:
             return None
 

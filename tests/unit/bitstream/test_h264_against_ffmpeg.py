@@ -7,13 +7,14 @@ import pytest
 from kilocam.bitstream import (
     H264NalKind,
     H264QpReader,
-    H264SliceHeader,
+    H264SliceKind,
     h264_nal_kind,
+    h264_slice_kind,
+    h264_slice_qp,
     is_idr,
     is_key,
     is_picture,
     parse_h264_pps,
-    parse_h264_slice,
     parse_h264_sps,
     split_annex_b,
 )
@@ -52,10 +53,10 @@ def _sets(packets: list[Packet]) -> tuple[bytes, bytes]:
     return sps, next(nal for nal in nals if h264_nal_kind(nal) == H264NalKind.PPS)
 
 
-def _headers(packets: list[Packet]) -> list[H264SliceHeader]:
+def _headers(packets: list[Packet]) -> list[tuple[H264SliceKind, int]]:
     sps, pps = parse_h264_sps(_sets(packets)[0]), parse_h264_pps(_sets(packets)[1])
     slices = (nal for p in packets for nal in split_annex_b(p[3]) if is_picture(h264_nal_kind(nal)))
-    return [parse_h264_slice(nal, sps, pps) for nal in slices]
+    return [(h264_slice_kind(nal), h264_slice_qp(nal, sps, pps)) for nal in slices]
 
 
 def _traced(trace: Trace, packets: list[Packet], name: str) -> list[dict[str, int]]:
@@ -103,22 +104,15 @@ def test_slice_headers_match_ffmpeg(stream: list[Packet], trace: Trace) -> None:
     traced = _traced(trace, stream, "Slice Header")
     headers = _headers(stream)
     assert len(headers) == len(traced)
-    for header, fields in zip(headers, traced, strict=True):
-        assert header.nal_kind == fields["nal_unit_type"]
-        assert header.ref_idc == fields["nal_ref_idc"]
-        assert header.first_mb == fields["first_mb_in_slice"]
-        assert header.kind == fields["slice_type"] % 5
-        assert header.frame_num == fields["frame_num"]
-        assert header.idr_pic_id == fields.get("idr_pic_id", 0)
-        assert header.poc_lsb == fields.get("pic_order_cnt_lsb", 0)
-        assert header.delta_poc_bottom == fields.get("delta_pic_order_cnt_bottom", 0)
-        assert header.qp == init_qp + fields["slice_qp_delta"]
+    for (kind, qp), fields in zip(headers, traced, strict=True):
+        assert kind == fields["slice_type"] % 5
+        assert qp == init_qp + fields["slice_qp_delta"]
 
 
 def test_quantiser_is_read_from_the_first_64_bytes(stream: list[Packet]) -> None:
     reader = H264QpReader(*_sets(stream))
     slices = [nal for p in stream for nal in split_annex_b(p[3]) if is_picture(h264_nal_kind(nal))]
-    assert [reader.qp(nal[:64]) for nal in slices] == [h.qp for h in _headers(stream)]
+    assert [reader.qp(nal[:64]) for nal in slices] == [qp for _, qp in _headers(stream)]
 
 
 def test_key_frames_match_the_encoder(stream: list[Packet]) -> None:
@@ -147,7 +141,7 @@ def test_constant_quantiser_is_read(encode: Encode) -> None:
     packets = encode(
         frames=24, **{"x264-params": "qp=30:bframes=2:b-adapt=0:b-pyramid=none:keyint=12:weightp=0"}
     )
-    found = {(header.kind.name, header.qp) for header in _headers(packets)}
+    found = {(kind.name, qp) for kind, qp in _headers(packets)}
     assert found == {("I", 27), ("P", 30), ("B", 32)}
 
 

@@ -14,14 +14,13 @@ from kilocam.bitstream import (
     H264Vui,
     escape,
     h264_slice_kind,
-    parse_h264_slice,
+    h264_slice_qp,
 )
 
 SPS = H264Sps(
     profile=77, constraints=0, level=40, id=0, chroma_format=1, separate_planes=False,
     bit_depth=8, chroma_bit_depth=8, frame_num_bits=4, poc_type=0, poc_lsb_bits=4,
-    delta_pic_order_always_zero=False, offset_for_non_ref_pic=0, offset_for_top_to_bottom=0,
-    offsets_for_ref_frame=(), max_ref_frames=4, frame_mbs_only=True, width_mbs=20,
+    delta_pic_order_always_zero=False, max_ref_frames=4, frame_mbs_only=True, width_mbs=20,
     height_map_units=15, width=320, height=240, vui=H264Vui(),
 )  # fmt: skip
 PPS = H264Pps(
@@ -46,21 +45,37 @@ def _nal(*fields: tuple[str, int], header: int = 0x41) -> bytes:
 def test_field_pictures_are_recognised() -> None:
     nal = _nal(("ue", 0), ("ue", 2), ("ue", 0), ("4", 3), ("2", 0b11), ("4", 6), ("1", 0),
                ("se", 4))  # fmt: skip
-    header = parse_h264_slice(nal, replace(SPS, frame_mbs_only=False), PPS)
-    assert (header.field, header.bottom, header.poc_lsb, header.qp) == (True, True, 6, 30)
+    assert h264_slice_qp(nal, replace(SPS, frame_mbs_only=False), PPS) == 30
+
+
+@pytest.mark.parametrize(
+    ("poc_type", "always_zero", "order"),
+    [
+        (0, False, [("4", 6), ("se", -5)]),
+        (1, False, [("se", 7), ("se", -5)]),
+        (1, True, []),
+        (2, False, []),
+    ],
+)
+def test_picture_order_is_skipped(
+    poc_type: int, always_zero: bool, order: list[tuple[str, int]]
+) -> None:
+    nal = _nal(("ue", 0), ("ue", 2), ("ue", 0), ("4", 3), *order, ("1", 0), ("se", 9))
+    sps = replace(SPS, poc_type=poc_type, delta_pic_order_always_zero=always_zero)
+    assert h264_slice_qp(nal, sps, replace(PPS, bottom_field_order=True)) == 35
 
 
 def test_reference_marking_is_skipped() -> None:
     nal = _nal(("ue", 0), ("ue", 2), ("ue", 0), ("4", 3), ("4", 6), ("1", 1), ("ue", 1), ("ue", 0),
                ("ue", 3), ("ue", 0), ("ue", 0), ("ue", 5), ("ue", 0), ("se", -3))  # fmt: skip
-    assert parse_h264_slice(nal, SPS, PPS).qp == 23
+    assert h264_slice_qp(nal, SPS, PPS) == 23
 
 
 def test_redundant_pictures_and_colour_planes_are_skipped() -> None:
     nal = _nal(("ue", 0), ("ue", 2), ("ue", 0), ("2", 2), ("4", 3), ("4", 6), ("ue", 1), ("1", 0),
                ("se", -3))  # fmt: skip
     sps = replace(SPS, separate_planes=True, chroma_format=3)
-    assert parse_h264_slice(nal, sps, replace(PPS, redundant_pictures=True)).qp == 23
+    assert h264_slice_qp(nal, sps, replace(PPS, redundant_pictures=True)) == 23
 
 
 def test_explicit_weights_are_skipped() -> None:
@@ -68,13 +83,13 @@ def test_explicit_weights_are_skipped() -> None:
     nal = _nal(("ue", 0), ("ue", 1), ("ue", 0), ("4", 3), ("4", 6), ("1", 1), ("1", 0), ("2", 0),
                ("ue", 5), ("ue", 5), *weights, *weights, ("ue", 0), ("se", 9),
                header=0x01)  # fmt: skip
-    assert parse_h264_slice(nal, SPS, replace(PPS, weighted_bipred=1)).qp == 35
+    assert h264_slice_qp(nal, SPS, replace(PPS, weighted_bipred=1)) == 35
 
 
 def test_slice_of_another_parameter_set_is_an_error() -> None:
     nal = _nal(("ue", 0), ("ue", 2), ("ue", 4), ("4", 3), ("4", 6), ("1", 0), ("se", 4))
     with pytest.raises(BitstreamError, match="parameter set 4"):
-        parse_h264_slice(nal, SPS, PPS)
+        h264_slice_qp(nal, SPS, PPS)
 
 
 def test_slice_kind_needs_no_parameter_sets() -> None:

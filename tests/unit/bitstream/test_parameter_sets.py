@@ -72,8 +72,13 @@ def test_cropping_of_the_whole_picture_is_an_error() -> None:
 
 def test_picture_order_by_cycle_is_parsed() -> None:
     sps = parse_h264_sps(_plain(_sps(poc_type=1)))
-    assert (sps.offset_for_non_ref_pic, sps.offset_for_top_to_bottom) == (-2, 1)
-    assert sps.offsets_for_ref_frame == (4, 6)
+    plain = parse_h264_sps(_plain(_sps()))
+    assert sps.poc_type == 1
+    assert (sps.max_ref_frames, sps.width, sps.height) == (
+        plain.max_ref_frames,
+        plain.width,
+        plain.height,
+    )
 
 
 def test_bytes_after_a_parameter_set_are_ignored() -> None:
