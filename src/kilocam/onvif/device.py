@@ -66,7 +66,6 @@ class DeviceInformation:
     model: str
     firmware: str
     serial_number: str
-    hardware_id: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -182,7 +181,6 @@ class OnvifDevice:
             model=read_text(response, "Model"),
             firmware=read_text(response, "FirmwareVersion"),
             serial_number=read_text(response, "SerialNumber"),
-            hardware_id=read_text(response, "HardwareId"),
         )
 
     async def call(self, service: str, operation: str, /, **arguments: object) -> Any:
