@@ -13,6 +13,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from kilocam.core import CameraKey, KilocamError
+from kilocam.core.background import cancel_tasks
 from kilocam.media import UNALTERED_VIEW, MediaError, ViewOptions
 from kilocam.playback.errors import Busy, NoSuchSession, NotPlayable, OfferRefused, PlaybackError
 from kilocam.playback.live_broadcaster import LiveBroadcaster
@@ -91,10 +92,7 @@ class WebRtcSessions:
 
     async def close(self) -> None:
         """End all sessions."""
-        sessions = list(self._sessions.values())
-        for session in sessions:
-            session.cancel()
-        await asyncio.gather(*sessions, return_exceptions=True)
+        await cancel_tasks(list(self._sessions.values()))
 
     async def _serve(
         self,

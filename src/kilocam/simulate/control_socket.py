@@ -30,9 +30,7 @@ _MAX_LINE = 4096
 class ControlSocket:
     """Listens at `path` while entered; without a path it does nothing."""
 
-    def __init__(
-        self, simulator: Simulator, path: Path | None, ledger: Path | None
-    ) -> None:
+    def __init__(self, simulator: Simulator, path: Path | None, ledger: Path | None) -> None:
         self._simulator = simulator
         self._path = path
         self._ledger = ledger

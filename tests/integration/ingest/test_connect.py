@@ -20,8 +20,8 @@ from kilocam.ingest import (
     TcpDialler,
     connect,
 )
-from kilocam.ingest.probe import play_camera
 from kilocam.ingest.connect import ADDRESS_S
+from kilocam.ingest.probe import play_camera
 from kilocam.ingest.rtsp_session import MEDIA_SILENCE_US
 from kilocam.ingest.transport.dns import Address, DnsResolver
 from kilocam.rtsp import frame

@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from kilocam.core import CameraKey, now_us
+from kilocam.core.background import cancel_tasks
 from kilocam.core.network.stream_server import StreamServer
 from kilocam.footage_server import protocol
 from kilocam.footage_server.camera_follower import FollowPieces
@@ -195,9 +196,7 @@ class MachineServer:
         try:
             await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
         finally:
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            await cancel_tasks(tasks)
 
     async def _relay(self, writer: asyncio.StreamWriter, key: CameraKey) -> None:
         packer = protocol.LivePacker()
