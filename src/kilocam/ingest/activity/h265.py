@@ -1,6 +1,6 @@
 """Recognises key frames of H.265 and measures activity, from packet headers only.
 
-`h264_activity.py` explains the method. RFC 7798 section 4.4 defines the packets.
+`h264.py` explains the method. RFC 7798 section 4.4 defines the packets.
 """
 
 from collections.abc import Iterable
