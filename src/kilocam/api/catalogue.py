@@ -16,7 +16,7 @@ from collections.abc import (
 )
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
-from typing import Annotated, Generic, TypeVar
+from typing import Annotated, Any, Generic, Required, TypedDict, TypeVar, Unpack, get_type_hints
 
 from pydantic import BaseModel, Field
 from pydantic.fields import FieldInfo
@@ -346,3 +346,62 @@ class Catalogue:
 
     def __iter__(self) -> Iterator[Operation[BaseModel, object]]:
         return iter(self._operations.values())
+
+
+class _Declaration(TypedDict, total=False):
+    """Fields of an `Operation`. `Any` is the method's object or result, unknown to a decorator."""
+
+    name: Required[str]
+    summary: Required[str]
+    method: Required[str]
+    path: Required[str]
+    needs: Required[Role]
+    reach: Reach
+    takes: type[BaseModel]
+    gives: type
+    status: int
+    media_type: str
+    in_system: bool
+    tool: bool
+    writes: bool
+    repeats: bool
+    in_header: tuple[str, ...]
+    accepts: tuple[str, ...]
+    body_bytes: int
+    location: Callable[[Any], str]
+    subject: Callable[[Any], str]
+    stream: Callable[[Any], Callable[..., AsyncGenerator[tuple[str, str], None]]]
+    begin: Callable[[Any], Callable[..., Awaitable[BaseModel]] | None]
+    gives_status: type[BaseModel]
+
+
+_Method = TypeVar("_Method", bound=Callable[[Any, Caller, Any], Awaitable[object]])
+
+
+def operation(**fields: Unpack[_Declaration]) -> Callable[[_Method], _Method]:
+    """Declare a method of an `OperationSet` as the `call` of an `Operation`.
+
+    `takes` and `gives` default to the method's types. `begin` and `stream` get the method's object,
+    and return the function.
+    """
+
+    def declare(method: _Method) -> _Method:
+        vars(method).setdefault("declarations", []).insert(0, fields)
+        return method
+
+    return declare
+
+
+class OperationSet:
+    """Operations of one subject. Routes and clients have them in the order of their methods."""
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add the declared operations to the catalogue."""
+        for kind in reversed(type(self).__mro__):
+            for name, method in vars(kind).items():
+                for declared in getattr(method, "declarations", ()):
+                    _caller, takes, gives = get_type_hints(method).values()
+                    fields = {"takes": takes, "gives": gives, **declared}
+                    for each in declared.keys() & {"begin", "stream"}:
+                        fields[each] = declared[each](self)
+                    catalogue.add(Operation(call=getattr(self, name), **fields))

@@ -5,7 +5,7 @@ from typing import Annotated, Any
 from pydantic import Field
 
 from kilocam.accounts import Credentials, Passkeys, User, UserDirectory
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
 from kilocam.api.operations.accounts.users import UserOut, user_out
 from kilocam.api.problems import Problem
 from kilocam.api.rate_limit import GuessLimit
@@ -66,7 +66,7 @@ class OnePasskey(ApiModel):
     id: str
 
 
-class AccountOperations:
+class AccountOperations(OperationSet):
     """The operations on the caller's own account."""
 
     def __init__(
@@ -81,60 +81,38 @@ class AccountOperations:
         self._passkeys = passkeys
         self._guesses = guesses
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="get_account", summary="Get your own user.",
-            method="GET", path="/v1/account", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=Nothing, gives=UserOut, call=self.get,
-        ))  # fmt: skip
-        add(Operation(
-            name="change_password", summary="Change your password; all your sessions end.",
-            method="PUT", path="/v1/account/password", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=ChangePassword, gives=Nothing, call=self.change_password, status=204,
-        ))  # fmt: skip
-        add(Operation(
-            name="propose_code_key", summary="Get a new key for one-time codes.",
-            method="POST", path="/v1/account/codes", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=Nothing, gives=CodeKeyOut, call=self.propose_code_key,
-        ))  # fmt: skip
-        add(Operation(
-            name="set_code_key", summary="Turn one-time codes on or off.",
-            method="PUT", path="/v1/account/codes", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=SetCodeKey, gives=UserOut, call=self.set_code_key,
-        ))  # fmt: skip
-        add(Operation(
-            name="prepare_passkey", summary="Get the user handle for your passkeys.",
-            method="POST", path="/v1/account/passkey-handle", needs=Role.VIEWER,
-            takes=Nothing, gives=PasskeyHandleOut, call=self.prepare_passkey, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-        add(Operation(
-            name="add_passkey", summary="Add a passkey.",
-            method="POST", path="/v1/account/passkeys", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=AddPasskey, gives=UserOut, call=self.add_passkey, status=201,
-        ))  # fmt: skip
-        add(Operation(
-            name="remove_passkey", summary="Remove a passkey.",
-            method="DELETE", path="/v1/account/passkeys/{id}", needs=Role.VIEWER,
-            takes=OnePasskey, gives=UserOut, call=self.remove_passkey, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-
+    @operation(
+        name="get_account", summary="Get your own user.",
+        method="GET", path="/v1/account", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def get(self, caller: Caller, _given: Nothing) -> UserOut:
         """The caller's user."""
         return user_out(self._user(caller))
 
+    @operation(
+        name="change_password", summary="Change your password; all your sessions end.",
+        method="PUT", path="/v1/account/password", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        status=204,
+    )  # fmt: skip
     async def change_password(self, caller: Caller, given: ChangePassword) -> Nothing:
         """Set a new password."""
         id_ = await self._confirm(caller, given)
         await self._credentials.set_password(caller.tenant, id_, given.password)
         return Nothing()
 
+    @operation(
+        name="propose_code_key", summary="Get a new key for one-time codes.",
+        method="POST", path="/v1/account/codes", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def propose_code_key(self, caller: Caller, _given: Nothing) -> CodeKeyOut:
         """A key, which has no effect before `set_code_key`."""
         key, uri = self._credentials.propose_code_key(self._user(caller))
         return CodeKeyOut(key=key, uri=uri)
 
+    @operation(
+        name="set_code_key", summary="Turn one-time codes on or off.",
+        method="PUT", path="/v1/account/codes", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def set_code_key(self, caller: Caller, given: SetCodeKey) -> UserOut:
         """Store or remove the key."""
         id_ = await self._confirm(caller, given)
@@ -142,11 +120,20 @@ class AccountOperations:
             await self._credentials.set_code_key(caller.tenant, id_, given.key, given.code)
         )
 
+    @operation(
+        name="prepare_passkey", summary="Get the user handle for your passkeys.",
+        method="POST", path="/v1/account/passkey-handle", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def prepare_passkey(self, caller: Caller, _given: Nothing) -> PasskeyHandleOut:
         """The handle, which is made at the first call."""
         handle = await self._passkeys.user_handle(caller.tenant, self._user(caller).id)
         return PasskeyHandleOut(user_handle=handle)
 
+    @operation(
+        name="add_passkey", summary="Add a passkey.",
+        method="POST", path="/v1/account/passkeys", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        status=201,
+    )  # fmt: skip
     async def add_passkey(self, caller: Caller, given: AddPasskey) -> UserOut:
         """Store a passkey."""
         id_ = await self._confirm(caller, given)
@@ -156,6 +143,10 @@ class AccountOperations:
             )
         )
 
+    @operation(
+        name="remove_passkey", summary="Remove a passkey.",
+        method="DELETE", path="/v1/account/passkeys/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def remove_passkey(self, caller: Caller, given: OnePasskey) -> UserOut:
         """Remove a passkey."""
 

@@ -5,7 +5,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import BinaryAnswer, Caller, Nothing, OperationSet, Reach, operation
 from kilocam.api.https.certificates import PEM, format_fingerprint
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.problems import Problem
@@ -39,32 +39,17 @@ class HttpsOut(ApiModel):
     is_in_settings: Annotated[bool, Field(description="Only `http.tls_listen` changes it.")]
 
 
-class HttpsOperations:
+class HttpsOperations(OperationSet):
     """The operations. Among several machines, only each one's settings file opens its port."""
 
     def __init__(self, listener: HttpsListener, *, is_shared: bool) -> None:
         self._listener = listener
         self._is_in_settings = is_shared or listener.settings.tls_listen is not None
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="get_https", summary="Get the address at which phones reach the web UI.",
-            method="GET", path="/v1/https", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=Nothing, gives=HttpsOut, call=self.get,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="set_https", summary="Open or close the HTTPS port; it applies at once.",
-            method="PUT", path="/v1/https", needs=Role.ADMIN,
-            takes=SetHttps, gives=HttpsOut, call=self.put,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="get_certificate", summary="Get the self-signed certificate for a device.",
-            method="GET", path="/v1/https/kilocam.crt", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=Nothing, gives=BinaryAnswer, call=self.certificate,
-            media_type="application/x-x509-ca-cert",
-        ))  # fmt: skip
-
+    @operation(
+        name="get_https", summary="Get the address at which phones reach the web UI.",
+        method="GET", path="/v1/https", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def get(self, caller: Caller, _given: Nothing) -> HttpsOut:
         """The present state, also if another process has just changed it."""
         listener = self._listener
@@ -82,6 +67,10 @@ class HttpsOperations:
             is_in_settings=manages and self._is_in_settings,
         )
 
+    @operation(
+        name="set_https", summary="Open or close the HTTPS port; it applies at once.",
+        method="PUT", path="/v1/https", needs=Role.ADMIN,
+    )  # fmt: skip
     async def put(self, caller: Caller, given: SetHttps) -> HttpsOut:
         """Listen there, also after a restart."""
         if not caller.is_owner:
@@ -95,6 +84,11 @@ class HttpsOperations:
             raise InvalidField("listen", str(error)) from None
         return await self.get(caller, Nothing())
 
+    @operation(
+        name="get_certificate", summary="Get the self-signed certificate for a device.",
+        method="GET", path="/v1/https/kilocam.crt", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        media_type="application/x-x509-ca-cert",
+    )  # fmt: skip
     async def certificate(self, _caller: Caller, _given: Nothing) -> BinaryAnswer:
         """The authority; its media type makes phones offer to install it."""
         port = self._listener.port

@@ -1,7 +1,7 @@
 """The operation that creates one-time sign-in links."""
 
 from kilocam.accounts.sessions import LINK_US, SessionManager
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.core import format_time, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
@@ -15,20 +15,16 @@ class LinkOut(ApiModel):
     expires: str
 
 
-class SignInLinkOperations:
+class SignInLinkOperations(OperationSet):
     """The operation for sign-in links."""
 
     def __init__(self, sessions: SessionManager) -> None:
         self._sessions = sessions
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="create_link", summary="Create a link that signs a browser in, once.",
-            method="POST", path="/v1/session/links", needs=Role.ADMIN, status=201,
-            takes=Nothing, gives=LinkOut, call=self.create,
-        ))  # fmt: skip
-
+    @operation(
+        name="create_link", summary="Create a link that signs a browser in, once.",
+        method="POST", path="/v1/session/links", needs=Role.ADMIN, status=201,
+    )  # fmt: skip
     async def create(self, caller: Caller, given: Nothing) -> LinkOut:  # noqa: ARG002 - none given
         """A link for the caller. Its session ends with the caller's at the latest."""
         expires = format_time(now_us() + LINK_US)

@@ -5,7 +5,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
 from kilocam.api.sites.links import SiteLinks
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
@@ -29,20 +29,16 @@ class SiteList(ApiModel):
     items: list[SiteOut]
 
 
-class SiteListOperations:
+class SiteListOperations(OperationSet):
     """Lists the sites."""
 
     def __init__(self, links: SiteLinks) -> None:
         self._links = links
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name="list_sites", summary="List the sites and regions whose cameras you see.",
-            method="GET", path="/v1/sites", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=Nothing, gives=SiteList, call=self.list_sites,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_sites", summary="List the sites and regions whose cameras you see.",
+        method="GET", path="/v1/sites", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def list_sites(self, caller: Caller, _: Nothing) -> SiteList:
         """A site without cameras is listed for those who see all cameras."""
         principal = caller.principal

@@ -6,7 +6,7 @@ from pydantic import Field
 
 from kilocam.accounts.sessions import SessionManager
 from kilocam.accounts.token_revocations import RevocationUnstored, TokenRevoker
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.core import format_time, now_us, parse_duration
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Fleet, Role, Token
@@ -63,31 +63,17 @@ class OneToken(ApiModel):
     id: str
 
 
-class TokenOperations:
+class TokenOperations(OperationSet):
     """The operations on tokens."""
 
     def __init__(self, fleet: Fleet, sessions: SessionManager) -> None:
         self._tokens = fleet.tokens
         self._revoker = TokenRevoker(fleet.tokens, sessions)
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="create_token", summary="Create an API token; the answer alone shows it.",
-            method="POST", path="/v1/tokens", needs=Role.ADMIN, status=201,
-            takes=CreateToken, gives=NewTokenOut, call=self.create, in_system=True,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="list_tokens", summary="List the API tokens of a tenant, also revoked ones.",
-            method="GET", path="/v1/tokens", needs=Role.ADMIN,
-            takes=ListTokens, gives=TokenList, call=self.list, in_system=True,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="revoke_token", summary="Revoke an API token.",
-            method="DELETE", path="/v1/tokens/{id}", needs=Role.ADMIN, status=204,
-            takes=OneToken, gives=Nothing, call=self.revoke, in_system=True,
-        ))  # fmt: skip
-
+    @operation(
+        name="create_token", summary="Create an API token; the answer alone shows it.",
+        method="POST", path="/v1/tokens", needs=Role.ADMIN, status=201, in_system=True,
+    )  # fmt: skip
     async def create(self, caller: Caller, given: CreateToken) -> NewTokenOut:
         """A new token with its secret."""
         expires = None
@@ -100,11 +86,19 @@ class TokenOperations:
         )  # fmt: skip
         return NewTokenOut(**_token_out(created.token).model_dump(), token=created.secret)
 
+    @operation(
+        name="list_tokens", summary="List the API tokens of a tenant, also revoked ones.",
+        method="GET", path="/v1/tokens", needs=Role.ADMIN, in_system=True,
+    )  # fmt: skip
     async def list(self, caller: Caller, given: ListTokens) -> TokenList:
         """A page of the tenant's tokens."""
         page = await self._tokens.list(caller.tenant, cursor=given.cursor, limit=given.limit)
         return TokenList(items=[_token_out(t) for t in page.items], next_cursor=page.next_cursor)
 
+    @operation(
+        name="revoke_token", summary="Revoke an API token.",
+        method="DELETE", path="/v1/tokens/{id}", needs=Role.ADMIN, status=204, in_system=True,
+    )  # fmt: skip
     async def revoke(self, caller: Caller, given: OneToken) -> Nothing:
         """Revoke a token, and end its sessions and playlists."""
         try:

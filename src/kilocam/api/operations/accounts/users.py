@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.accounts import Credentials, Grant, User, UserDirectory, UserRole, user_id
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
@@ -78,7 +78,7 @@ class InvitationOut(UserOut):
     link: Annotated[str, Field(description="Works once. Relative to the server's address.")]
 
 
-class UserOperations:
+class UserOperations(OperationSet):
     """The operations on users."""
 
     def __init__(
@@ -93,40 +93,19 @@ class UserOperations:
         self._users = users
         self._credentials = credentials
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="list_users", summary="List the users.",
-            method="GET", path="/v1/users", needs=Role.ADMIN,
-            takes=Nothing, gives=UserList, call=self.list,
-        ))  # fmt: skip
-        add(Operation(
-            name="invite_user", summary="Add a user or a wall screen, and get the invitation.",
-            method="POST", path="/v1/users", needs=Role.ADMIN, status=201,
-            takes=InviteUser, gives=InvitationOut, call=self.invite,
-        ))  # fmt: skip
-        add(Operation(
-            name="renew_invitation", summary="Invite a user again, also to reset a password.",
-            method="POST", path="/v1/users/{id}/invitation", needs=Role.ADMIN, status=201,
-            takes=OneUser, gives=InvitationOut, call=self.renew_invitation,
-        ))  # fmt: skip
-        add(Operation(
-            name="change_user", summary="Change the permissions of a user, or disable the user.",
-            method="PATCH", path="/v1/users/{id}", needs=Role.ADMIN,
-            takes=ChangeUser, gives=UserOut, call=self.change,
-        ))  # fmt: skip
-        add(Operation(
-            name="remove_user", summary="Remove a user with private layouts, rules and links.",
-            method="DELETE", path="/v1/users/{id}", needs=Role.ADMIN, status=204,
-            takes=OneUser, gives=UserOut, call=self.remove,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_users", summary="List the users.",
+        method="GET", path="/v1/users", needs=Role.ADMIN,
+    )  # fmt: skip
     async def list(self, caller: Caller, _given: Nothing) -> UserList:
         """All users."""
         users = sorted(self._users.users(caller.tenant).values(), key=lambda e: e.name.casefold())
         return UserList(items=[user_out(each) for each in users])
 
+    @operation(
+        name="invite_user", summary="Add a user or a wall screen, and get the invitation.",
+        method="POST", path="/v1/users", needs=Role.ADMIN, status=201,
+    )  # fmt: skip
     async def invite(self, caller: Caller, given: InviteUser) -> InvitationOut:
         """A new user."""
         user = _check_permissions(User(id=user_id(given.name), **dict(given)))
@@ -136,6 +115,10 @@ class UserOperations:
             raise InvalidField("name", "a user has this name already: choose another") from None
         return await self.renew_invitation(caller, OneUser(id=user.id))
 
+    @operation(
+        name="renew_invitation", summary="Invite a user again, also to reset a password.",
+        method="POST", path="/v1/users/{id}/invitation", needs=Role.ADMIN, status=201,
+    )  # fmt: skip
     async def renew_invitation(self, caller: Caller, given: OneUser) -> InvitationOut:
         """A link with the secret in its fragment, which reaches no log of a server."""
         user, invitation = await self._credentials.invite(
@@ -153,6 +136,10 @@ class UserOperations:
             each.is_first_administrator for each in admins.values() if each.id != id_
         )
 
+    @operation(
+        name="change_user", summary="Change the permissions of a user, or disable the user.",
+        method="PATCH", path="/v1/users/{id}", needs=Role.ADMIN,
+    )  # fmt: skip
     async def change(self, caller: Caller, given: ChangeUser) -> UserOut:
         """Change a user; open sessions get the new permissions."""
         _refuse_self(caller, given.id)
@@ -168,6 +155,10 @@ class UserOperations:
 
         return user_out(await self._users.change(caller.tenant, given.id, edit))
 
+    @operation(
+        name="remove_user", summary="Remove a user with private layouts, rules and links.",
+        method="DELETE", path="/v1/users/{id}", needs=Role.ADMIN, status=204,
+    )  # fmt: skip
     async def remove(self, caller: Caller, given: OneUser) -> UserOut:
         """Remove a user; the result is for the audit log."""
         _refuse_self(caller, given.id)

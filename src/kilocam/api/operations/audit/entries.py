@@ -10,7 +10,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.accounts import UserDirectory
-from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Operation
+from kilocam.api.catalogue import BinaryAnswer, Caller, OperationSet, operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.operations.alerts.notification_rules import Language
 from kilocam.api.operations.audit.wording import (
@@ -75,7 +75,7 @@ class AuditList(ApiModel):
     next_cursor: str | None
 
 
-class AuditOperations:
+class AuditOperations(OperationSet):
     """The operations on the audit log."""
 
     def __init__(self, log: AuditLog, users: UserDirectory, documents: DocumentStore) -> None:
@@ -83,19 +83,10 @@ class AuditOperations:
         self._users = users
         self._documents = documents
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="list_audit_entries", summary="List views, exports and changes, with authors.",
-            method="GET", path="/v1/audit", needs=Role.ADMIN,
-            takes=ListAudit, gives=AuditList, call=self.entries,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="export_audit_entries", summary="Get the audit log as a CSV file.",
-            method="GET", path="/v1/audit.csv", needs=Role.ADMIN, media_type="text/csv",
-            takes=AuditFilter, gives=BinaryAnswer, call=self.export,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_audit_entries", summary="List views, exports and changes, with authors.",
+        method="GET", path="/v1/audit", needs=Role.ADMIN,
+    )  # fmt: skip
     async def entries(self, caller: Caller, given: ListAudit) -> AuditList:
         """A page of entries."""
         page, wording = await self._read(caller.tenant, given, given.cursor, given.limit)
@@ -104,6 +95,10 @@ class AuditOperations:
             items = [_entry_out(line, wording) for line in lines]
         return AuditList(items=items, next_cursor=page.next_cursor)
 
+    @operation(
+        name="export_audit_entries", summary="Get the audit log as a CSV file.",
+        method="GET", path="/v1/audit.csv", needs=Role.ADMIN, media_type="text/csv",
+    )  # fmt: skip
     async def export(self, caller: Caller, given: AuditFilter) -> BinaryAnswer:
         """Each entry in a row of its own. The file is written while it is sent."""
         first = await self._read(caller.tenant, given)

@@ -13,7 +13,7 @@ from typing import Annotated, Literal, get_origin
 from pydantic import BaseModel, Field
 
 from kilocam.accounts import UserDirectory
-from kilocam.api.catalogue import BinaryAnswer, Body, Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import BinaryAnswer, Body, Caller, Nothing, OperationSet, operation
 from kilocam.api.input_checks import parse_input
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.cameras.cameras import AddCamera, CameraOperations, ChangeCamera
@@ -108,7 +108,7 @@ class _ImportPlan(BaseModel):
         )
 
 
-class CameraCsvOperations:
+class CameraCsvOperations(OperationSet):
     """The operations; a row has the same checks as a request to `cameras`."""
 
     def __init__(
@@ -128,20 +128,10 @@ class CameraCsvOperations:
         self._cameras = cameras
         self._users = users
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="export_cameras", summary="Get all cameras as CSV, without passwords.",
-            method="GET", path="/v1/cameras.csv", needs=Role.OPERATOR, media_type="text/csv",
-            takes=Nothing, gives=BinaryAnswer, call=self.export,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="import_cameras", summary="Add and change cameras from a CSV file.",
-            method="POST", path="/v1/cameras.csv", needs=Role.OPERATOR, accepts=("text/csv",),
-            takes=ImportCameras, gives=ImportOut, call=self.import_file,
-            begin=self._long.starter(self._prepare),
-        ))  # fmt: skip
-
+    @operation(
+        name="export_cameras", summary="Get all cameras as CSV, without passwords.",
+        method="GET", path="/v1/cameras.csv", needs=Role.OPERATOR, media_type="text/csv",
+    )  # fmt: skip
     async def export(self, caller: Caller, _given: Nothing) -> BinaryAnswer:
         """A file whose import changes nothing."""
         return BinaryAnswer(
@@ -150,6 +140,11 @@ class CameraCsvOperations:
             headers={"Content-Disposition": 'attachment; filename="cameras.csv"'},
         )
 
+    @operation(
+        name="import_cameras", summary="Add and change cameras from a CSV file.",
+        method="POST", path="/v1/cameras.csv", needs=Role.OPERATOR, accepts=("text/csv",),
+        begin=lambda self: self._long.starter(self._prepare),
+    )  # fmt: skip
     async def import_file(self, caller: Caller, given: ImportCameras) -> ImportOut:
         """Check all rows, measure the footage that they delete, and apply them."""
         if not given.dry_run or caller.key:

@@ -6,7 +6,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Operation
+from kilocam.api.catalogue import Caller, OperationSet, operation
 from kilocam.api.operations.cameras.cameras import SetupSite
 from kilocam.api.problems import Problem
 from kilocam.core.types.api_model import ApiModel
@@ -47,7 +47,7 @@ class DiscoveryOut(ApiModel):
     networks: Annotated[list[str], Field(description="The server's own networks.")]
 
 
-class CameraDiscoveryOperations:
+class CameraDiscoveryOperations(OperationSet):
     """The operation; `discover` gives the fields of the devices in a network."""
 
     def __init__(
@@ -61,15 +61,11 @@ class CameraDiscoveryOperations:
         self._own_networks = own_networks
         self._searching = asyncio.Lock()
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name="discover_cameras",
-            summary="Find the ONVIF cameras of a network; not for further tenants.",
-            method="POST", path="/v1/cameras/discover", needs=Role.OPERATOR,
-            takes=DiscoverCameras, gives=DiscoveryOut, call=self.discover,
-        ))  # fmt: skip
-
+    @operation(
+        name="discover_cameras",
+        summary="Find the ONVIF cameras of a network; not for further tenants.",
+        method="POST", path="/v1/cameras/discover", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def discover(self, caller: Caller, given: DiscoverCameras) -> DiscoveryOut:
         """Search a network. The server's networks belong to its owner, not to other tenants."""
         if caller.principal.tenant not in (SYSTEM, DEFAULT_TENANT):

@@ -9,7 +9,7 @@ from typing import Annotated, Literal, Protocol
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.api.operations.cameras.cameras import CameraAddress, OneCamera, SetupSite
 from kilocam.api.problems import Problem
 from kilocam.api.tenant_reach import NetworkGuard, address_check
@@ -156,7 +156,7 @@ class StorageOut(ApiModel):
     free_bytes: int
 
 
-class CameraSetupOperations:
+class CameraSetupOperations(OperationSet):
     """The operations; `prober` plays addresses, and `folders` have the footage."""
 
     def __init__(
@@ -175,42 +175,20 @@ class CameraSetupOperations:
         self._folders = folders
         self._probing = asyncio.Semaphore(_MAX_PROBES)
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="list_brands", summary="List the brands of cameras with known addresses.",
-            method="GET", path="/v1/brands", needs=Role.OPERATOR,
-            takes=Nothing, gives=BrandList, call=self.brands,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="probe_camera", summary="Test an address: get a picture, codecs and advice.",
-            method="POST", path="/v1/probe", needs=Role.OPERATOR,
-            takes=ProbeCamera, gives=ProbeOut, call=self.probe,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="find_streams",
-            summary="Find and test the streams of a camera, by its host or its ONVIF address.",
-            method="POST", path="/v1/cameras/probe", needs=Role.OPERATOR,
-            takes=FindStreams, gives=FoundStreamsOut, call=self.find_streams,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="find_sub_stream",
-            summary="Find a camera's sub stream, check that it shows the same scene, and use it.",
-            method="POST", path="/v1/cameras/{id}/sub-stream", needs=Role.OPERATOR,
-            takes=FindSubStream, gives=SubStreamOut, call=self.find_sub_stream,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="get_storage", summary="Get the default retention and the space for footage.",
-            method="GET", path="/v1/storage", needs=Role.OPERATOR,
-            takes=Nothing, gives=StorageOut, call=self.storage,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_brands", summary="List the brands of cameras with known addresses.",
+        method="GET", path="/v1/brands", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def brands(self, _caller: Caller, _given: Nothing) -> BrandList:
         """All brands."""
         return BrandList(
             items=sorted((e.name for e in known_brands().values() if e.main), key=str.casefold)
         )
 
+    @operation(
+        name="probe_camera", summary="Test an address: get a picture, codecs and advice.",
+        method="POST", path="/v1/probe", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def probe(self, caller: Caller, given: ProbeCamera) -> ProbeOut:
         """Play an address that could be added as a camera."""
         url = check_camera_url("new", given.full_url())
@@ -218,6 +196,11 @@ class CameraSetupOperations:
             found = await self._prober.probe(url)
         return found.model_copy(update={"same_as": await self._cameras_with(caller, url)})
 
+    @operation(
+        name="find_streams",
+        summary="Find and test the streams of a camera, by its host or its ONVIF address.",
+        method="POST", path="/v1/cameras/probe", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def find_streams(self, caller: Caller, given: FindStreams) -> FoundStreamsOut:
         """Search only at the named host, with the checks for the address of a camera."""
         address = address_with_login(given.url.strip(), given.user, given.password)
@@ -226,6 +209,11 @@ class CameraSetupOperations:
             found = await self._prober.find(address, given.brand, is_onvif=given.onvif)
         return found.model_copy(update={"same_as": await self._cameras_with(caller, found.url)})
 
+    @operation(
+        name="find_sub_stream",
+        summary="Find a camera's sub stream, check that it shows the same scene, and use it.",
+        method="POST", path="/v1/cameras/{id}/sub-stream", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def find_sub_stream(self, caller: Caller, given: FindSubStream) -> SubStreamOut:
         """Search at the stored address. The server stores the result, as it may have a secret."""
         camera = await self._fleet.enabled_assignment(caller.tenant, given.id)
@@ -265,6 +253,10 @@ class CameraSetupOperations:
         cameras = await self._fleet.all_cameras(caller.tenant)
         return [each.id for each in cameras if each.url.replace(":554/", "/", 1) == shown]
 
+    @operation(
+        name="get_storage", summary="Get the default retention and the space for footage.",
+        method="GET", path="/v1/storage", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def storage(self, caller: Caller, _given: Nothing) -> StorageOut:
         """Settings and free space."""
         with suppress(FleetUnavailable):  # then the last known ones

@@ -4,7 +4,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
 from kilocam.api.operations.cameras.cameras import OneCamera
 from kilocam.core import CameraKey, GapCause, format_time
 from kilocam.core.types.api_model import ApiModel
@@ -58,21 +58,17 @@ class CardOut(ApiModel):
     fills: Annotated[tuple[CardFillOut, ...], Field(description="The newest gaps first.")] = ()
 
 
-class CameraCardOperations:
+class CameraCardOperations(OperationSet):
     """The operation; `reports` come from the machines that record the cameras."""
 
     def __init__(self, fleet: Fleet, reports: DeviceReports) -> None:
         self._fleet = fleet
         self._reports = reports
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name="get_card", summary="Get the gaps that were filled from a camera's SD card.",
-            method="GET", path="/v1/cameras/{id}/card", needs=Role.OPERATOR, reach=Reach.CAMERA,
-            takes=OneCamera, gives=CardOut, call=self.describe,
-        ))  # fmt: skip
-
+    @operation(
+        name="get_card", summary="Get the gaps that were filled from a camera's SD card.",
+        method="GET", path="/v1/cameras/{id}/card", needs=Role.OPERATOR, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def describe(self, caller: Caller, given: OneCamera) -> CardOut:
         """The last report about the camera's card."""
         camera = await self._fleet.camera(caller.tenant, given.id)

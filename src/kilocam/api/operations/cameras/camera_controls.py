@@ -5,12 +5,11 @@ can look behind them, and operators may do that anyway. None is a tool for langu
 """
 
 from dataclasses import asdict
-from functools import partial
 from typing import Annotated
 
 from pydantic import Field, StringConstraints
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
 from kilocam.core import CameraKey, KilocamError, check_id
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
@@ -88,90 +87,82 @@ class PresetList(ApiModel):
     next_cursor: None = None
 
 
-class CameraControlOperations:
+class CameraControlOperations(OperationSet):
     """The operations."""
 
     def __init__(self, controls: CameraControls) -> None:
         self._controls = controls
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        operation = partial(Operation, needs=Role.OPERATOR, reach=Reach.CAMERA)
-        catalogue.add(operation(
-            name="get_controls", summary="Find out whether a camera can turn, zoom and talk.",
-            method="GET", path="/v1/cameras/{id}/controls",
-            takes=ControlledCamera, gives=ControlsOut, call=self.describe,
-        ))  # fmt: skip
-        catalogue.add(operation(
-            name="move_camera", summary="Pan, tilt or zoom a camera for some seconds.",
-            method="POST", path="/v1/cameras/{id}/ptz/move", status=204, repeats=True,
-            takes=MoveCamera, gives=Nothing, call=self.move,
-        ))  # fmt: skip
-        catalogue.add(operation(
-            name="stop_camera", summary="Stop the movement of a camera.",
-            method="POST", path="/v1/cameras/{id}/ptz/stop", status=204, repeats=True,
-            takes=ControlledCamera, gives=Nothing, call=self.stop,
-        ))  # fmt: skip
-        catalogue.add(operation(
-            name="go_home", summary="Turn a camera to its home position.",
-            method="POST", path="/v1/cameras/{id}/ptz/home", status=204,
-            takes=ControlledCamera, gives=Nothing, call=self.go_home,
-        ))  # fmt: skip
-        catalogue.add(operation(
-            name="list_presets", summary="List the positions that a camera has stored.",
-            method="GET", path="/v1/cameras/{id}/presets",
-            takes=ControlledCamera, gives=PresetList, call=self.list_presets,
-        ))  # fmt: skip
-        catalogue.add(operation(
-            name="save_preset", summary="Store the present position of a camera in it.",
-            method="POST", path="/v1/cameras/{id}/presets",
-            takes=SavePreset, gives=PresetOut, call=self.save_preset,
-        ))  # fmt: skip
-        catalogue.add(operation(
-            name="go_to_preset", summary="Turn a camera to a stored position.",
-            method="POST", path="/v1/cameras/{id}/ptz/preset",
-            takes=OnePreset, gives=PresetOut, call=self.go_to_preset,
-        ))  # fmt: skip
-        catalogue.add(operation(
-            name="remove_preset", summary="Remove a stored position from a camera.",
-            method="DELETE", path="/v1/cameras/{id}/presets/{preset:text}",
-            takes=OnePreset, gives=PresetOut, call=self.remove_preset,
-        ))  # fmt: skip
-
+    @operation(
+        name="get_controls", summary="Find out whether a camera can turn, zoom and talk.",
+        method="GET", path="/v1/cameras/{id}/controls", needs=Role.OPERATOR, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def describe(self, caller: Caller, given: ControlledCamera) -> ControlsOut:
         """Ask the camera; this also prepares the connection for the first move."""
         ptz, has_speaker = await self._controls.describe(_key(caller, given))
         return ControlsOut(**asdict(ptz), talk=has_speaker)
 
+    @operation(
+        name="move_camera", summary="Pan, tilt or zoom a camera for some seconds.",
+        method="POST", path="/v1/cameras/{id}/ptz/move", needs=Role.OPERATOR, reach=Reach.CAMERA,
+        status=204, repeats=True,
+    )  # fmt: skip
     async def move(self, caller: Caller, given: MoveCamera) -> Nothing:
         """Start a move."""
         velocity = Velocity(pan=given.pan, tilt=given.tilt, zoom=given.zoom)
         await self._controls.move(_key(caller, given), velocity, given.seconds)
         return Nothing()
 
+    @operation(
+        name="stop_camera", summary="Stop the movement of a camera.",
+        method="POST", path="/v1/cameras/{id}/ptz/stop", needs=Role.OPERATOR, reach=Reach.CAMERA,
+        status=204, repeats=True,
+    )  # fmt: skip
     async def stop(self, caller: Caller, given: ControlledCamera) -> Nothing:
         """Stop all axes."""
         await self._controls.stop(_key(caller, given))
         return Nothing()
 
+    @operation(
+        name="go_home", summary="Turn a camera to its home position.",
+        method="POST", path="/v1/cameras/{id}/ptz/home", needs=Role.OPERATOR, reach=Reach.CAMERA,
+        status=204,
+    )  # fmt: skip
     async def go_home(self, caller: Caller, given: ControlledCamera) -> Nothing:
         """Start the way to the home position."""
         await self._controls.go_home(_key(caller, given))
         return Nothing()
 
+    @operation(
+        name="list_presets", summary="List the positions that a camera has stored.",
+        method="GET", path="/v1/cameras/{id}/presets", needs=Role.OPERATOR, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def list_presets(self, caller: Caller, given: ControlledCamera) -> PresetList:
         """The presets, in the camera's order."""
         presets = await self._controls.list_presets(_key(caller, given))
         return PresetList(items=[_shown(each) for each in presets])
 
+    @operation(
+        name="save_preset", summary="Store the present position of a camera in it.",
+        method="POST", path="/v1/cameras/{id}/presets", needs=Role.OPERATOR, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def save_preset(self, caller: Caller, given: SavePreset) -> PresetOut:
         """Save the position."""
         return _shown(await self._controls.save_preset(_key(caller, given), given.name))
 
+    @operation(
+        name="go_to_preset", summary="Turn a camera to a stored position.",
+        method="POST", path="/v1/cameras/{id}/ptz/preset", needs=Role.OPERATOR, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def go_to_preset(self, caller: Caller, given: OnePreset) -> PresetOut:
         """Start the way to a preset."""
         return _shown(await self._controls.go_to_preset(_key(caller, given), given.preset))
 
+    @operation(
+        name="remove_preset", summary="Remove a stored position from a camera.",
+        method="DELETE", path="/v1/cameras/{id}/presets/{preset:text}", needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )  # fmt: skip
     async def remove_preset(self, caller: Caller, given: OnePreset) -> PresetOut:
         """Remove a preset; the answer names it."""
         return _shown(await self._controls.remove_preset(_key(caller, given), given.preset))

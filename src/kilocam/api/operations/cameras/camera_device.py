@@ -4,7 +4,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
 from kilocam.api.operations.cameras.cameras import OneCamera
 from kilocam.core import CameraKey
 from kilocam.core.types.api_model import ApiModel
@@ -48,21 +48,17 @@ class DeviceOut(ApiModel):
     ] = "usual"
 
 
-class CameraDeviceOperations:
+class CameraDeviceOperations(OperationSet):
     """The operation; `reports` come from the machines that record the cameras."""
 
     def __init__(self, fleet: Fleet, reports: DeviceReports) -> None:
         self._fleet = fleet
         self._reports = reports
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name="get_device", summary="Get a camera's ONVIF device: model, clock and detections.",
-            method="GET", path="/v1/cameras/{id}/device", needs=Role.OPERATOR, reach=Reach.CAMERA,
-            takes=OneCamera, gives=DeviceOut, call=self.describe,
-        ))  # fmt: skip
-
+    @operation(
+        name="get_device", summary="Get a camera's ONVIF device: model, clock and detections.",
+        method="GET", path="/v1/cameras/{id}/device", needs=Role.OPERATOR, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def describe(self, caller: Caller, given: OneCamera) -> DeviceOut:
         """The last report about the camera."""
         camera = await self._fleet.camera(caller.tenant, given.id)

@@ -7,7 +7,7 @@ from typing import Annotated, Protocol
 from pydantic import AfterValidator, Field
 
 from kilocam.accounts import UserDirectory
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.mask_access import redact_urls_for, sees_unmasked
 from kilocam.api.tenant_reach import NetworkGuard, address_check
@@ -275,7 +275,7 @@ _UNKNOWN = CameraStatusOut(
 )  # fmt: skip
 
 
-class CameraOperations:
+class CameraOperations(OperationSet):
     """The operations on cameras."""
 
     def __init__(
@@ -290,68 +290,10 @@ class CameraOperations:
         self._fleet = fleet
         self._states = states
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="list_cameras", summary="List the cameras with their state.",
-            method="GET", path="/v1/cameras", needs=Role.VIEWER, tool=True,
-            takes=ListCameras, gives=CameraList, call=self.list, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-        add(Operation(
-            name="add_camera", summary="Add a camera and record it.",
-            method="POST", path="/v1/cameras", needs=Role.OPERATOR, status=201,
-            takes=AddCamera, gives=CameraOut, call=self.add,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_status",
-            summary="Get the state of all recorded cameras; works without the database.",
-            method="GET", path="/v1/status", needs=Role.VIEWER,
-            takes=ListStates, gives=FleetStatusOut, call=self.status, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_camera", summary="Get the settings and the state of a camera.",
-            method="GET", path="/v1/cameras/{id}", needs=Role.VIEWER, tool=True,
-            takes=OneCamera, gives=CameraOut, call=self.get, reach=Reach.CAMERA,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_pipeline", summary="Get the GStreamer pipeline of a camera as a graph.",
-            method="GET", path="/v1/cameras/{id}/pipeline", needs=Role.OPERATOR,
-            takes=OneCamera, gives=PipelineOut, call=self.pipeline, reach=Reach.CAMERA,
-        ))  # fmt: skip
-        add(Operation(
-            name="change_camera", summary="Change a camera.",
-            method="PATCH", path="/v1/cameras/{id}", needs=Role.OPERATOR,
-            takes=ChangeCamera, gives=CameraOut, call=self.change,
-        ))  # fmt: skip
-        add(Operation(
-            name="remove_camera",
-            summary="Remove a camera; its footage stays until its retention ends.",
-            method="DELETE", path="/v1/cameras/{id}", needs=Role.OPERATOR, status=204,
-            takes=OneCamera, gives=Nothing, call=self.remove,
-        ))  # fmt: skip
-        add(Operation(
-            name="restore_camera",
-            summary="Undo a change or the removal of a camera; name, groups and classes stay.",
-            method="POST", path="/v1/cameras/{id}/restore", needs=Role.OPERATOR,
-            takes=RestoreCamera, gives=CameraOut, call=self.restore,
-        ))  # fmt: skip
-
-    async def status(self, caller: Caller, given: ListStates) -> FleetStatusOut:
-        """Recorded cameras by id; works without the database."""
-        figures = await self._states.figures()
-        after = given.cursor or ""
-        keys = sorted(k for k in figures if k.tenant == caller.tenant and k.camera > after)
-        keys = [key for key in keys if caller.principal.sees(key.camera)]
-        shown = keys[: given.limit]
-        return FleetStatusOut(
-            items=[
-                CameraStateOut(id=key.camera, status=_status_out(caller, figures[key]))
-                for key in shown
-            ],
-            next_cursor=shown[-1].camera if len(keys) > len(shown) else None,
-        )
-
+    @operation(
+        name="list_cameras", summary="List the cameras with their state.",
+        method="GET", path="/v1/cameras", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
+    )  # fmt: skip
     async def list(self, caller: Caller, given: ListCameras) -> CameraList:
         """A page of the tenant's cameras."""
         page = await self._fleet.cameras(
@@ -361,22 +303,10 @@ class CameraOperations:
         items = [self._out(caller, camera, figures) for camera in page.items]
         return CameraList(items=items, next_cursor=page.next_cursor)
 
-    async def get(self, caller: Caller, given: OneCamera) -> CameraOut:
-        """One camera."""
-        return await self._show(caller, await self._fleet.camera(caller.tenant, given.id))
-
-    async def pipeline(self, caller: Caller, given: OneCamera) -> PipelineOut:
-        """The pipeline of a recorded camera; works without the database."""
-        key = CameraKey(caller.tenant, given.id)
-        graph = await self._states.graph(key)
-        figures = (await self._states.figures()).get(key)
-        if not graph or figures is None:
-            raise FleetNotFound(
-                f"no pipeline runs for camera {given.id!r} now; only recorded cameras without RTSP "
-                "have one"
-            )
-        return PipelineOut(launch=figures.pipeline, graph=graph)
-
+    @operation(
+        name="add_camera", summary="Add a camera and record it.",
+        method="POST", path="/v1/cameras", needs=Role.OPERATOR, status=201,
+    )  # fmt: skip
     async def add(self, caller: Caller, given: AddCamera) -> CameraOut:
         """A new camera."""
         camera = await self.store_new(caller, given)
@@ -415,6 +345,54 @@ class CameraOperations:
         await set_muted(self._fleet.documents, caller.tenant, added.id, muted=False)  # a reused id
         return added
 
+    @operation(
+        name="get_status",
+        summary="Get the state of all recorded cameras; works without the database.",
+        method="GET", path="/v1/status", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
+    async def status(self, caller: Caller, given: ListStates) -> FleetStatusOut:
+        """Recorded cameras by id; works without the database."""
+        figures = await self._states.figures()
+        after = given.cursor or ""
+        keys = sorted(k for k in figures if k.tenant == caller.tenant and k.camera > after)
+        keys = [key for key in keys if caller.principal.sees(key.camera)]
+        shown = keys[: given.limit]
+        return FleetStatusOut(
+            items=[
+                CameraStateOut(id=key.camera, status=_status_out(caller, figures[key]))
+                for key in shown
+            ],
+            next_cursor=shown[-1].camera if len(keys) > len(shown) else None,
+        )
+
+    @operation(
+        name="get_camera", summary="Get the settings and the state of a camera.",
+        method="GET", path="/v1/cameras/{id}", needs=Role.VIEWER, reach=Reach.CAMERA, tool=True,
+    )  # fmt: skip
+    async def get(self, caller: Caller, given: OneCamera) -> CameraOut:
+        """One camera."""
+        return await self._show(caller, await self._fleet.camera(caller.tenant, given.id))
+
+    @operation(
+        name="get_pipeline", summary="Get the GStreamer pipeline of a camera as a graph.",
+        method="GET", path="/v1/cameras/{id}/pipeline", needs=Role.OPERATOR, reach=Reach.CAMERA,
+    )  # fmt: skip
+    async def pipeline(self, caller: Caller, given: OneCamera) -> PipelineOut:
+        """The pipeline of a recorded camera; works without the database."""
+        key = CameraKey(caller.tenant, given.id)
+        graph = await self._states.graph(key)
+        figures = (await self._states.figures()).get(key)
+        if not graph or figures is None:
+            raise FleetNotFound(
+                f"no pipeline runs for camera {given.id!r} now; only recorded cameras without RTSP "
+                "have one"
+            )
+        return PipelineOut(launch=figures.pipeline, graph=graph)
+
+    @operation(
+        name="change_camera", summary="Change a camera.",
+        method="PATCH", path="/v1/cameras/{id}", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def change(self, caller: Caller, given: ChangeCamera) -> CameraOut:
         """Change a camera; return its new settings."""
         camera = await self.store_change(caller, given)
@@ -445,6 +423,22 @@ class CameraOperations:
             )
         return camera
 
+    @operation(
+        name="remove_camera",
+        summary="Remove a camera; its footage stays until its retention ends.",
+        method="DELETE", path="/v1/cameras/{id}", needs=Role.OPERATOR, status=204,
+    )  # fmt: skip
+    async def remove(self, caller: Caller, given: OneCamera) -> Nothing:
+        """Remove a camera; its footage stays."""
+        await self._fleet.remove_camera(caller.tenant, given.id, actor=caller.actor)
+        self._networks.note_change(caller.tenant)
+        return Nothing()
+
+    @operation(
+        name="restore_camera",
+        summary="Undo a change or the removal of a camera; name, groups and classes stay.",
+        method="POST", path="/v1/cameras/{id}/restore", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def restore(self, caller: Caller, given: RestoreCamera) -> CameraOut:
         """Return to an earlier version, with its password."""
         check = address_check(self._networks, caller)
@@ -453,12 +447,6 @@ class CameraOperations:
         )
         self._networks.note_change(caller.tenant)
         return await self._show(caller, camera)
-
-    async def remove(self, caller: Caller, given: OneCamera) -> Nothing:
-        """Remove a camera; its footage stays."""
-        await self._fleet.remove_camera(caller.tenant, given.id, actor=caller.actor)
-        self._networks.note_change(caller.tenant)
-        return Nothing()
 
     async def _show(self, caller: Caller, camera: Camera) -> CameraOut:
         return self._out(caller, camera, await self._states.figures())

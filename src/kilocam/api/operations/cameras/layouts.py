@@ -5,7 +5,15 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import BinaryAnswer, Body, Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import (
+    BinaryAnswer,
+    Body,
+    Caller,
+    Nothing,
+    OperationSet,
+    Reach,
+    operation,
+)
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import DisplayName, Document, DocumentStore, InvalidField, Role, missing_document
 
@@ -75,48 +83,26 @@ class _Plan(Document):
     base64: str
 
 
-class LayoutOperations:
+class LayoutOperations(OperationSet):
     """The operations on layouts."""
 
     def __init__(self, documents: DocumentStore) -> None:
         self._documents = documents
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="list_layouts", summary="List shared layouts and your own.",
-            method="GET", path="/v1/layouts", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=Nothing, gives=LayoutList, call=self.list,
-        ))  # fmt: skip
-        add(Operation(
-            name="put_layout", summary="Save a layout.",
-            method="PUT", path="/v1/layouts/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=PutLayout, gives=LayoutOut, call=self.put,
-        ))  # fmt: skip
-        add(Operation(
-            name="remove_layout", summary="Remove a layout and its site plan.",
-            method="DELETE", path="/v1/layouts/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=OneLayout, gives=Nothing, call=self.remove, status=204,
-        ))  # fmt: skip
-        add(Operation(
-            name="put_plan", summary="Set the site plan of a layout (PNG or JPEG, up to 2 MiB).",
-            method="PUT", path="/v1/layouts/{id}/plan", needs=Role.OPERATOR, status=204,
-            accepts=tuple(_SIGNATURES), body_bytes=_MAX_PLAN_BYTES,
-            takes=PutPlan, gives=Nothing, call=self.put_plan,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_plan", summary="Get the site plan of a layout.",
-            method="GET", path="/v1/layouts/{id}/plan", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=OneLayout, gives=BinaryAnswer, call=self.plan, media_type="image/*",
-        ))  # fmt: skip
-
+    @operation(
+        name="list_layouts", summary="List shared layouts and your own.",
+        method="GET", path="/v1/layouts", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def list(self, caller: Caller, _given: Nothing) -> LayoutList:
         """The layouts with at least one camera of the caller."""
         layouts = await self._documents.list(caller.tenant, _Layout)
         layouts.sort(key=lambda each: each.name.casefold())
         return LayoutList(items=[_out(caller, e) for e in layouts if e.is_visible_to(caller)])
 
+    @operation(
+        name="put_layout", summary="Save a layout.",
+        method="PUT", path="/v1/layouts/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def put(self, caller: Caller, given: PutLayout) -> LayoutOut:
         """Add or replace a layout; its plan stays."""
         for camera in given.cameras:
@@ -130,6 +116,11 @@ class LayoutOperations:
         await self._documents.put(caller.tenant, layout)
         return _out(caller, layout)
 
+    @operation(
+        name="remove_layout", summary="Remove a layout and its site plan.",
+        method="DELETE", path="/v1/layouts/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        status=204,
+    )  # fmt: skip
     async def remove(self, caller: Caller, given: OneLayout) -> Nothing:
         """Remove a layout."""
         _check_changeable(caller, await self._documents.get(caller.tenant, _Layout, given.id))
@@ -137,6 +128,11 @@ class LayoutOperations:
         await self._documents.remove(caller.tenant, _Layout, given.id)
         return Nothing()
 
+    @operation(
+        name="put_plan", summary="Set the site plan of a layout (PNG or JPEG, up to 2 MiB).",
+        method="PUT", path="/v1/layouts/{id}/plan", needs=Role.OPERATOR, status=204,
+        accepts=tuple(_SIGNATURES), body_bytes=_MAX_PLAN_BYTES,
+    )  # fmt: skip
     async def put_plan(self, caller: Caller, given: PutPlan) -> Nothing:
         """Store a picture; the server never decodes it."""
         _check_changeable(caller, await self._documents.get(caller.tenant, _Layout, given.id))
@@ -151,6 +147,11 @@ class LayoutOperations:
         )
         return Nothing()
 
+    @operation(
+        name="get_plan", summary="Get the site plan of a layout.",
+        method="GET", path="/v1/layouts/{id}/plan", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        media_type="image/*",
+    )  # fmt: skip
     async def plan(self, caller: Caller, given: OneLayout) -> BinaryAnswer:
         """The picture."""
         layout = await self._documents.get(caller.tenant, _Layout, given.id)

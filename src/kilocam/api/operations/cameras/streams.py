@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
 from kilocam.api.mask_access import redact_urls_for
 from kilocam.api.operations.cameras.cameras import CameraStatusSource, OneCamera
 from kilocam.api.stream_choice import (
@@ -61,7 +61,7 @@ class CameraStreamsOut(ApiModel):
     ] = Field(default_factory=list)
 
 
-class StreamOperations:
+class StreamOperations(OperationSet):
     """The operation on the streams of a camera."""
 
     def __init__(
@@ -76,15 +76,11 @@ class StreamOperations:
         self._statuses = statuses
         self._reports = reports
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name="get_streams",
-            summary="List the main and the sub stream of a camera with their size and cost.",
-            method="GET", path="/v1/cameras/{id}/streams", needs=Role.VIEWER,
-            takes=OneCamera, gives=CameraStreamsOut, call=self.streams, reach=Reach.CAMERA,
-        ))  # fmt: skip
-
+    @operation(
+        name="get_streams",
+        summary="List the main and the sub stream of a camera with their size and cost.",
+        method="GET", path="/v1/cameras/{id}/streams", needs=Role.VIEWER, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def streams(self, caller: Caller, given: OneCamera) -> CameraStreamsOut:
         """The streams, with the figures of their newest footage."""
         camera = await self._fleet.camera(caller.tenant, given.id)

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 
 from kilocam.accounts import UserDirectory, hash_password
-from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import BinaryAnswer, Caller, Nothing, OperationSet, Reach, operation
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.operations.cases.case_schemas import (
@@ -62,7 +62,7 @@ _SITE_WAIT_US = 90_000_000
 """For a caller that waits for the answer: proxies give up after two minutes."""
 
 
-class CaseOperations:
+class CaseOperations(OperationSet):
     """The operations on cases."""
 
     def __init__(
@@ -86,58 +86,11 @@ class CaseOperations:
         self._users = users
         self._authors = authors
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="keep_footage", summary="Keep footage in a case, safe from retention.",
-            method="POST", path="/v1/cases", needs=Role.OPERATOR, reach=Reach.PERMITTED,
-            takes=KeepFootage, gives=CaseOut, call=self.keep, status=201,
-            begin=self._keeping.long.starter(self._prepare_keep),
-        ))  # fmt: skip
-        add(Operation(
-            name="list_cases", summary="List cases with their kept clips, events and notes.",
-            method="GET", path="/v1/cases", needs=Role.OPERATOR, reach=Reach.PERMITTED,
-            takes=Nothing, gives=CaseList, call=self.list, tool=True,
-        ))  # fmt: skip
-        add(Operation(
-            name="remove_case", summary="Delete a case with its clips and links, for good.",
-            method="DELETE", path="/v1/cases/{id}", needs=Role.OPERATOR, reach=Reach.PERMITTED,
-            takes=OneCase, gives=CaseOut, call=self.remove, status=204,
-        ))  # fmt: skip
-        add(Operation(
-            name="add_case_note", summary="Add a note to a case.",
-            method="POST", path="/v1/cases/{id}/notes", needs=Role.OPERATOR, reach=Reach.PERMITTED,
-            takes=AddNote, gives=CaseOut, call=self.add_note, status=201,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_kept_clip", summary="Get a kept clip as an MP4 file.", media_type="video/mp4",
-            method="GET", path="/v1/cases/{id}/clips/{clip}", needs=Role.OPERATOR,
-            takes=OneKeptClip, gives=BinaryAnswer, call=self.clip, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_kept_picture", summary="Get a picture of a kept clip.", needs=Role.OPERATOR,
-            method="GET", path="/v1/cases/{id}/clips/{clip}/picture.jpg", media_type="image/jpeg",
-            takes=OneKeptClip, gives=BinaryAnswer, call=self.picture, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-        add(Operation(
-            name="export_case", summary="Get a case as a signed ZIP with a report and a verifier.",
-            method="GET", path="/v1/cases/{id}/export", needs=Role.OPERATOR, reach=Reach.PERMITTED,
-            takes=ExportCase, gives=BinaryAnswer, call=self.export, media_type="application/zip",
-            begin=self._exports.starter("case", ExportCase, self.export, self._prepare_export),
-        ))  # fmt: skip
-        add(Operation(
-            name="share_case", summary="Create a link that shows outsiders the clips of a case.",
-            method="POST", path="/v1/cases/{id}/links", needs=Role.OPERATOR, reach=Reach.PERMITTED,
-            takes=ShareCase, gives=NewShareLinkOut, call=self.share, status=201,
-            subject=lambda link: link.case_name,
-        ))  # fmt: skip
-        add(Operation(
-            name="revoke_share_link", summary="End a link to a case now.",
-            method="DELETE", path="/v1/cases/{id}/links/{link}", needs=Role.OPERATOR,
-            takes=OneShareLink, gives=CaseOut, call=self.revoke_link, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-
+    @operation(
+        name="keep_footage", summary="Keep footage in a case, safe from retention.",
+        method="POST", path="/v1/cases", needs=Role.OPERATOR, reach=Reach.PERMITTED, status=201,
+        begin=lambda self: self._keeping.long.starter(self._prepare_keep),
+    )  # fmt: skip
     async def keep(self, caller: Caller, given: KeepFootage) -> CaseOut:
         """Copy the footage of all cameras, or of none."""
         prepare = partial(self._prepare_keep, site_wait_us=_SITE_WAIT_US)
@@ -174,6 +127,10 @@ class CaseOperations:
         title = event_title(event)
         return (CaseEvent(id=event.id, camera=event.camera, title=title, at_us=event.best_us),)
 
+    @operation(
+        name="list_cases", summary="List cases with their kept clips, events and notes.",
+        method="GET", path="/v1/cases", needs=Role.OPERATOR, reach=Reach.PERMITTED, tool=True,
+    )  # fmt: skip
     async def list(self, caller: Caller, _given: Nothing) -> CaseList:
         """The cases that the caller may see."""
         cases = await self._documents.list(caller.tenant, Case)
@@ -183,6 +140,11 @@ class CaseOperations:
             fingerprints=self._exporter.list_fingerprints(caller.tenant),
         )
 
+    @operation(
+        name="remove_case", summary="Delete a case with its clips and links, for good.",
+        method="DELETE", path="/v1/cases/{id}", needs=Role.OPERATOR, reach=Reach.PERMITTED,
+        status=204,
+    )  # fmt: skip
     async def remove(self, caller: Caller, given: OneCase) -> CaseOut:
         """Delete a case; the result is for the audit log."""
         case = await self._get(caller, given.id)
@@ -193,6 +155,11 @@ class CaseOperations:
             await self._files.remove(caller.tenant, clip.id)
         return case_out(case)
 
+    @operation(
+        name="add_case_note", summary="Add a note to a case.",
+        method="POST", path="/v1/cases/{id}/notes", needs=Role.OPERATOR, reach=Reach.PERMITTED,
+        status=201,
+    )  # fmt: skip
     async def add_note(self, caller: Caller, given: AddNote) -> CaseOut:
         """Add a note."""
         note = CaseNote(text=given.text, author=_author(caller))
@@ -200,12 +167,22 @@ class CaseOperations:
             await self._change(caller, given.id, lambda c: c.replace(notes=(*c.notes, note)))
         )
 
+    @operation(
+        name="get_kept_clip", summary="Get a kept clip as an MP4 file.",
+        method="GET", path="/v1/cases/{id}/clips/{clip}", needs=Role.OPERATOR,
+        reach=Reach.PERMITTED, media_type="video/mp4",
+    )  # fmt: skip
     async def clip(self, caller: Caller, given: OneKeptClip) -> BinaryAnswer:
         """One file."""
         return clip_answer(
             self._files, caller.tenant, await self._get(caller, given.id), given.clip
         )
 
+    @operation(
+        name="get_kept_picture", summary="Get a picture of a kept clip.",
+        method="GET", path="/v1/cases/{id}/clips/{clip}/picture.jpg", needs=Role.OPERATOR,
+        reach=Reach.PERMITTED, media_type="image/jpeg",
+    )  # fmt: skip
     async def picture(self, caller: Caller, given: OneKeptClip) -> BinaryAnswer:
         """A picture from a clip's file."""
         case = await self._get(caller, given.id)
@@ -220,6 +197,14 @@ class CaseOperations:
         cameras = sorted({clip.camera for clip in case.clips})
         return NewOperation(EXPORT, title=case.name, cameras=cameras, role=Role.OPERATOR)
 
+    @operation(
+        name="export_case", summary="Get a case as a signed ZIP with a report and a verifier.",
+        method="GET", path="/v1/cases/{id}/export", needs=Role.OPERATOR, reach=Reach.PERMITTED,
+        gives=BinaryAnswer, media_type="application/zip",
+        begin=lambda self: self._exports.starter(
+            "case", ExportCase, self.export, self._prepare_export
+        ),
+    )  # fmt: skip
     async def export(self, caller: Caller, given: ExportCase) -> ExportAnswer:
         """All files."""
         case = await self._get(caller, given.id)
@@ -230,6 +215,12 @@ class CaseOperations:
         )  # fmt: skip
         return zip_answer(self._exporter, handover)
 
+    @operation(
+        name="share_case", summary="Create a link that shows outsiders the clips of a case.",
+        method="POST", path="/v1/cases/{id}/links", needs=Role.OPERATOR, reach=Reach.PERMITTED,
+        status=201,
+        subject=lambda link: link.case_name,
+    )  # fmt: skip
     async def share(self, caller: Caller, given: ShareCase) -> NewShareLinkOut:
         """A link with the secret in its fragment, which reaches no log of a server."""
         shared = await self._get(caller, given.id)
@@ -256,6 +247,11 @@ class CaseOperations:
             expires=format_time(link.expires_us),
         )
 
+    @operation(
+        name="revoke_share_link", summary="End a link to a case now.",
+        method="DELETE", path="/v1/cases/{id}/links/{link}", needs=Role.OPERATOR,
+        reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def revoke_link(self, caller: Caller, given: OneShareLink) -> CaseOut:
         """Remove a link."""
 

@@ -7,7 +7,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
 from kilocam.api.operations.footage.footage import Moment
 from kilocam.api.sites.regions import Regions
 from kilocam.core import CameraKey, check_id, format_time, now_us
@@ -73,7 +73,7 @@ class _NewEvent:
     text: Annotated[str, Field(max_length=MAX_TEXT_LENGTH)]
 
 
-class ExternalEventOperations:
+class ExternalEventOperations(OperationSet):
     """Stores an event where its camera is recorded, so that retention there keeps the footage."""
 
     def __init__(
@@ -85,15 +85,12 @@ class ExternalEventOperations:
         self._regions = regions
         self._at_site = regions.share(_NAME, _NewEvent, Event, self._save, needs=Role.OPERATOR)
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name=_NAME, summary="Add an event of another system, such as a doorbell or a till.",
-            method="POST", path="/v1/events", needs=Role.OPERATOR, reach=Reach.PERMITTED,
-            takes=AddEvent, gives=EventOut, call=self.add, status=201, repeats=True,
-            location=lambda event: f"/v1/events/{event.id}",
-        ))  # fmt: skip
-
+    @operation(
+        name=_NAME, summary="Add an event of another system, such as a doorbell or a till.",
+        method="POST", path="/v1/events", needs=Role.OPERATOR, reach=Reach.PERMITTED, status=201,
+        repeats=True,
+        location=lambda event: f"/v1/events/{event.id}",
+    )  # fmt: skip
     async def add(self, caller: Caller, given: AddEvent) -> EventOut:
         """The event as it is stored. A site that sends its events also sends this one."""
         if given.start_us is None and given.end_us is not None:

@@ -4,7 +4,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.footage.footage import RangeIn
@@ -37,22 +37,19 @@ class EvaluatedOut(ApiModel):
     hits: Annotated[int, Field(description="Number of results in this range.")]
 
 
-class RuleEvaluation:
+class RuleEvaluation(OperationSet):
     """A step replaces the results of its hour, so it can be repeated and needs no undo."""
 
     def __init__(self, fleet: Fleet, hits: RuleHitStore, long: LongCalls) -> None:
         self._fleet, self._hits, self._long = fleet, hits, long
         long.add(OperationKind(_KIND, self._step))
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name="evaluate_rule", summary="Apply a rule to earlier events.",
-            method="POST", path="/v1/cameras/{id}/rules/{name}/evaluate", needs=Role.OPERATOR,
-            takes=EvaluateRule, gives=EvaluatedOut, call=self.evaluate, reach=Reach.CAMERA,
-            begin=self._long.starter(self._prepare),
-        ))  # fmt: skip
-
+    @operation(
+        name="evaluate_rule", summary="Apply a rule to earlier events.",
+        method="POST", path="/v1/cameras/{id}/rules/{name}/evaluate", needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+        begin=lambda self: self._long.starter(self._prepare),
+    )  # fmt: skip
     async def evaluate(self, caller: Caller, given: EvaluateRule) -> EvaluatedOut:
         """Wait for the results."""
         if given.end - given.start > DAY_US:

@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Operation
+from kilocam.api.catalogue import Caller, OperationSet, operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.long_requests import IdempotencyKey
 from kilocam.api.operations.events.events import refuse_unknown_cameras
@@ -99,35 +99,28 @@ class OperationOut(ApiModel):
     updated: str
 
 
-class BackfillOperations:
+class BackfillOperations(OperationSet):
     """The operations for back-fills."""
 
     def __init__(self, backfills: BackfillRequestStore, cameras: CameraLookup) -> None:
         self._backfills = backfills
         self._cameras = cameras
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="plan_operation",
-            summary="Estimate a back-fill, which analyses stored footage for other classes.",
-            method="POST", path="/v1/operations/plan", needs=Role.VIEWER,
-            takes=LookAgain, gives=PlanOut, call=self.plan,
-        ))  # fmt: skip
-        add(Operation(
-            name="begin_operation",
-            summary="Start a back-fill; Location names its state.",
-            method="POST", path="/v1/operations", needs=Role.OPERATOR, status=202,
-            takes=BeginOperation, gives=OperationOut, call=self.begin, in_header=("key",),
-            location=lambda made: f"/v1/operations/{made.id}",
-        ))  # fmt: skip
-
+    @operation(
+        name="plan_operation",
+        summary="Estimate a back-fill, which analyses stored footage for other classes.",
+        method="POST", path="/v1/operations/plan", needs=Role.VIEWER,
+    )  # fmt: skip
     async def plan(self, caller: Caller, given: LookAgain) -> PlanOut:
         """Estimate a back-fill; nothing starts."""
         scope = await self._scope(caller, given)
         return _plan(await self._backfills.estimate(caller.tenant, scope))
 
+    @operation(
+        name="begin_operation", summary="Start a back-fill; Location names its state.",
+        method="POST", path="/v1/operations", needs=Role.OPERATOR, status=202, in_header=("key",),
+        location=lambda made: f"/v1/operations/{made.id}",
+    )  # fmt: skip
     async def begin(self, caller: Caller, given: BeginOperation) -> OperationOut:
         """Start a back-fill, which the analyst processes run."""
         scope = await self._scope(caller, given)

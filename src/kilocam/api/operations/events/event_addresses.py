@@ -5,7 +5,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.access_log import HOOK_PATH
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.api.operations.events.added_events import check_label, normalise_label
 from kilocam.core import CameraKey, check_id, format_time
 from kilocam.core.types.api_model import ApiModel, Ids
@@ -55,32 +55,18 @@ class OneEventAddress(ApiModel):
     id: str
 
 
-class EventAddressOperations:
+class EventAddressOperations(OperationSet):
     """The operations on event addresses."""
 
     def __init__(self, fleet: Fleet) -> None:
         self._fleet = fleet
         self._addresses = EventAddressStore(fleet.documents)
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="create_event_address",
-            summary="Create a secret address that adds one class of event to one camera.",
-            method="POST", path="/v1/event-addresses", needs=Role.ADMIN, status=201,
-            takes=CreateEventAddress, gives=NewEventAddressOut, call=self.create,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="list_event_addresses", summary="List the event addresses, without their secrets.",
-            method="GET", path="/v1/event-addresses", needs=Role.ADMIN,
-            takes=Nothing, gives=EventAddressList, call=self.list,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="revoke_event_address", summary="Revoke an event address.",
-            method="DELETE", path="/v1/event-addresses/{id}", needs=Role.ADMIN, status=204,
-            takes=OneEventAddress, gives=EventAddressOut, call=self.revoke,
-        ))  # fmt: skip
-
+    @operation(
+        name="create_event_address",
+        summary="Create a secret address that adds one class of event to one camera.",
+        method="POST", path="/v1/event-addresses", needs=Role.ADMIN, status=201,
+    )  # fmt: skip
     async def create(self, caller: Caller, given: CreateEventAddress) -> NewEventAddressOut:
         """A new address with its secret."""
         label = normalise_label(given.label)
@@ -92,10 +78,18 @@ class EventAddressOperations:
             **dict(_out(address)), link=f"{HOOK_PATH}/{secret}", secret=secret
         )
 
+    @operation(
+        name="list_event_addresses", summary="List the event addresses, without their secrets.",
+        method="GET", path="/v1/event-addresses", needs=Role.ADMIN,
+    )  # fmt: skip
     async def list(self, caller: Caller, _given: Nothing) -> EventAddressList:
         """All addresses of the tenant."""
         return EventAddressList(items=[_out(e) for e in await self._addresses.list(caller.tenant)])
 
+    @operation(
+        name="revoke_event_address", summary="Revoke an event address.",
+        method="DELETE", path="/v1/event-addresses/{id}", needs=Role.ADMIN, status=204,
+    )  # fmt: skip
     async def revoke(self, caller: Caller, given: OneEventAddress) -> EventAddressOut:
         """Revoke an address; the result is for the audit log."""
         return _out(await self._addresses.revoke(caller.tenant, given.id))

@@ -6,7 +6,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, RegionalAnswer, operation
 from kilocam.api.operations.events.events import is_own_class
 from kilocam.api.sites.regions import Regions
 from kilocam.core.types.api_model import ApiModel
@@ -26,7 +26,7 @@ class _Classes(ApiModel):
     labels: Annotated[list[str], Field(max_length=MAX_CLASSES)]
 
 
-class EventClasses:
+class EventClasses(OperationSet):
     """Reads them from the events, so a class is known for as long as it has one."""
 
     def __init__(self, stored: StoredClasses, regions: Regions) -> None:
@@ -34,14 +34,10 @@ class EventClasses:
         self._regions = regions
         self._everywhere = regions.share("event_classes", _Classes, _Classes, self._load)
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name="list_event_classes", summary="List the classes of events from outside.",
-            method="GET", path="/v1/event-classes", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=Nothing, gives=EventClassList, call=self.list_all,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_event_classes", summary="List the classes of events from outside.",
+        method="GET", path="/v1/event-classes", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def list_all(self, caller: Caller, _given: Nothing) -> EventClassList:
         """The classes by name."""
         found = sorted(await self._gather(caller, ()))

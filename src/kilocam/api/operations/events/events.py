@@ -9,7 +9,7 @@ from uuid import UUID
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
+from kilocam.api.catalogue import Caller, OperationSet, Reach, RegionalAnswer, operation
 from kilocam.api.input_checks import REPEATABLE, check_time_order
 from kilocam.api.operations.footage.footage import Moment
 from kilocam.api.problems import Problem
@@ -154,7 +154,7 @@ class FollowEvents(Restricted):
     ] = ""
 
 
-class EventOperations:
+class EventOperations(OperationSet):
     """The operations on events."""
 
     def __init__(
@@ -170,26 +170,10 @@ class EventOperations:
         self._feed = RegionalFeed(feed, cameras, regions)
         self._cameras = cameras
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="list_events", summary="List events, newest first.",
-            method="GET", path="/v1/events", needs=Role.VIEWER, tool=True,
-            takes=ListEvents, gives=EventList, call=self.list, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-        add(Operation(
-            name="poll_events",
-            summary="Get events that changed since a cursor; waits for new ones (long polling).",
-            method="GET", path="/v1/events/poll", needs=Role.VIEWER,
-            takes=PollEvents, gives=Changes, call=self.poll, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_event", summary="Get an event with the track of its object.",
-            method="GET", path="/v1/events/{id}", needs=Role.VIEWER, tool=True,
-            takes=OneEvent, gives=OneEventOut, call=self.get, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_events", summary="List events, newest first.",
+        method="GET", path="/v1/events", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
+    )  # fmt: skip
     async def list(self, caller: Caller, given: ListEvents) -> EventList:
         """A page of events."""
         check_time_order(given.start, given.end)
@@ -223,6 +207,11 @@ class EventOperations:
             )
         return PlateFilter.listed(entries, known)
 
+    @operation(
+        name="poll_events",
+        summary="Get events that changed since a cursor; waits for new ones (long polling).",
+        method="GET", path="/v1/events/poll", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def poll(self, caller: Caller, given: PollEvents) -> Changes:
         """Changes after a cursor; empty if there are none within the time to wait."""
         await permitted_cameras(self._cameras, caller, split_names(given.camera))
@@ -236,6 +225,10 @@ class EventOperations:
         caller.silent_regions.update(follower.silent)
         return Changes(items=[event_out(event) for _, event in changed], after=follower.cursor)
 
+    @operation(
+        name="get_event", summary="Get an event with the track of its object.",
+        method="GET", path="/v1/events/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
+    )  # fmt: skip
     async def get(self, caller: Caller, given: OneEvent) -> OneEventOut:
         """One event."""
         found = await self._lookup.find(caller, str(given.id))

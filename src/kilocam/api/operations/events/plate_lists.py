@@ -9,7 +9,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.api.catalogue import Body, Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Body, Caller, Nothing, OperationSet, operation
 from kilocam.api.operations.cameras.layouts import ChosenId
 from kilocam.core import now_us
 from kilocam.core.types.api_model import ApiModel
@@ -153,7 +153,7 @@ class PlateLists(ApiModel):
     enabled: Annotated[bool, Field(description="False: the administrator has switched plates off.")]
 
 
-class PlateListOperations:
+class PlateListOperations(OperationSet):
     """The operations. They are for operators, from whom no mask hides a plate."""
 
     def __init__(
@@ -165,36 +165,10 @@ class PlateListOperations:
         self._documents = documents
         self._directory = directory
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add, one = catalogue.add, "/v1/plate-lists/{id}"
-        add(Operation(
-            name="list_plate_lists", summary="List the lists of known number plates.",
-            method="GET", path="/v1/plate-lists", needs=Role.OPERATOR,
-            takes=Nothing, gives=PlateLists, call=self.list,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_plate_list", summary="Get the plates and names of a list.",
-            method="GET", path=one, needs=Role.OPERATOR,
-            takes=OnePlateList, gives=PlateListDetails, call=self.get,
-        ))  # fmt: skip
-        add(Operation(
-            name="put_plate_list", summary="Save a list of known number plates.",
-            method="PUT", path=one, needs=Role.OPERATOR,
-            takes=PutPlateList, gives=PlateListDetails, call=self.put,
-        ))  # fmt: skip
-        add(Operation(
-            name="import_plates", summary="Add the plates of a CSV file or a text to a list.",
-            method="POST", path=f"{one}/import", needs=Role.OPERATOR,
-            accepts=("text/csv", "text/plain"),
-            takes=ImportPlates, gives=PlateImport, call=self.import_text,
-        ))  # fmt: skip
-        add(Operation(
-            name="remove_plate_list", summary="Remove a list of known number plates.",
-            method="DELETE", path=one, needs=Role.OPERATOR, status=204,
-            takes=OnePlateList, gives=Nothing, call=self.remove,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_plate_lists", summary="List the lists of known number plates.",
+        method="GET", path="/v1/plate-lists", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def list(self, caller: Caller, _given: Nothing) -> PlateLists:
         """All lists."""
         lists = await self._documents.list(caller.tenant, PlateList)
@@ -204,11 +178,19 @@ class PlateListOperations:
             enabled=await self._directory.load(caller.tenant) is not None,
         )
 
+    @operation(
+        name="get_plate_list", summary="Get the plates and names of a list.",
+        method="GET", path="/v1/plate-lists/{id}", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def get(self, caller: Caller, given: OnePlateList) -> PlateListDetails:
         """One list."""
         found = await self._documents.get(caller.tenant, PlateList, given.id)
         return _details(found, self._dates(caller))
 
+    @operation(
+        name="put_plate_list", summary="Save a list of known number plates.",
+        method="PUT", path="/v1/plate-lists/{id}", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def put(self, caller: Caller, given: PutPlateList) -> PlateListDetails:
         """Add, rename or replace a list."""
         dates = self._dates(caller)
@@ -219,6 +201,11 @@ class PlateListOperations:
 
         return _details(await self._save(caller, given, edit), dates)
 
+    @operation(
+        name="import_plates", summary="Add the plates of a CSV file or a text to a list.",
+        method="POST", path="/v1/plate-lists/{id}/import", needs=Role.OPERATOR,
+        accepts=("text/csv", "text/plain"),
+    )  # fmt: skip
     async def import_text(self, caller: Caller, given: ImportPlates) -> PlateImport:
         """Add plates; one column or line that is not understood refuses the whole text."""
         chosen, dates = parse_roles(given.columns), self._dates(caller)
@@ -242,6 +229,10 @@ class PlateListOperations:
         left_out = tuple(LeftOutPlate(**each._asdict()) for each in read.left_out)
         return PlateImport(**dict(_details(saved, dates)), columns=columns, left_out=left_out)
 
+    @operation(
+        name="remove_plate_list", summary="Remove a list of known number plates.",
+        method="DELETE", path="/v1/plate-lists/{id}", needs=Role.OPERATOR, status=204,
+    )  # fmt: skip
     async def remove(self, caller: Caller, given: OnePlateList) -> Nothing:
         """Remove a list that no alert names: for such an alert, all plates would become unknown."""
         await self._documents.get(caller.tenant, PlateList, given.id)

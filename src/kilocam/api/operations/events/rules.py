@@ -8,7 +8,7 @@ from urllib.parse import quote
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.operations.cameras.cameras import CameraId
 from kilocam.api.operations.events.events import Limit, refuse_unknown_cameras
@@ -219,7 +219,7 @@ class CountList(ApiModel):
     next_cursor: None = None
 
 
-class RuleOperations:
+class RuleOperations(OperationSet):
     """The operations on rules and their results."""
 
     def __init__(self, fleet: Fleet, hits: RuleHitStore, cameras: CameraLookup) -> None:
@@ -228,48 +228,21 @@ class RuleOperations:
         self._hits = hits
         self._cameras = cameras
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="list_rules", summary="List the lines, zones, masks and other rules of a camera.",
-            method="GET", path="/v1/cameras/{id}/rules", needs=Role.VIEWER, tool=True,
-            takes=RulesOfCamera, gives=RuleList, call=self.list, reach=Reach.CAMERA,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_rule", summary="Get a rule of a camera.",
-            method="GET", path="/v1/cameras/{id}/rules/{name}", needs=Role.VIEWER,
-            takes=OneRule, gives=RuleOut, call=self.get, reach=Reach.CAMERA,
-        ))  # fmt: skip
-        add(Operation(
-            name="put_rule", summary="Create or change a rule; it applies to new footage.",
-            method="PUT", path="/v1/cameras/{id}/rules/{name}", needs=Role.OPERATOR,
-            takes=PutRule, gives=RuleOut, call=self.put, reach=Reach.CAMERA,
-        ))  # fmt: skip
-        add(Operation(
-            name="remove_rule", summary="Remove a rule; its earlier results stay.",
-            method="DELETE", path="/v1/cameras/{id}/rules/{name}", needs=Role.OPERATOR, status=204,
-            takes=OneRule, gives=RuleTitle, call=self.remove, reach=Reach.CAMERA,
-            subject=lambda rule: rule.title,
-        ))  # fmt: skip
-        add(Operation(
-            name="list_hits", summary="List the results of a camera's rules, newest first.",
-            method="GET", path="/v1/cameras/{id}/hits", needs=Role.VIEWER, tool=True,
-            takes=ListHits, gives=HitList, call=self.hits, reach=Reach.CAMERA,
-        ))  # fmt: skip
-        add(Operation(
-            name="count_hits",
-            summary="Count the results of a camera's rules by direction and class.",
-            method="GET", path="/v1/cameras/{id}/counts", needs=Role.VIEWER, tool=True,
-            takes=CountHits, gives=CountList, call=self.counts, reach=Reach.CAMERA,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_rules", summary="List the lines, zones, masks and other rules of a camera.",
+        method="GET", path="/v1/cameras/{id}/rules", needs=Role.VIEWER, reach=Reach.CAMERA,
+        tool=True,
+    )  # fmt: skip
     async def list(self, caller: Caller, given: RulesOfCamera) -> RuleList:
         """All rules of a camera."""
         every = await self._rules.rules(caller.tenant, given.id)
         stored = [rule for rule in every if rule.definition["kind"] != IGNORE_KIND]
         return RuleList(items=[*await self._out(caller, stored)])
 
+    @operation(
+        name="get_rule", summary="Get a rule of a camera.",
+        method="GET", path="/v1/cameras/{id}/rules/{name}", needs=Role.VIEWER, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def get(self, caller: Caller, given: OneRule) -> RuleOut:
         """One rule."""
         rule = await self._rules.rule(caller.tenant, given.id, given.name)
@@ -277,6 +250,10 @@ class RuleOperations:
             raise Problem(404, "not-found", f"{given.name!r} is an ignored area, and no rule")
         return (await self._out(caller, [rule]))[0]
 
+    @operation(
+        name="put_rule", summary="Create or change a rule; it applies to new footage.",
+        method="PUT", path="/v1/cameras/{id}/rules/{name}", needs=Role.OPERATOR, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def put(self, caller: Caller, given: PutRule) -> RuleOut:
         """Create or change a rule."""
         check_classes(given.classes)
@@ -294,6 +271,12 @@ class RuleOperations:
         titles = await load_rule_titles(self._documents, caller.tenant, rules)
         return [_rule_out(rule, titles.get(rule.name, rule.name)) for rule in rules]
 
+    @operation(
+        name="remove_rule", summary="Remove a rule; its earlier results stay.",
+        method="DELETE", path="/v1/cameras/{id}/rules/{name}", needs=Role.OPERATOR,
+        reach=Reach.CAMERA, status=204,
+        subject=lambda rule: rule.title,
+    )  # fmt: skip
     async def remove(self, caller: Caller, given: OneRule) -> RuleTitle:
         """Remove a rule; its earlier results stay. The result is for the audit log."""
         untitled = RuleTitle(id=f"{given.id}/{given.name}", title=given.name)
@@ -302,6 +285,11 @@ class RuleOperations:
         await self._cameras.refresh_masks(caller.tenant, given.id)
         return title
 
+    @operation(
+        name="list_hits", summary="List the results of a camera's rules, newest first.",
+        method="GET", path="/v1/cameras/{id}/hits", needs=Role.VIEWER, reach=Reach.CAMERA,
+        tool=True,
+    )  # fmt: skip
     async def hits(self, caller: Caller, given: ListHits) -> HitList:
         """A page of results."""
         check_time_order(given.start, given.end)
@@ -314,6 +302,11 @@ class RuleOperations:
         items = [_hit(given.id, hit) for hit in page.items]
         return HitList(items=items, next_cursor=page.next_cursor)
 
+    @operation(
+        name="count_hits", summary="Count the results of a camera's rules by direction and class.",
+        method="GET", path="/v1/cameras/{id}/counts", needs=Role.VIEWER, reach=Reach.CAMERA,
+        tool=True,
+    )  # fmt: skip
     async def counts(self, caller: Caller, given: CountHits) -> CountList:
         """Numbers of results, of one rule or of all."""
         check_time_order(given.start, given.end)

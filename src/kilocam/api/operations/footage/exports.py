@@ -5,7 +5,15 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, In, Operation, Reach
+from kilocam.api.catalogue import (
+    BinaryAnswer,
+    Caller,
+    In,
+    Operation,
+    OperationSet,
+    Reach,
+    operation,
+)
 from kilocam.api.long_calls import LongCalls, OperationStatus, Prepare, may_see
 from kilocam.api.operations.footage.stored_files import (
     check_case,
@@ -44,7 +52,7 @@ class OneExport(ApiModel):
     id: str
 
 
-class ExportOperations:
+class ExportOperations(OperationSet):
     """Stores the answers of other operations, and serves them."""
 
     def __init__(
@@ -59,15 +67,6 @@ class ExportOperations:
         # `Any`: the stored input of each call.
         self._calls: dict[str, Callable[[Caller, Any], Awaitable[BinaryAnswer]]] = {}
         long.add(OperationKind(EXPORT, self._step, written.undo))
-
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name="get_export", summary="Get the file that an export has made.",
-            method="GET", path="/v1/operations/{id}/file", needs=Role.VIEWER,
-            takes=OneExport, gives=BinaryAnswer, call=self.download, reach=Reach.PERMITTED,
-            media_type="application/octet-stream",
-        ))  # fmt: skip
 
     def starter(
         self,
@@ -116,6 +115,11 @@ class ExportOperations:
         }  # fmt: skip
         return Finished(result, undo_after_s=_KEEP_US / 1e6)
 
+    @operation(
+        name="get_export", summary="Get the file that an export has made.",
+        method="GET", path="/v1/operations/{id}/file", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        media_type="application/octet-stream",
+    )  # fmt: skip
     async def download(self, caller: Caller, given: OneExport) -> BinaryAnswer:
         """The file, for its author or an administrator, while they may see what it shows."""
         record = await self._long.store.get(caller.tenant, given.id)

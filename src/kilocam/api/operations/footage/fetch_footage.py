@@ -5,7 +5,7 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.footage.footage import RangeIn
 from kilocam.api.problems import Problem
@@ -42,7 +42,7 @@ class OneFetch(ApiModel):
     id: UUID
 
 
-class FetchOperations:
+class FetchOperations(OperationSet):
     """The operations that fetch footage."""
 
     def __init__(self, long: LongCalls, sites: SiteCameras, regions: Regions | None = None) -> None:
@@ -51,21 +51,13 @@ class FetchOperations:
         self._begin = long.starter(self._prepare)
         long.add(OperationKind("fetch_footage", self._step, self._undo))
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="fetch_footage", summary="Fetch footage of a camera from its site.",
-            method="POST", path="/v1/cameras/{id}/fetch", needs=Role.VIEWER, status=202,
-            takes=RangeIn, gives=FetchOut, call=self.fetch, begin=self._begin,
-            location=lambda made: f"/v1/fetches/{made.id}", reach=Reach.CAMERA,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_fetch", summary="Get the progress of a fetch of footage from a site.",
-            method="GET", path="/v1/fetches/{id}", needs=Role.VIEWER,
-            takes=OneFetch, gives=FetchOut, call=self.fetched, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-
+    @operation(
+        name="fetch_footage", summary="Fetch footage of a camera from its site.",
+        method="POST", path="/v1/cameras/{id}/fetch", needs=Role.VIEWER, reach=Reach.CAMERA,
+        status=202,
+        begin=lambda self: self._begin,
+        location=lambda made: f"/v1/fetches/{made.id}",
+    )  # fmt: skip
     async def fetch(self, caller: Caller, given: RangeIn) -> FetchOut:
         """Order footage; without a key, an equal order that is still open is returned again."""
         footage = caller.tenant, given.id, given.start, given.end
@@ -77,6 +69,10 @@ class FetchOperations:
             await self._sites.cancel_request(caller.tenant, begun.id)
         return _fetch_out(await self._sites.request(caller.tenant, begun.id))
 
+    @operation(
+        name="get_fetch", summary="Get the progress of a fetch of footage from a site.",
+        method="GET", path="/v1/fetches/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def fetched(self, caller: Caller, given: OneFetch) -> FetchOut:
         """The progress of a fetch."""
         request = await self._sites.request(caller.tenant, str(given.id))

@@ -1,18 +1,19 @@
 """Operations on footage: ranges, playlists, pictures, clips. They work without the database."""
 
 import re
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime, tzinfo
-from typing import Annotated
+from typing import Annotated, TypeVar
 
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
 from kilocam.api.access_log import MEDIA_PATH
 from kilocam.api.byte_ranges import SizedBody
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import BinaryAnswer, Caller, OperationSet, Reach, operation
 from kilocam.api.input_checks import check_time_order
+from kilocam.api.long_calls import OperationStatus
 from kilocam.api.mask_access import redact_urls_for
 from kilocam.api.operations.cameras.cameras import CameraId
 from kilocam.api.operations.footage.exports import EXPORT, ExportAnswer, ExportOperations
@@ -167,7 +168,10 @@ class FootageOut(ApiModel):
     ]
 
 
-class FootageOperations:
+_In = TypeVar("_In", bound=ClipIn | TimelapseIn)
+
+
+class FootageOperations(OperationSet):
     """The operations on footage; file names have the local time of the tenant."""
 
     def __init__(
@@ -182,45 +186,12 @@ class FootageOperations:
         self._cameras = cameras
         self._zone_of = zone_of
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add, exports, prepare = catalogue.add, self._exports, self._prepare_export
-        add(Operation(
-            name="get_footage",
-            summary="List the recorded ranges of a camera, and its gaps with their causes.",
-            method="GET", path="/v1/cameras/{id}/footage", needs=Role.VIEWER, tool=True,
-            takes=RangeIn, gives=FootageOut, call=self.footage, reach=Reach.CAMERA,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_playlist", summary="Get an HLS playlist of a range.",
-            method="GET", path="/v1/cameras/{id}/hls/index.m3u8", needs=Role.VIEWER,
-            takes=PlaylistIn, gives=BinaryAnswer, call=self.playlist, media_type=CONTENT_TYPE,
-            reach=Reach.CAMERA,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_snapshot", summary="Get the picture of a camera at a moment (JPEG).",
-            method="GET", path="/v1/cameras/{id}/snapshot.jpg", needs=Role.VIEWER, tool=True,
-            takes=SnapshotIn, gives=BinaryAnswer, call=self.snapshot, media_type="image/jpeg",
-            reach=Reach.CAMERA,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_clip", summary="Get a range as an MP4 file.",
-            method="GET", path="/v1/cameras/{id}/clip.mp4", needs=Role.VIEWER, tool=True,
-            takes=ClipIn, gives=BinaryAnswer, call=self.clip, media_type="video/mp4",
-            begin=exports.starter("clip", ClipIn, self.clip, prepare) if exports else None,
-            reach=Reach.CAMERA,
-        ))  # fmt: skip
-
-        add(Operation(
-            name="get_timelapse",
-            summary="Get a time-lapse of up to 31 days as an MP4 file without sound.",
-            method="GET", path="/v1/cameras/{id}/timelapse.mp4", needs=Role.VIEWER,
-            takes=TimelapseIn, gives=BinaryAnswer, call=self.timelapse, media_type="video/mp4",
-            begin=exports.starter("timelapse", TimelapseIn, self.timelapse, prepare)
-            if exports else None,
-            reach=Reach.CAMERA,
-        ))  # fmt: skip
-
+    @operation(
+        name="get_footage",
+        summary="List the recorded ranges of a camera, and its gaps with their causes.",
+        method="GET", path="/v1/cameras/{id}/footage", needs=Role.VIEWER, reach=Reach.CAMERA,
+        tool=True,
+    )  # fmt: skip
     async def footage(self, caller: Caller, given: RangeIn) -> FootageOut:
         """Ranges and gaps."""
         check_range(given.start, given.end, MAX_FOOTAGE_US)
@@ -237,6 +208,11 @@ class FootageOperations:
             key_frames_only=[span_out(span) for span in found.key_frames_only],
         )
 
+    @operation(
+        name="get_playlist", summary="Get an HLS playlist of a range.",
+        method="GET", path="/v1/cameras/{id}/hls/index.m3u8", needs=Role.VIEWER, reach=Reach.CAMERA,
+        media_type=CONTENT_TYPE,
+    )  # fmt: skip
     async def playlist(self, caller: Caller, given: PlaylistIn) -> BinaryAnswer:
         """A playlist; a range without playable footage gives a problem."""
         end = given.start + MAX_PLAYLIST_US if given.end is None else given.end
@@ -258,6 +234,11 @@ class FootageOperations:
                 )
         return BinaryAnswer(content_type=CONTENT_TYPE, body=text.encode(), headers=_PRIVATE)
 
+    @operation(
+        name="get_snapshot", summary="Get the picture of a camera at a moment (JPEG).",
+        method="GET", path="/v1/cameras/{id}/snapshot.jpg", needs=Role.VIEWER, reach=Reach.CAMERA,
+        tool=True, media_type="image/jpeg",
+    )  # fmt: skip
     async def snapshot(self, caller: Caller, given: SnapshotIn) -> BinaryAnswer:
         """A picture."""
         if caller.principal.live_only and given.at is not None:
@@ -281,6 +262,13 @@ class FootageOperations:
         headers = {"Kilocam-Taken": format_time(picture.taken_us), **caching}
         return BinaryAnswer(content_type="image/jpeg", body=picture.data, headers=headers)
 
+    def _starter(
+        self, name: str, takes: type[_In], call: Callable[[Caller, _In], Awaitable[ExportAnswer]]
+    ) -> Callable[[Caller, _In], Awaitable[OperationStatus]] | None:
+        if self._exports is None:
+            return None
+        return self._exports.starter(name, takes, call, self._prepare_export)
+
     async def _prepare_export(self, caller: Caller, given: ClipIn | TimelapseIn) -> NewOperation:
         longest_us = MAX_PLAYLIST_US if isinstance(given, ClipIn) else MAX_TIMELAPSE_US
         check_range(given.start, given.end, longest_us)
@@ -292,6 +280,12 @@ class FootageOperations:
         what = given.id if isinstance(given, ClipIn) else f"{given.id}_timelapse"
         return _file_name(what, given.start, self._zone_of(caller.tenant))
 
+    @operation(
+        name="get_clip", summary="Get a range as an MP4 file.",
+        method="GET", path="/v1/cameras/{id}/clip.mp4", needs=Role.VIEWER, reach=Reach.CAMERA,
+        tool=True, gives=BinaryAnswer, media_type="video/mp4",
+        begin=lambda self: self._starter("clip", ClipIn, self.clip),
+    )  # fmt: skip
     async def clip(self, caller: Caller, given: ClipIn) -> ExportAnswer:
         """An MP4 file, written while it is sent."""
         check_range(given.start, given.end, MAX_PLAYLIST_US)
@@ -314,6 +308,13 @@ class FootageOperations:
             progress=lambda _: made.progress.made_s * 1e6 / (given.end - given.start),
         )  # fmt: skip
 
+    @operation(
+        name="get_timelapse",
+        summary="Get a time-lapse of up to 31 days as an MP4 file without sound.",
+        method="GET", path="/v1/cameras/{id}/timelapse.mp4", needs=Role.VIEWER, reach=Reach.CAMERA,
+        gives=BinaryAnswer, media_type="video/mp4",
+        begin=lambda self: self._starter("timelapse", TimelapseIn, self.timelapse),
+    )  # fmt: skip
     async def timelapse(self, caller: Caller, given: TimelapseIn) -> ExportAnswer:
         """An MP4 file, written while it is sent."""
         check_range(given.start, given.end, MAX_TIMELAPSE_US)

@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 
 from pydantic import Field, ValidationError
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.operations.outputs.outputs import StreamOut, stream_out
 from kilocam.api.tenant_reach import NetworkGuard
@@ -81,7 +81,7 @@ class OutputList(ApiModel):
     kinds: Annotated[list[str], Field(description="The kinds that the caller may add.")]
 
 
-class OutputSettingOperations:
+class OutputSettingOperations(OperationSet):
     """The operations; `statuses` also has the outputs of the settings file."""
 
     def __init__(
@@ -99,29 +99,10 @@ class OutputSettingOperations:
         self._networks = networks
         self._statuses = statuses
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="list_outputs", summary="List outputs with their settings and their state.",
-            method="GET", path="/v1/outputs", needs=Role.ADMIN,
-            takes=Nothing, gives=OutputList, call=self.list_all,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="add_output", summary="Add an output; it begins within seconds.",
-            method="POST", path="/v1/outputs", needs=Role.ADMIN, status=204,
-            takes=SetOutput, gives=Nothing, call=self.add,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="change_output", summary="Change an output; it continues where it was.",
-            method="PUT", path="/v1/outputs/{name}", needs=Role.ADMIN, status=204,
-            takes=SetOutput, gives=Nothing, call=self.change,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="remove_output", summary="Remove an output with its dead letters.",
-            method="DELETE", path="/v1/outputs/{name}", needs=Role.ADMIN, status=204,
-            takes=OneOutput, gives=Nothing, call=self.remove,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_outputs", summary="List outputs with their settings and their state.",
+        method="GET", path="/v1/outputs", needs=Role.ADMIN,
+    )  # fmt: skip
     async def list_all(self, caller: Caller, _given: Nothing) -> OutputList:
         """The outputs of the database and of the settings files."""
         states = {e.name: stream_out(e) for e in await self._statuses.statuses(caller.tenant)}
@@ -140,6 +121,10 @@ class OutputSettingOperations:
             items.setdefault(name, OutputOut(name=name, in_settings=True, status=status))
         return OutputList(items=[items[name] for name in sorted(items)], kinds=[*_kinds(caller)])
 
+    @operation(
+        name="add_output", summary="Add an output; it begins within seconds.",
+        method="POST", path="/v1/outputs", needs=Role.ADMIN, status=204,
+    )  # fmt: skip
     async def add(self, caller: Caller, given: SetOutput) -> Nothing:
         """Store a new output."""
         await self._fleet.ensure_tenant(caller.tenant, actor=caller.actor)
@@ -155,6 +140,10 @@ class OutputSettingOperations:
         )
         return Nothing()
 
+    @operation(
+        name="change_output", summary="Change an output; it continues where it was.",
+        method="PUT", path="/v1/outputs/{name}", needs=Role.ADMIN, status=204,
+    )  # fmt: skip
     async def change(self, caller: Caller, given: SetOutput) -> Nothing:
         """Replace the settings. A stored secret never goes to a new address."""
         self._refuse_configured(caller, given.name)
@@ -168,6 +157,10 @@ class OutputSettingOperations:
         await self._fleet.documents.change(caller.tenant, StoredOutput, new.id, lambda _: new)
         return Nothing()
 
+    @operation(
+        name="remove_output", summary="Remove an output with its dead letters.",
+        method="DELETE", path="/v1/outputs/{name}", needs=Role.ADMIN, status=204,
+    )  # fmt: skip
     async def remove(self, caller: Caller, given: OneOutput) -> Nothing:
         """Remove an output; its Parquet files stay."""
         self._refuse_configured(caller, given.name)

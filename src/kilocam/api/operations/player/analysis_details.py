@@ -6,7 +6,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.operations.events.events import SightOut
 from kilocam.api.operations.footage.footage import RangeIn
@@ -84,22 +84,18 @@ class AnalysisDetailsOut(ApiModel):
     masked: Annotated[bool, Field(description="Whatever touches a mask is left out for you.")]
 
 
-class AnalysisDetailOperations:
+class AnalysisDetailOperations(OperationSet):
     """The operation that explains why an event opened, or why none did."""
 
     def __init__(self, timeline: EventTimeline, cameras: CameraLookup) -> None:
         self._timeline = timeline
         self._cameras = cameras
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name="get_analysis_details",
-            summary="Get the tracks, motion and boxes of a moment, and why no event opened.",
-            method="GET", path="/v1/cameras/{id}/analysis", needs=Role.VIEWER, reach=Reach.CAMERA,
-            takes=AnalysisDetailsIn, gives=AnalysisDetailsOut, call=self.details,
-        ))  # fmt: skip
-
+    @operation(
+        name="get_analysis_details",
+        summary="Get the tracks, motion and boxes of a moment, and why no event opened.",
+        method="GET", path="/v1/cameras/{id}/analysis", needs=Role.VIEWER, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def details(self, caller: Caller, given: AnalysisDetailsIn) -> AnalysisDetailsOut:
         """Stored results; no footage is read."""
         check_time_order(given.start, given.end)

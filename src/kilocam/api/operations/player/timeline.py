@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import NO_CAMERA, Caller, Catalogue, Operation, Reach, RegionalAnswer
+from kilocam.api.catalogue import NO_CAMERA, Caller, OperationSet, Reach, RegionalAnswer, operation
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.events.events import Limit, Restricted, event_filter, permitted_cameras
 from kilocam.api.operations.footage.footage import (
@@ -116,7 +116,7 @@ class _AdjacentRequest:
     is_next: bool
 
 
-class TimelineOperations:
+class TimelineOperations(OperationSet):
     """The operations on the events of a timeline."""
 
     def __init__(
@@ -132,25 +132,10 @@ class TimelineOperations:
             "get_adjacent_event", _AdjacentRequest, list[RegionEvent], self._adjacent_here
         )
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="get_timeline", summary="Get the events of some cameras as marks for a timeline.",
-            method="GET", path="/v1/timeline", needs=Role.VIEWER,
-            takes=TimelineIn, gives=TimelineOut, call=self.marks, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_adjacent_event", summary="Get the next or previous event of some cameras.",
-            method="GET", path="/v1/timeline/adjacent", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=AdjacentEventIn, gives=AdjacentEventOut, call=self.adjacent,
-        ))  # fmt: skip
-        add(Operation(
-            name="search_area", summary="List the objects that passed a part of the picture.",
-            method="GET", path="/v1/cameras/{id}/passages", needs=Role.VIEWER,
-            takes=AreaSearchIn, gives=AreaSearchOut, call=self.search_area, reach=Reach.CAMERA,
-        ))  # fmt: skip
-
+    @operation(
+        name="get_timeline", summary="Get the events of some cameras as marks for a timeline.",
+        method="GET", path="/v1/timeline", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def marks(self, caller: Caller, given: TimelineIn) -> TimelineOut:
         """Marks, whose number does not grow with that of the events."""
         check_range(given.start, given.end, MAX_FOOTAGE_US)
@@ -165,6 +150,10 @@ class TimelineOperations:
         marks = [each for each in split.join(answers) if each.camera in wanted.cameras]
         return TimelineOut(items=sorted(marks, key=lambda each: each.start))
 
+    @operation(
+        name="get_adjacent_event", summary="Get the next or previous event of some cameras.",
+        method="GET", path="/v1/timeline/adjacent", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def adjacent(self, caller: Caller, given: AdjacentEventIn) -> AdjacentEventOut:
         """The nearest event in one direction, however far away it is."""
         wanted, is_next = await self._filter(caller, given), given.direction == "next"
@@ -178,6 +167,10 @@ class TimelineOperations:
         nearest = sorted(found, key=lambda each: each.start_us, reverse=not is_next)
         return AdjacentEventOut(event=event_out(nearest[0]) if nearest else None)
 
+    @operation(
+        name="search_area", summary="List the objects that passed a part of the picture.",
+        method="GET", path="/v1/cameras/{id}/passages", needs=Role.VIEWER, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def search_area(self, caller: Caller, given: AreaSearchIn) -> AreaSearchOut:
         """Passages by the stored tracks; no footage is read."""
         check_range(given.start, given.end, MAX_FOOTAGE_US)

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, tzinfo
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import NO_CAMERA, BinaryAnswer, Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import NO_CAMERA, BinaryAnswer, Caller, OperationSet, Reach, operation
 from kilocam.api.operations.events.events import check_labels, permitted_cameras, split_names
 from kilocam.api.operations.reports.chart_schemas import (
     ChartFilter,
@@ -54,7 +54,7 @@ class _Hours:
     has_any_camera: bool
 
 
-class ChartOperations:
+class ChartOperations(OperationSet):
     """The operations for charts."""
 
     def __init__(
@@ -75,30 +75,21 @@ class ChartOperations:
             "count_by_hour", _HoursRequest, _Hours, self._hours_here, longest_s=30
         )
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="count_by_hour", summary="Count a day's events by hour, beside a usual day.",
-            method="GET", path="/v1/charts/hours", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=CountByHour, gives=HourlyCountsOut, call=self.count,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="export_counts", summary="Get a day's counts by hour as CSV.",
-            method="GET", path="/v1/charts/hours.csv", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=CountByHour, gives=BinaryAnswer, call=self.export, media_type="text/csv",
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="get_heat_map", summary="Count a day's tracks in each part of a camera's picture.",
-            method="GET", path="/v1/cameras/{id}/heat-map", needs=Role.VIEWER, reach=Reach.CAMERA,
-            takes=HeatMapOf, gives=HeatMapOut, call=self.heat_map,
-        ))  # fmt: skip
-
+    @operation(
+        name="count_by_hour", summary="Count a day's events by hour, beside a usual day.",
+        method="GET", path="/v1/charts/hours", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def count(self, caller: Caller, given: CountByHour) -> HourlyCountsOut:
         """The hours of a day."""
         day, zone = self._day(caller, given)
         hours = await self._hours(caller, given, day, zone)
         return HourlyCountsOut(day=str(day), hours=[chart_hour_out(each) for each in hours])
 
+    @operation(
+        name="export_counts", summary="Get a day's counts by hour as CSV.",
+        method="GET", path="/v1/charts/hours.csv", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        media_type="text/csv",
+    )  # fmt: skip
     async def export(self, caller: Caller, given: CountByHour) -> BinaryAnswer:
         """The same as a file, whose name says what was counted."""
         day, zone = self._day(caller, given)
@@ -111,6 +102,10 @@ class ChartOperations:
             headers={"Content-Disposition": f'attachment; filename="{name}.csv"'},
         )
 
+    @operation(
+        name="get_heat_map", summary="Count a day's tracks in each part of a camera's picture.",
+        method="GET", path="/v1/cameras/{id}/heat-map", needs=Role.VIEWER, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def heat_map(self, caller: Caller, given: HeatMapOf) -> HeatMapOut:
         """The heat map, without the areas that are masked for the caller."""
         day, zone = self._day(caller, given)

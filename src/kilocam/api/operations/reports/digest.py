@@ -12,7 +12,7 @@ from zoneinfo import ZoneInfo
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import NO_CAMERA, Caller, Catalogue, Operation, RegionalAnswer
+from kilocam.api.catalogue import NO_CAMERA, Caller, OperationSet, RegionalAnswer, operation
 from kilocam.api.problems import Problem
 from kilocam.api.sites.regions import Regions
 from kilocam.core import Clock, format_time
@@ -175,7 +175,7 @@ class _RegionDigest:
     is_stored: bool
 
 
-class DigestOperations:
+class DigestOperations(OperationSet):
     """The operation for digests."""
 
     def __init__(
@@ -200,14 +200,10 @@ class DigestOperations:
         self._requests: Counter[str] = Counter()
         self._cache = Cache[tuple[str, tzinfo, date, tuple[str, ...]], Digest](_MAX_CACHED, clock)
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="show_digest", method="GET", path="/v1/digest", needs=Role.VIEWER, tool=True,
-            summary="Get the digest of a day: what was unusual, totals, gaps.",
-            takes=DigestIn, gives=DigestOut, call=self.digest,
-        ))  # fmt: skip
-
+    @operation(
+        name="show_digest", summary="Get the digest of a day: what was unusual, totals, gaps.",
+        method="GET", path="/v1/digest", needs=Role.VIEWER, tool=True,
+    )  # fmt: skip
     async def digest(self, caller: Caller, given: DigestIn) -> DigestOut:
         """The digest of a day."""
         tenant, zone = caller.tenant, self._zone_of(caller.tenant)

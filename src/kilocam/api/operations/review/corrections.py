@@ -8,7 +8,7 @@ from pydantic import Field
 
 from kilocam.accounts import UserDirectory
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import BinaryAnswer, Caller, Nothing, OperationSet, Reach, operation
 from kilocam.api.operations.cameras.cameras import CameraId
 from kilocam.api.operations.events.events import Limit
 from kilocam.api.operations.review.seen_events import name_actor
@@ -83,7 +83,7 @@ class CorrectionList(ApiModel):
     next_cursor: str | None
 
 
-class CorrectionOperations:
+class CorrectionOperations(OperationSet):
     """All need the role operator, because the picture of a correction has no masks."""
 
     def __init__(
@@ -96,30 +96,10 @@ class CorrectionOperations:
         self._cameras = cameras
         self._users = users
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="correct_event", summary="Give an event another class, or dismiss it.",
-            method="PUT", path=_PATH + "/{event_id}", needs=Role.OPERATOR, reach=Reach.CAMERA,
-            takes=CorrectEvent, gives=CorrectionOut, call=self.correct,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="undo_correction", summary="Make an event again what analysis found.",
-            method="DELETE", path=_PATH + "/{event_id}", needs=Role.OPERATOR, reach=Reach.CAMERA,
-            takes=OneCorrection, gives=Nothing, call=self.undo, status=204,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="list_corrections", summary="List the corrections of a camera, newest first.",
-            method="GET", path=_PATH, needs=Role.OPERATOR, reach=Reach.CAMERA,
-            takes=ListCorrections, gives=CorrectionList, call=self.list,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="get_correction_picture", summary="Get the picture of a corrected object.",
-            method="GET", path=_PATH + "/{event_id}/picture.jpg", needs=Role.OPERATOR,
-            reach=Reach.CAMERA, takes=OneCorrection, gives=BinaryAnswer, call=self.picture,
-            media_type="image/jpeg",
-        ))  # fmt: skip
-
+    @operation(
+        name="correct_event", summary="Give an event another class, or dismiss it.",
+        method="PUT", path=_PATH + "/{event_id}", needs=Role.OPERATOR, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def correct(self, caller: Caller, given: CorrectEvent) -> CorrectionOut:
         """Correct an event; a further request replaces the correction."""
         label, event_id, sample = _right_class(given), str(given.event_id), None
@@ -129,11 +109,20 @@ class CorrectionOperations:
         made = await self._store.correct(key, event_id, label, actor=caller.actor, sample=sample)
         return self._out(caller, made)
 
+    @operation(
+        name="undo_correction", summary="Make an event again what analysis found.",
+        method="DELETE", path=_PATH + "/{event_id}", needs=Role.OPERATOR, reach=Reach.CAMERA,
+        status=204,
+    )  # fmt: skip
     async def undo(self, caller: Caller, given: OneCorrection) -> Nothing:
         """Remove a correction."""
         await self._store.undo(CameraKey(caller.tenant, given.id), str(given.event_id))
         return Nothing()
 
+    @operation(
+        name="list_corrections", summary="List the corrections of a camera, newest first.",
+        method="GET", path=_PATH, needs=Role.OPERATOR, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def list(self, caller: Caller, given: ListCorrections) -> CorrectionList:
         """A page of corrections."""
         key = await self._cameras.key(caller.tenant, given.id)
@@ -141,6 +130,11 @@ class CorrectionOperations:
         items = [self._out(caller, each) for each in page.items]
         return CorrectionList(items=items, next_cursor=page.next_cursor)
 
+    @operation(
+        name="get_correction_picture", summary="Get the picture of a corrected object.",
+        method="GET", path=_PATH + "/{event_id}/picture.jpg", needs=Role.OPERATOR,
+        reach=Reach.CAMERA, media_type="image/jpeg",
+    )  # fmt: skip
     async def picture(self, caller: Caller, given: OneCorrection) -> BinaryAnswer:
         """The stored picture, or else that of the footage."""
         key, view = await self._cameras.view(caller, given.id)

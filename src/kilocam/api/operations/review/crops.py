@@ -5,7 +5,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import BinaryAnswer, Caller, OperationSet, Reach, operation
 from kilocam.api.operations.cameras.cameras import CameraId
 from kilocam.api.operations.footage.footage import Moment, parse_picture_part
 from kilocam.api.stream_choice import STORED_AFTER_US
@@ -33,7 +33,7 @@ class CropIn(ApiModel):
     )
 
 
-class CropOperations:
+class CropOperations(OperationSet):
     """The operation for cropped pictures."""
 
     def __init__(self, playback: Playback, cameras: CameraLookup) -> None:
@@ -41,14 +41,11 @@ class CropOperations:
         self._cameras = cameras
         self._cache = Cache[tuple[CameraKey, int, Box, ViewOptions], bytes](_CACHE_BYTES)
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name="get_crop", summary="Get a part of a past picture, up to 640 pixels wide; cached.",
-            method="GET", path="/v1/cameras/{id}/crop.jpg", needs=Role.VIEWER, reach=Reach.CAMERA,
-            takes=CropIn, gives=BinaryAnswer, call=self.crop, media_type="image/jpeg",
-        ))  # fmt: skip
-
+    @operation(
+        name="get_crop", summary="Get a part of a past picture, up to 640 pixels wide; cached.",
+        method="GET", path="/v1/cameras/{id}/crop.jpg", needs=Role.VIEWER, reach=Reach.CAMERA,
+        media_type="image/jpeg",
+    )  # fmt: skip
     async def crop(self, caller: Caller, given: CropIn) -> BinaryAnswer:
         """The picture, with the caller's masks."""
         part = parse_picture_part(given.part)

@@ -9,7 +9,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
 from kilocam.api.operations.events.rules import (
     OneRule,
     Points,
@@ -55,36 +55,26 @@ class IgnoredAreaList(ApiModel):
     next_cursor: None = None
 
 
-class IgnoredAreaOperations:
+class IgnoredAreaOperations(OperationSet):
     """The operations on ignored areas."""
 
     def __init__(self, fleet: Fleet) -> None:
         self._rules = fleet.rules
         self._documents = fleet.documents
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="list_ignored_areas", summary="List the areas of a camera that detection ignores.",
-            method="GET", path=_PATH, needs=Role.VIEWER, reach=Reach.CAMERA,
-            takes=RulesOfCamera, gives=IgnoredAreaList, call=self.list,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="put_ignored_area", summary="Create or change an area that detection ignores.",
-            method="PUT", path=_PATH + "/{name}", needs=Role.OPERATOR, reach=Reach.CAMERA,
-            takes=PutIgnoredArea, gives=IgnoredAreaOut, call=self.put,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="remove_ignored_area", summary="Detect objects in an ignored area again.",
-            method="DELETE", path=_PATH + "/{name}", needs=Role.OPERATOR, reach=Reach.CAMERA,
-            takes=OneRule, gives=Nothing, call=self.remove, status=204,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_ignored_areas", summary="List the areas of a camera that detection ignores.",
+        method="GET", path=_PATH, needs=Role.VIEWER, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def list(self, caller: Caller, given: RulesOfCamera) -> IgnoredAreaList:
         """All ignored areas of a camera."""
         areas = [*filter(_is_area, await self._rules.rules(caller.tenant, given.id))]
         return IgnoredAreaList(items=[*await self._out(caller, areas)])
 
+    @operation(
+        name="put_ignored_area", summary="Create or change an area that detection ignores.",
+        method="PUT", path=_PATH + "/{name}", needs=Role.OPERATOR, reach=Reach.CAMERA,
+    )  # fmt: skip
     async def put(self, caller: Caller, given: PutIgnoredArea) -> IgnoredAreaOut:
         """Create or change an area."""
         check_classes(given.classes)
@@ -105,6 +95,11 @@ class IgnoredAreaOperations:
             await self._documents.put(caller.tenant, title)
         return (await self._out(caller, [put]))[0]
 
+    @operation(
+        name="remove_ignored_area", summary="Detect objects in an ignored area again.",
+        method="DELETE", path=_PATH + "/{name}", needs=Role.OPERATOR, reach=Reach.CAMERA,
+        status=204,
+    )  # fmt: skip
     async def remove(self, caller: Caller, given: OneRule) -> Nothing:
         """Remove an area."""
         if not _is_area(await self._rules.rule(caller.tenant, given.id, given.name)):

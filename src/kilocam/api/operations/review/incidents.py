@@ -9,7 +9,7 @@ from zoneinfo import ZoneInfo
 
 from kilocam.accounts import UserDirectory
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import NO_CAMERA, Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import NO_CAMERA, Caller, Nothing, OperationSet, Reach, operation
 from kilocam.api.operations.events.events import (
     EventList,
     event_filter,
@@ -99,7 +99,7 @@ class _Scope:
         return all(self.has(region, each) for each in cameras)
 
 
-class IncidentOperations:
+class IncidentOperations(OperationSet):
     """The operations; each leaves out the cameras that the caller may not see."""
 
     def __init__(
@@ -118,46 +118,10 @@ class IncidentOperations:
         self._regions = regions or Regions()
         self._calls = RegionalReview(review, fleet, cameras, ReviewDigests(digests), self._regions)
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="list_incidents", summary="List incidents: events that belong together.",
-            method="GET", path="/v1/incidents", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=ListIncidents, gives=IncidentList, call=self.page,
-        ))  # fmt: skip
-        add(Operation(
-            name="count_incidents", summary="Count incidents, up to 99.",
-            method="GET", path="/v1/incidents/count", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=CountIncidents, gives=IncidentCount, call=self.count,
-        ))  # fmt: skip
-        add(Operation(
-            name="list_incident_days", summary="List the days that have incidents.",
-            method="GET", path="/v1/incidents/days", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=IncidentView, gives=IncidentDays, call=self.days,
-        ))  # fmt: skip
-        add(Operation(
-            name="list_incident_events", summary="List the events of an incident.",
-            method="GET", path="/v1/incidents/events", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=ListIncidentEvents, gives=EventList, call=self.events,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_review_notes",
-            summary="Get unusual incidents of one or two days, and what was not analysed.",
-            method="GET", path="/v1/incidents/notes", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=IncidentView, gives=ReviewNotes, call=self.notes,
-        ))  # fmt: skip
-        add(Operation(
-            name="mark_seen", summary="Mark incidents as seen or unseen, for the whole team.",
-            method="POST", path="/v1/incidents/marks", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=MarkSeen, gives=SeenMark, call=self.mark, repeats=True,
-        ))  # fmt: skip
-        add(Operation(
-            name="undo_mark", summary="Take back one of your marks of incidents.",
-            method="DELETE", path="/v1/incidents/marks/{id}", needs=Role.VIEWER, status=204,
-            takes=UndoMark, gives=Nothing, call=self.undo, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_incidents", summary="List incidents: events that belong together.",
+        method="GET", path="/v1/incidents", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def page(self, caller: Caller, given: ListIncidents) -> IncidentList:
         """A page of incidents."""
         scope = await self._scope(caller, given)
@@ -183,6 +147,10 @@ class IncidentOperations:
             day=str(scope.whole.days[0]),
         )
 
+    @operation(
+        name="count_incidents", summary="Count incidents, up to 99.",
+        method="GET", path="/v1/incidents/count", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def count(self, caller: Caller, given: CountIncidents) -> IncidentCount:
         """The number of incidents. All of a region are new if it was silent at `since`."""
         scope, since = await self._scope(caller, given), _parse_state(given.since)
@@ -194,12 +162,20 @@ class IncidentOperations:
         more = total > MAX_COUNT or any(more for _, more in answers.values())
         return IncidentCount(count=min(total, MAX_COUNT), more=more)
 
+    @operation(
+        name="list_incident_days", summary="List the days that have incidents.",
+        method="GET", path="/v1/incidents/days", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def days(self, caller: Caller, given: IncidentView) -> IncidentDays:
         """The days with incidents."""
         scope = await self._scope(caller, given)
         answers = await self._calls.days.gather(caller, scope.of, scope.cameras)
         return IncidentDays(days=sorted({str(day) for each in answers.values() for day in each}))
 
+    @operation(
+        name="list_incident_events", summary="List the events of an incident.",
+        method="GET", path="/v1/incidents/events", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def events(self, caller: Caller, given: ListIncidentEvents) -> EventList:
         """A page of an incident's events, which are all in one region."""
         scope = await self._scope(caller, given)
@@ -215,6 +191,11 @@ class IncidentOperations:
             next_cursor=str(first + given.limit) if found.has_more else None,
         )
 
+    @operation(
+        name="get_review_notes",
+        summary="Get unusual incidents of one or two days, and what was not analysed.",
+        method="GET", path="/v1/incidents/notes", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def notes(self, caller: Caller, given: IncidentView) -> ReviewNotes:
         """Unusual incidents, and times without analysis."""
         if given.days > _MAX_NOTE_DAYS:
@@ -238,6 +219,11 @@ class IncidentOperations:
             analysed=any(each.is_analysed for _, each in answers),
         )  # fmt: skip
 
+    @operation(
+        name="mark_seen", summary="Mark incidents as seen or unseen, for the whole team.",
+        method="POST", path="/v1/incidents/marks", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        repeats=True,
+    )  # fmt: skip
     async def mark(self, caller: Caller, given: MarkSeen) -> SeenMark:
         """Mark some incidents, or all of the regions that answer."""
         if given.incidents is None and not given.seen:
@@ -253,6 +239,11 @@ class IncidentOperations:
             refuse_if_silent(caller, "the incidents there may not be marked")
         return SeenMark(id=id_)
 
+    @operation(
+        name="undo_mark", summary="Take back one of your marks of incidents.",
+        method="DELETE", path="/v1/incidents/marks/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        status=204,
+    )  # fmt: skip
     async def undo(self, caller: Caller, given: UndoMark) -> Nothing:
         """Take back a mark."""
         await self._calls.undo.gather(caller, given.id)

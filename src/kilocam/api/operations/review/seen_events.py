@@ -10,11 +10,11 @@ from kilocam.accounts import UserDirectory
 from kilocam.api.catalogue import (
     NO_CAMERA,
     Caller,
-    Catalogue,
     Nothing,
-    Operation,
+    OperationSet,
     Reach,
     RegionalAnswer,
+    operation,
 )
 from kilocam.api.operations.alerts.inbox import ListReviewed
 from kilocam.api.operations.events.events import split_names
@@ -51,7 +51,7 @@ def name_actor(users: UserDirectory, tenant: str, actor: str) -> str:
     return user.name if user else ""
 
 
-class SeenEventOperations:
+class SeenEventOperations(OperationSet):
     """The operations; they ignore events that are unknown or hidden from the caller."""
 
     def __init__(
@@ -65,25 +65,20 @@ class SeenEventOperations:
             "list_seen_events", list[UUID], dict[str, str], self._seen_here
         )
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="mark_events_seen", summary="Mark events as seen or unseen, for the whole team.",
-            method="POST", path="/v1/seen", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=MarkEventsSeen, gives=SeenMark, call=self.mark, repeats=True,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="list_seen_events", summary="Find out which of some events the team has seen.",
-            method="GET", path="/v1/seen", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=ListReviewed, gives=SeenEvents, call=self.seen,
-        ))  # fmt: skip
-
+    @operation(
+        name="mark_events_seen", summary="Mark events as seen or unseen, for the whole team.",
+        method="POST", path="/v1/seen", needs=Role.VIEWER, reach=Reach.PERMITTED, repeats=True,
+    )  # fmt: skip
     async def mark(self, caller: Caller, given: MarkEventsSeen) -> SeenMark:
         """Mark events."""
         mark = _EventMark(id=uuid4(), **dict(given))
         await self._mark.gather(caller, mark)
         return SeenMark(id=mark.id)
 
+    @operation(
+        name="list_seen_events", summary="Find out which of some events the team has seen.",
+        method="GET", path="/v1/seen", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def seen(self, caller: Caller, given: ListReviewed) -> SeenEvents:
         """The seen events."""
         try:

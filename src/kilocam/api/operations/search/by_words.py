@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, tzinfo
 
 from kilocam.api.camera_lookup import CameraLookup, access_filter
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.operations.events.events import (
     check_labels,
@@ -66,7 +66,7 @@ from kilocam.events.search.silent_regions import describe_silent_regions
 from kilocam.fleet import Role
 
 
-class SearchOperations:
+class SearchOperations(OperationSet):
     """The operation `search`."""
 
     def __init__(
@@ -88,14 +88,10 @@ class SearchOperations:
         )
         self._zone_of = zone_of
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name="search", summary="Search events with a question in plain English.",
-            method="POST", path="/v1/search", needs=Role.VIEWER, tool=True,
-            takes=Search, gives=ResultList, call=self.search, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-
+    @operation(
+        name="search", summary="Search events with a question in plain English.",
+        method="POST", path="/v1/search", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
+    )  # fmt: skip
     async def search(self, caller: Caller, given: Search) -> ResultList:
         """The best matches, or all matches in order of time."""
         check_time_order(given.start, given.end)

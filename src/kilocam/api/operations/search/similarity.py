@@ -12,7 +12,7 @@ from uuid import UUID
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup, access_filter
-from kilocam.api.catalogue import Body, Caller, Catalogue, Operation, Reach, RegionalAnswer
+from kilocam.api.catalogue import Body, Caller, OperationSet, Reach, RegionalAnswer, operation
 from kilocam.api.input_checks import REPEATABLE, check_time_order
 from kilocam.api.operations.events.events import (
     Limit,
@@ -168,7 +168,7 @@ class RouteOut(RegionalAnswer):
     problem: _ModelProblem = ""
 
 
-class SimilarityOperations:
+class SimilarityOperations(OperationSet):
     """The operations for similarity search.
 
     Args:
@@ -204,28 +204,12 @@ class SimilarityOperations:
         self._uploads: Counter[str] = Counter()
         """Pictures in progress, by tenant."""
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="list_similar_events",
-            summary="List events whose objects look similar to the object of an event.",
-            method="GET", path="/v1/events/{id}/similar", needs=Role.VIEWER, tool=True,
-            takes=SimilarTo, gives=SimilarList, call=self.similar, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="get_route",
-            summary="List the likely sightings of an event's person or vehicle, in order of time.",
-            method="GET", path="/v1/events/{id}/route", needs=Role.VIEWER, tool=True,
-            takes=RouteOf, gives=RouteOut, call=self.route, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="search_by_picture",
-            summary="List events whose objects look similar to a picture.",
-            method="POST", path="/v1/search/picture", needs=Role.VIEWER,
-            accepts=("image/jpeg", "image/png", "image/webp"), body_bytes=MAX_UPLOAD_BYTES,
-            takes=LikePicture, gives=SimilarList, call=self.like_picture, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_similar_events",
+        summary="List events whose objects look similar to the object of an event.",
+        method="GET", path="/v1/events/{id}/similar", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        tool=True,
+    )  # fmt: skip
     async def similar(self, caller: Caller, given: SimilarTo) -> SimilarList:
         """The most similar events."""
         subject, find = (
@@ -241,6 +225,12 @@ class SimilarityOperations:
         request = SimilarRequest(wanted=wanted, limit=given.limit, wait_s=given.wait)
         return await self._search.find_same(inquiry, event, request)
 
+    @operation(
+        name="get_route",
+        summary="List the likely sightings of an event's person or vehicle, in order of time.",
+        method="GET", path="/v1/events/{id}/route", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        tool=True,
+    )  # fmt: skip
     async def route(self, caller: Caller, given: RouteOf) -> RouteOut:
         """Likely sightings in order of time."""
         subject, find = (
@@ -298,6 +288,11 @@ class SimilarityOperations:
         wanted = EventFilter(cameras=cameras, from_us=given.start, to_us=given.end)
         return await self._cameras.redact_event(caller, event), wanted
 
+    @operation(
+        name="search_by_picture", summary="List events whose objects look similar to a picture.",
+        method="POST", path="/v1/search/picture", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        accepts=("image/jpeg", "image/png", "image/webp"), body_bytes=MAX_UPLOAD_BYTES,
+    )  # fmt: skip
     async def like_picture(self, caller: Caller, given: LikePicture) -> SimilarList:
         """The most similar events."""
         check_time_order(given.start, given.end)

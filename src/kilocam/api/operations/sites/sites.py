@@ -12,7 +12,7 @@ from errno import ENOSPC
 from typing import Protocol
 from uuid import UUID
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.api.operations.cameras.cameras import CameraStatusSource
 from kilocam.api.operations.sites.site_messages import (
     PartIn,
@@ -137,7 +137,7 @@ class SiteCameraStatuses:
         self._reports[tenant, site] = self._clock.wall_us(), cameras
 
 
-class SiteOperations:
+class SiteOperations(OperationSet):
     """The operations for sites."""
 
     def __init__(
@@ -160,38 +160,10 @@ class SiteOperations:
         self._write_lock = asyncio.Lock()
         """Only one part at a time is written to the disk."""
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="report_site",
-            summary="For sites: report the state of the cameras and get orders.",
-            method="POST", path="/v1/site/report", needs=Role.SITE,
-            takes=SiteReport, gives=SiteAnswer, call=self.report,
-        ))  # fmt: skip
-        add(Operation(
-            name="tell_events",
-            summary="For sites: send events; sending them again changes nothing.",
-            method="POST", path="/v1/site/events", needs=Role.SITE, status=204,
-            takes=SiteEvents, gives=Nothing, call=self.events,
-        ))  # fmt: skip
-        add(Operation(
-            name="tell_tagged_events", summary="For sites: send events with their tags.",
-            method="POST", path="/v1/site/tagged-events", needs=Role.SITE, status=204,
-            takes=TaggedSiteEvents, gives=Nothing, call=self.events,
-        ))  # fmt: skip
-        add(Operation(
-            name="tell_hours", summary="For sites: send the counts of analysed windows.",
-            method="POST", path="/v1/site/hours", needs=Role.SITE, status=204,
-            takes=SiteHours, gives=Nothing, call=self.hours,
-        ))  # fmt: skip
-        add(Operation(
-            name="bring_footage", summary="For sites: send a part of a range of footage.",
-            method="PUT", path="/v1/site/parcels/{name}", needs=Role.SITE,
-            accepts=("application/octet-stream",),
-            takes=PartIn, gives=PartOut, call=self.bring,
-        ))  # fmt: skip
-
+    @operation(
+        name="report_site", summary="For sites: report the state of the cameras and get orders.",
+        method="POST", path="/v1/site/report", needs=Role.SITE,
+    )  # fmt: skip
     async def report(self, caller: Caller, given: SiteReport) -> SiteAnswer:
         """Store the report, add new cameras, and return the open requests."""
         tenant, site = caller.tenant, _site(caller)
@@ -239,6 +211,15 @@ class SiteOperations:
             for order in orders
         ])  # fmt: skip
 
+    @operation(
+        name="tell_events", summary="For sites: send events; sending them again changes nothing.",
+        method="POST", path="/v1/site/events", needs=Role.SITE, status=204, takes=SiteEvents,
+    )  # fmt: skip
+    @operation(
+        name="tell_tagged_events", summary="For sites: send events with their tags.",
+        method="POST", path="/v1/site/tagged-events", needs=Role.SITE, status=204,
+        takes=TaggedSiteEvents,
+    )  # fmt: skip
     async def events(self, caller: Caller, given: SiteEvents | TaggedSiteEvents) -> Nothing:
         """Store events of a site; search, rules and outputs include them."""
         await self._sharing.admit(_turn(caller, given))
@@ -257,6 +238,10 @@ class SiteOperations:
         await self._events.save(caller.tenant, storable)
         return Nothing()
 
+    @operation(
+        name="tell_hours", summary="For sites: send the counts of analysed windows.",
+        method="POST", path="/v1/site/hours", needs=Role.SITE, status=204,
+    )  # fmt: skip
     async def hours(self, caller: Caller, given: SiteHours) -> Nothing:
         """Store the numbers of analysed windows."""
         await self._sharing.admit(_turn(caller, given))
@@ -280,6 +265,11 @@ class SiteOperations:
         keep_us = await self._keep_us() if callable(self._keep_us) else self._keep_us
         return lambda at_us: -keep_us <= at_us - now_us() <= tolerated_ahead_us(keep_us)
 
+    @operation(
+        name="bring_footage", summary="For sites: send a part of a range of footage.",
+        method="PUT", path="/v1/site/parcels/{name}", needs=Role.SITE,
+        accepts=("application/octet-stream",),
+    )  # fmt: skip
     async def bring(self, caller: Caller, given: PartIn) -> PartOut:
         """Store a part of a file; the answer says where to continue."""
         site = _site(caller)

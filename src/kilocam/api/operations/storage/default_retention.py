@@ -5,7 +5,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.api.operations.storage.retention import (
     RetentionDurations,
     RetentionOperations,
@@ -70,7 +70,7 @@ class DefaultLossOut(FootageLossOut):
     ]
 
 
-class DefaultRetentionOperations:
+class DefaultRetentionOperations(OperationSet):
     """The operations; `storage` is of this machine's settings."""
 
     def __init__(
@@ -87,32 +87,10 @@ class DefaultRetentionOperations:
         self._retention = retention
         self._preview = preview
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="get_default_retention", summary="Get the default retention and the size limit.",
-            method="GET", path="/v1/retention/default", needs=Role.OPERATOR,
-            takes=Nothing, gives=DefaultRetentionOut, call=self.get,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="forecast_default_retention",
-            summary="Get how many days would fit with another default or size limit.",
-            method="GET", path="/v1/retention/default/forecast", needs=Role.OPERATOR,
-            takes=ChangeDefaultRetention, gives=RetentionOut, call=self.forecast,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="preview_default_retention",
-            summary="Get how much stored footage another default or size limit would delete.",
-            method="POST", path="/v1/retention/default/preview", needs=Role.ADMIN,
-            takes=ChangeDefaultRetention, gives=DefaultLossOut, call=self.preview,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="change_default_retention",
-            summary="Change the default retention or the size limit, also for stored footage.",
-            method="PATCH", path="/v1/retention/default", needs=Role.ADMIN,
-            takes=ChangeDefaultRetention, gives=DefaultRetentionOut, call=self.change,
-        ))  # fmt: skip
-
+    @operation(
+        name="get_default_retention", summary="Get the default retention and the size limit.",
+        method="GET", path="/v1/retention/default", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def get(self, caller: Caller, _given: Nothing) -> DefaultRetentionOut:
         """The values that apply, and who decides them."""
         defaults = await load_defaults(self._fleet.documents, self._storage)
@@ -130,6 +108,11 @@ class DefaultRetentionOperations:
             may_change=caller.is_owner and caller.principal.role is Role.ADMIN,
         )
 
+    @operation(
+        name="forecast_default_retention",
+        summary="Get how many days would fit with another default or size limit.",
+        method="GET", path="/v1/retention/default/forecast", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def forecast(self, caller: Caller, given: ChangeDefaultRetention) -> RetentionOut:
         """Computed here, so it follows a change before the recorders report again."""
         # With values of its own, a further tenant could work the sizes out.
@@ -139,6 +122,11 @@ class DefaultRetentionOperations:
         reports = [each.under(rule, size) for each in await self._reports.current()]
         return await self._retention.summarise(caller, reports)
 
+    @operation(
+        name="preview_default_retention",
+        summary="Get how much stored footage another default or size limit would delete.",
+        method="POST", path="/v1/retention/default/preview", needs=Role.ADMIN,
+    )  # fmt: skip
     async def preview(self, caller: Caller, given: ChangeDefaultRetention) -> DefaultLossOut:
         """The loss; nothing is changed."""
         await self._check(caller, given)
@@ -153,6 +141,11 @@ class DefaultRetentionOperations:
         )
         return DefaultLossOut(**dict(sum_losses(losses)), over_limit_bytes=over)
 
+    @operation(
+        name="change_default_retention",
+        summary="Change the default retention or the size limit, also for stored footage.",
+        method="PATCH", path="/v1/retention/default", needs=Role.ADMIN,
+    )  # fmt: skip
     async def change(self, caller: Caller, given: ChangeDefaultRetention) -> DefaultRetentionOut:
         """Store the values; the recorders of all machines follow within seconds."""
         await self._check(caller, given)

@@ -6,7 +6,7 @@ from typing import Annotated
 from pydantic import Field
 from typing_extensions import override
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.core import SITE_SCHEME, format_duration
 from kilocam.core.settings import StorageSettings
@@ -122,7 +122,7 @@ class RetentionOut(DiskForecastOut):
     object_store_problems: Annotated[list[str], Field(description="Why copies fail or are late.")]
 
 
-class RetentionOperations:
+class RetentionOperations(OperationSet):
     """The operations; `store` has what the machines report about their copies."""
 
     def __init__(
@@ -137,26 +137,11 @@ class RetentionOperations:
         self._reports = reports
         self._store = store
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="get_retention",
-            summary="Get how many days of footage fit, and warnings; works without the database.",
-            method="GET", path="/v1/retention", needs=Role.OPERATOR,
-            takes=Nothing, gives=RetentionOut, call=self.forecast,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="list_retention_rules", summary="List the retention rules of groups and cameras.",
-            method="GET", path="/v1/retention/rules", needs=Role.OPERATOR,
-            takes=Nothing, gives=RetentionRuleList, call=self.rules,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="change_retention_rule",
-            summary="Change the retention of a camera or a group, also for stored footage.",
-            method="PATCH", path="/v1/retention/rules", needs=Role.OPERATOR,
-            takes=ChangeRetention, gives=RetentionRuleOut, call=self.change,
-        ))  # fmt: skip
-
+    @operation(
+        name="get_retention",
+        summary="Get how many days of footage fit, and warnings; works without the database.",
+        method="GET", path="/v1/retention", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def forecast(self, caller: Caller, _given: Nothing) -> RetentionOut:
         """The reports of the recorders."""
         return await self.summarise(caller, await self._reports.current())
@@ -181,6 +166,10 @@ class RetentionOperations:
             object_store_problems=store_problems(copies),
         )
 
+    @operation(
+        name="list_retention_rules", summary="List the retention rules of groups and cameras.",
+        method="GET", path="/v1/retention/rules", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def rules(self, caller: Caller, _given: Nothing) -> RetentionRuleList:
         """The rules of the tenant."""
         default, stored = await self.default_rule(), await self.stored_rules(caller.tenant)
@@ -199,6 +188,11 @@ class RetentionOperations:
                 items.append(_rule_out(found.own, found.rule(default), camera=camera.id))
         return RetentionRuleList(default=format_durations(default), items=items)
 
+    @operation(
+        name="change_retention_rule",
+        summary="Change the retention of a camera or a group, also for stored footage.",
+        method="PATCH", path="/v1/retention/rules", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def change(self, caller: Caller, given: ChangeRetention) -> RetentionRuleOut:
         """Store the values; the recorders follow within seconds."""
         changes = given.changed_values()

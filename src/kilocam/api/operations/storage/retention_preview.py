@@ -7,7 +7,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Operation
+from kilocam.api.catalogue import Caller, OperationSet, operation
 from kilocam.api.operations.cameras.cameras import CameraStatusSource
 from kilocam.api.operations.storage.retention import ChangeRetention, RetentionOperations
 from kilocam.core import SITE_SCHEME, CameraKey, Gap, Span, now_us
@@ -47,7 +47,7 @@ class FootageLossOut(ApiModel):
     text: Annotated[str, Field(description="The same as a sentence; empty if nothing is lost.")]
 
 
-class RetentionPreview:
+class RetentionPreview(OperationSet):
     """Compares the rules before and after a change with the cameras' timelines."""
 
     def __init__(
@@ -62,15 +62,11 @@ class RetentionPreview:
         self._playback = playback
         self._states = states
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name="preview_retention",
-            summary="Get how much stored footage changes of retention would delete.",
-            method="POST", path="/v1/retention/preview", needs=Role.OPERATOR,
-            takes=PreviewRetention, gives=FootageLossOut, call=self.preview,
-        ))  # fmt: skip
-
+    @operation(
+        name="preview_retention",
+        summary="Get how much stored footage changes of retention would delete.",
+        method="POST", path="/v1/retention/preview", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def preview(self, caller: Caller, given: PreviewRetention) -> FootageLossOut:
         """The loss of all cameras together; nothing is changed."""
         return sum_losses((await self.losses(caller.tenant, given.changes)).values())

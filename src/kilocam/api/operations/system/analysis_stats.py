@@ -7,7 +7,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
+from kilocam.api.catalogue import Caller, OperationSet, Reach, RegionalAnswer, operation
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.ask.reads import read_analysis
 from kilocam.api.operations.events.events import permitted_cameras, split_names
@@ -137,7 +137,7 @@ class _Request:
     since_us: int
 
 
-class AnalysisOperations:
+class AnalysisOperations(OperationSet):
     """The operation for statistics of the analysis."""
 
     def __init__(
@@ -155,14 +155,10 @@ class AnalysisOperations:
             "show_analysis", _Request, list[AnalysisCoverage], self._read_here
         )
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="show_analysis", summary="Show how much was analysed, skipped or missed.",
-            method="GET", path="/v1/analysis", needs=Role.VIEWER, tool=True,
-            takes=AnalysisIn, gives=AnalysisOut, call=self.analysis, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-
+    @operation(
+        name="show_analysis", summary="Show how much was analysed, skipped or missed.",
+        method="GET", path="/v1/analysis", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
+    )  # fmt: skip
     async def analysis(self, caller: Caller, given: AnalysisIn) -> AnalysisOut:
         """The numbers of windows, in total and by camera."""
         cameras = await permitted_cameras(self._cameras, caller, split_names(given.camera))

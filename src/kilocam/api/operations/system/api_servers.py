@@ -13,7 +13,7 @@ from typing import Annotated
 from pydantic import BaseModel, Field, ValidationError
 
 from kilocam import __version__
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.api.draining import Drain
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
@@ -50,7 +50,7 @@ class OneApiServer(ApiModel):
     name: Annotated[str, Field(max_length=253, description="Name of its machine.")]
 
 
-class ApiServerOperations:
+class ApiServerOperations(OperationSet):
     """Lists and drains API servers; `name` is that of this machine."""
 
     def __init__(self, name: str, drain: Drain, peers: ApiPeers) -> None:
@@ -60,25 +60,6 @@ class ApiServerOperations:
         """The last order; None before the first one."""
         self._group = peers.group
         self._orders = peers.topic("drain", tuple[str, bool], self._obey)
-
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="list_api_servers", summary="List the running API servers.",
-            method="GET", path="/v1/api-servers", needs=Role.ADMIN,
-            takes=Nothing, gives=ApiServerList, call=self.list, in_system=True,
-        ))  # fmt: skip
-        add(Operation(
-            name="drain_api_server", summary="Take an API server out of the load balancer.",
-            method="PUT", path="/v1/api-servers/{name}/drain", needs=Role.ADMIN, status=204,
-            takes=OneApiServer, gives=Nothing, call=self.drain, in_system=True,
-        ))  # fmt: skip
-        add(Operation(
-            name="resume_api_server", summary="Put an API server back into the load balancer.",
-            method="DELETE", path="/v1/api-servers/{name}/drain", needs=Role.ADMIN, status=204,
-            takes=OneApiServer, gives=Nothing, call=self.resume, in_system=True,
-        ))  # fmt: skip
 
     async def run(self) -> None:
         """Keep the state in this server's heartbeats current, until cancelled."""
@@ -105,6 +86,10 @@ class ApiServerOperations:
             streams=self._drain.stream_count, is_drained=bool(self._is_drained),
         )  # fmt: skip
 
+    @operation(
+        name="list_api_servers", summary="List the running API servers.",
+        method="GET", path="/v1/api-servers", needs=Role.ADMIN, in_system=True,
+    )  # fmt: skip
     async def list(self, caller: Caller, _given: Nothing) -> ApiServerList:
         """This server, and the others as of their last heartbeat."""
         _need_system(caller)
@@ -112,10 +97,20 @@ class ApiServerOperations:
         by_name = groupby(sorted([self._state(), *self._others()], key=name_of), name_of)
         return ApiServerList(items=[_as_server([*processes]) for _, processes in by_name])
 
+    @operation(
+        name="drain_api_server", summary="Take an API server out of the load balancer.",
+        method="PUT", path="/v1/api-servers/{name}/drain", needs=Role.ADMIN, status=204,
+        in_system=True,
+    )  # fmt: skip
     async def drain(self, caller: Caller, given: OneApiServer) -> Nothing:
         """Drain a server until it is resumed or restarted."""
         return await self._order(caller, given.name, draining=True)
 
+    @operation(
+        name="resume_api_server", summary="Put an API server back into the load balancer.",
+        method="DELETE", path="/v1/api-servers/{name}/drain", needs=Role.ADMIN, status=204,
+        in_system=True,
+    )  # fmt: skip
     async def resume(self, caller: Caller, given: OneApiServer) -> Nothing:
         """End the draining."""
         return await self._order(caller, given.name, draining=False)

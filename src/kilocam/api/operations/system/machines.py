@@ -4,7 +4,7 @@ from typing import Annotated, Protocol
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.api.problems import Problem
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
@@ -83,35 +83,16 @@ class RemoveMachine(MachineName):
     force: Annotated[bool, Field(description="Give up the footage that only it has.")] = False
 
 
-class MachineOperations:
+class MachineOperations(OperationSet):
     """The operations on machines."""
 
     def __init__(self, source: MachineSource) -> None:
         self._source = source
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="list_machines", summary="List the machines with their load and their problems.",
-            method="GET", path="/v1/machines", needs=Role.ADMIN, in_system=True,
-            takes=Nothing, gives=MachineList, call=self.list,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="drain_machine", summary="Move the cameras of a machine to the others.",
-            method="POST", path="/v1/machines/{name}/drain", needs=Role.ADMIN, in_system=True,
-            takes=MachineName, gives=Nothing, call=self.drain, status=204,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="resume_machine", summary="Give a drained machine cameras again.",
-            method="POST", path="/v1/machines/{name}/resume", needs=Role.ADMIN, in_system=True,
-            takes=MachineName, gives=Nothing, call=self.resume, status=204,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="remove_machine", summary="Forget a stopped machine, and the footage on it.",
-            method="DELETE", path="/v1/machines/{name}", needs=Role.ADMIN, in_system=True,
-            takes=RemoveMachine, gives=Nothing, call=self.remove, status=204,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_machines", summary="List the machines with their load and their problems.",
+        method="GET", path="/v1/machines", needs=Role.ADMIN, in_system=True,
+    )  # fmt: skip
     async def list(self, caller: Caller, given: Nothing) -> MachineList:
         """All machines."""
         del given
@@ -123,14 +104,28 @@ class MachineOperations:
         items = [_machine(each) for each in states.machines]
         return MachineList(items=items, problems=[*states.problems.values()])
 
+    @operation(
+        name="drain_machine", summary="Move the cameras of a machine to the others.",
+        method="POST", path="/v1/machines/{name}/drain", needs=Role.ADMIN, in_system=True,
+        status=204,
+    )  # fmt: skip
     async def drain(self, caller: Caller, given: MachineName) -> Nothing:
         """Drain a machine."""
         return await self._order(caller, given.name, "drain")
 
+    @operation(
+        name="resume_machine", summary="Give a drained machine cameras again.",
+        method="POST", path="/v1/machines/{name}/resume", needs=Role.ADMIN, in_system=True,
+        status=204,
+    )  # fmt: skip
     async def resume(self, caller: Caller, given: MachineName) -> Nothing:
         """End the drain of a machine."""
         return await self._order(caller, given.name, "resume")
 
+    @operation(
+        name="remove_machine", summary="Forget a stopped machine, and the footage on it.",
+        method="DELETE", path="/v1/machines/{name}", needs=Role.ADMIN, in_system=True, status=204,
+    )  # fmt: skip
     async def remove(self, caller: Caller, given: RemoveMachine) -> Nothing:
         """Remove a machine."""
         return await self._order(caller, given.name, "remove", force=given.force)

@@ -9,7 +9,7 @@ from typing import Annotated, Protocol
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.api.long_calls import LongCalls, OperationStatus
 from kilocam.api.problems import Problem
 from kilocam.core import KilocamError
@@ -107,32 +107,17 @@ class CatalogueModelName(ApiModel):
     name: Annotated[str, Field(max_length=80)]
 
 
-class ModelCatalogueOperations:
+class ModelCatalogueOperations(OperationSet):
     """The operations on the catalogue of models."""
 
     def __init__(self, source: ModelSource, long: LongCalls) -> None:
         self._source, self._long = source, long
         long.add(OperationKind(ADD_MODEL, self._step, self._undo))
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="list_model_catalogue", summary="List the models that can be added, with state.",
-            method="GET", path="/v1/model-catalogue", needs=Role.ADMIN, in_system=True,
-            takes=Nothing, gives=CatalogueModelList, call=self.list,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="add_model", summary="Begin to download and install a model on all machines.",
-            method="PUT", path="/v1/model-catalogue/{name}", needs=Role.ADMIN, in_system=True,
-            takes=CatalogueModelName, gives=CatalogueModelOut, call=self.add, status=202,
-            begin=self._begin,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="remove_model", summary="Remove a model from all machines, or stop adding it.",
-            method="DELETE", path="/v1/model-catalogue/{name}", needs=Role.ADMIN, in_system=True,
-            takes=CatalogueModelName, gives=Nothing, call=self.remove, status=204,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_model_catalogue", summary="List the models that can be added, with state.",
+        method="GET", path="/v1/model-catalogue", needs=Role.ADMIN, in_system=True,
+    )  # fmt: skip
     async def list(self, caller: Caller, given: Nothing) -> CatalogueModelList:
         """All models of the catalogue; further tenants do not see machines."""
         del given
@@ -145,6 +130,12 @@ class ModelCatalogueOperations:
             read_only_machines=[each.machine for each in machines if not each.is_writable],
         )
 
+    @operation(
+        name="add_model", summary="Begin to download and install a model on all machines.",
+        method="PUT", path="/v1/model-catalogue/{name}", needs=Role.ADMIN, in_system=True,
+        status=202,
+        begin=lambda self: self._begin,
+    )  # fmt: skip
     async def add(self, caller: Caller, given: CatalogueModelName) -> CatalogueModelOut:
         """Begin an installation; the list shows its progress."""
         model = await self._changeable(caller, given.name)
@@ -152,6 +143,11 @@ class ModelCatalogueOperations:
             await self._source.add(given.name)  # so that the answer already shows it
         return _model(model, await self._source.machines())
 
+    @operation(
+        name="remove_model", summary="Remove a model from all machines, or stop adding it.",
+        method="DELETE", path="/v1/model-catalogue/{name}", needs=Role.ADMIN, in_system=True,
+        status=204,
+    )  # fmt: skip
     async def remove(self, caller: Caller, given: CatalogueModelName) -> Nothing:
         """Remove a model."""
         await self._changeable(caller, given.name)

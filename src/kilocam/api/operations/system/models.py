@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
 
@@ -77,7 +77,7 @@ class ModelList(ApiModel):
     ] = ""
 
 
-class ModelOperations:
+class ModelOperations(OperationSet):
     """The operation on models.
 
     Args:
@@ -87,19 +87,15 @@ class ModelOperations:
     def __init__(self, read: Callable[[], Awaitable[str | None]]) -> None:
         self._read = read
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="list_models", summary="List the models, and the canary with its results.",
-            method="GET", path="/v1/models", needs=Role.VIEWER,
-            takes=Nothing, gives=ModelList, call=self.list, in_system=True,
-        ))  # fmt: skip
-
     async def likeness_problem(self) -> str:
         """Why there is no similarity search; empty if there is, or before the first report."""
         text = await self._read()
         return ModelList.model_validate_json(text).likeness_problem if text is not None else ""
 
+    @operation(
+        name="list_models", summary="List the models, and the canary with its results.",
+        method="GET", path="/v1/models", needs=Role.VIEWER, in_system=True,
+    )  # fmt: skip
     async def list(self, caller: Caller, given: Nothing) -> ModelList:  # noqa: ARG002 - for all
         """All models; they are the same for every tenant."""
         text = await self._read()

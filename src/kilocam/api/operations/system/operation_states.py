@@ -6,7 +6,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
+from kilocam.api.catalogue import Caller, OperationSet, Reach, RegionalAnswer, operation
 from kilocam.api.long_calls import KINDS, LongCalls, OperationStatus, may_see, operation_status
 from kilocam.api.operations.events.backfill import BackfillOperations, OperationOut
 from kilocam.api.operations.system.model_catalogue import ADD_MODEL
@@ -50,7 +50,7 @@ class OperationStatusList(RegionalAnswer):
     next_cursor: None = None
 
 
-class StateOperations:
+class StateOperations(OperationSet):
     """Callers see their own operations and the back-fills; administrators see all of a tenant."""
 
     def __init__(self, long: LongCalls, backfills: BackfillOperations) -> None:
@@ -60,36 +60,11 @@ class StateOperations:
             "operations", _MAX_FOLLOWERS, hint="get the state without a stream"
         )
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add, viewer, reach = catalogue.add, Role.VIEWER, Reach.PERMITTED
-        one: type[ApiModel] = OperationOut
-        many: type[ApiModel] = OperationList
-        add(Operation(
-            name="list_operations", summary="List long operations with their state.",
-            method="GET", path="/v1/operations", needs=viewer, reach=reach,
-            takes=ListOperations, gives=many, gives_status=OperationStatusList,
-            call=self.list,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_operation", summary="Get the state of an operation.",
-            method="GET", path="/v1/operations/{id}", needs=viewer, reach=reach,
-            takes=OneOperation, gives=one, gives_status=OperationStatus, call=self.get,
-        ))  # fmt: skip
-        add(Operation(
-            name="follow_operation",
-            summary="Follow the state of an operation until it ends (server-sent events).",
-            method="GET", path="/v1/operations/{id}/stream", needs=viewer, reach=reach,
-            takes=OneOperation, gives=one, gives_status=OperationStatus, call=self.get,
-            stream=self.follow,
-        ))  # fmt: skip
-        add(Operation(
-            name="cancel_operation",
-            summary="Cancel an operation; its files are deleted, and events that it found stay.",
-            method="DELETE", path="/v1/operations/{id}", needs=viewer, reach=reach,
-            takes=OneOperation, gives=one, gives_status=OperationStatus, call=self.cancel,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_operations", summary="List long operations with their state.",
+        method="GET", path="/v1/operations", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        gives=OperationList, gives_status=OperationStatusList,
+    )  # fmt: skip
     async def list(self, caller: Caller, given: ListOperations) -> ApiModel:
         """With `kind`, all items have the same fields; without, those of a back-fill."""
         if not given.kind:
@@ -109,10 +84,28 @@ class StateOperations:
         found.sort(key=lambda each: -each.created_us)
         return OperationStatusList(items=[operation_status(e) for e in found if _sees(caller, e)])
 
+    @operation(
+        name="get_operation", summary="Get the state of an operation.",
+        method="GET", path="/v1/operations/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        gives=OperationOut, gives_status=OperationStatus,
+    )  # fmt: skip
+    @operation(
+        name="follow_operation",
+        summary="Follow the state of an operation until it ends (server-sent events).",
+        method="GET", path="/v1/operations/{id}/stream", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        gives=OperationOut, gives_status=OperationStatus,
+        stream=lambda self: self.follow,
+    )  # fmt: skip
     async def get(self, caller: Caller, given: OneOperation) -> ApiModel:
         """The state of an operation."""
         return await self._describe(await self._find(caller, given.id))
 
+    @operation(
+        name="cancel_operation",
+        summary="Cancel an operation; its files are deleted, and events that it found stay.",
+        method="DELETE", path="/v1/operations/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        gives=OperationOut, gives_status=OperationStatus,
+    )  # fmt: skip
     async def cancel(self, caller: Caller, given: OneOperation) -> ApiModel:
         """Cancel an operation; one that has ended stays unchanged."""
         record = await self._find(caller, given.id)

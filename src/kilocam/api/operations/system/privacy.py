@@ -4,7 +4,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Fleet, Role
 from kilocam.fleet.privacy import PrivacySwitches, load_privacy_switches
@@ -29,29 +29,24 @@ class PrivacyOut(ApiModel):
     routes: Annotated[bool, _ROUTES]
 
 
-class PrivacyOperations:
+class PrivacyOperations(OperationSet):
     """The operations."""
 
     def __init__(self, fleet: Fleet) -> None:
         self._fleet = fleet
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="get_privacy", summary="Get whether plates are read and people can be followed.",
-            method="GET", path="/v1/privacy", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=Nothing, gives=PrivacyOut, call=self.get,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="set_privacy", summary="Switch number plates or routes on or off.",
-            method="PUT", path="/v1/privacy", needs=Role.ADMIN,
-            takes=SetPrivacy, gives=PrivacyOut, call=self.put,
-        ))  # fmt: skip
-
+    @operation(
+        name="get_privacy", summary="Get whether plates are read and people can be followed.",
+        method="GET", path="/v1/privacy", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def get(self, caller: Caller, _given: Nothing) -> PrivacyOut:
         """The switches."""
         return _out(await load_privacy_switches(self._fleet.documents, caller.tenant))
 
+    @operation(
+        name="set_privacy", summary="Switch number plates or routes on or off.",
+        method="PUT", path="/v1/privacy", needs=Role.ADMIN,
+    )  # fmt: skip
     async def put(self, caller: Caller, given: SetPrivacy) -> PrivacyOut:
         """Store the switches."""
         await self._fleet.ensure_tenant(caller.tenant, actor=caller.actor)

@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.accounts import UserDirectory
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
 from kilocam.core import ConfigError
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import find_timezone
@@ -36,7 +36,7 @@ class TimeZoneOut(ApiModel):
     is_default_set: Annotated[bool, Field(description="Whether `site.timezone` is set.")]
 
 
-class TimeZoneOperations:
+class TimeZoneOperations(OperationSet):
     """The operations; `is_in_settings` says that the settings file names the default zone."""
 
     def __init__(self, fleet: Fleet, users: UserDirectory, *, is_in_settings: bool) -> None:
@@ -44,23 +44,18 @@ class TimeZoneOperations:
         self._users = users
         self._is_in_settings = is_in_settings
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="get_timezone", summary="Get the time zone of the cameras.",
-            method="GET", path="/v1/timezone", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=Nothing, gives=TimeZoneOut, call=self.get,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="set_timezone", summary="Choose the time zone of the cameras; it applies at once.",
-            method="PUT", path="/v1/timezone", needs=Role.ADMIN,
-            takes=SetTimeZone, gives=TimeZoneOut, call=self.put,
-        ))  # fmt: skip
-
+    @operation(
+        name="get_timezone", summary="Get the time zone of the cameras.",
+        method="GET", path="/v1/timezone", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def get(self, caller: Caller, _given: Nothing) -> TimeZoneOut:
         """The zone, and where it comes from."""
         return self._out(await self._fleet.documents.get_or(caller.tenant, ChosenTimeZone()))
 
+    @operation(
+        name="set_timezone", summary="Choose the time zone of the cameras; it applies at once.",
+        method="PUT", path="/v1/timezone", needs=Role.ADMIN,
+    )  # fmt: skip
     async def put(self, caller: Caller, given: SetTimeZone) -> TimeZoneOut:
         """Store the zone, and tell all API servers."""
         if given.timezone.startswith(_FILES_OF_A_MACHINE):
