@@ -1,5 +1,6 @@
 """Operations of users on their own password, one-time codes and passkeys."""
 
+from dataclasses import dataclass
 from typing import Annotated, Any
 
 from pydantic import Field
@@ -66,20 +67,14 @@ class OnePasskey(ApiModel):
     id: str
 
 
+@dataclass(eq=False, repr=False)
 class AccountOperations(OperationSet):
     """The operations on the caller's own account."""
 
-    def __init__(
-        self,
-        users: UserDirectory,
-        credentials: Credentials,
-        passkeys: Passkeys,
-        guesses: GuessLimit,
-    ) -> None:
-        self._users = users
-        self._credentials = credentials
-        self._passkeys = passkeys
-        self._guesses = guesses
+    users: UserDirectory
+    credentials: Credentials
+    passkeys: Passkeys
+    guesses: GuessLimit
 
     @operation(
         name="get_account", summary="Get your own user.",
@@ -97,7 +92,7 @@ class AccountOperations(OperationSet):
     async def change_password(self, caller: Caller, given: ChangePassword) -> Nothing:
         """Set a new password."""
         id_ = await self._confirm(caller, given)
-        await self._credentials.set_password(caller.tenant, id_, given.password)
+        await self.credentials.set_password(caller.tenant, id_, given.password)
         return Nothing()
 
     @operation(
@@ -106,7 +101,7 @@ class AccountOperations(OperationSet):
     )  # fmt: skip
     async def propose_code_key(self, caller: Caller, _given: Nothing) -> CodeKeyOut:
         """A key, which has no effect before `set_code_key`."""
-        key, uri = self._credentials.propose_code_key(self._user(caller))
+        key, uri = self.credentials.propose_code_key(self._user(caller))
         return CodeKeyOut(key=key, uri=uri)
 
     @operation(
@@ -117,7 +112,7 @@ class AccountOperations(OperationSet):
         """Store or remove the key."""
         id_ = await self._confirm(caller, given)
         return user_out(
-            await self._credentials.set_code_key(caller.tenant, id_, given.key, given.code)
+            await self.credentials.set_code_key(caller.tenant, id_, given.key, given.code)
         )
 
     @operation(
@@ -126,7 +121,7 @@ class AccountOperations(OperationSet):
     )  # fmt: skip
     async def prepare_passkey(self, caller: Caller, _given: Nothing) -> PasskeyHandleOut:
         """The handle, which is made at the first call."""
-        handle = await self._passkeys.user_handle(caller.tenant, self._user(caller).id)
+        handle = await self.passkeys.user_handle(caller.tenant, self._user(caller).id)
         return PasskeyHandleOut(user_handle=handle)
 
     @operation(
@@ -138,7 +133,7 @@ class AccountOperations(OperationSet):
         """Store a passkey."""
         id_ = await self._confirm(caller, given)
         return user_out(
-            await self._passkeys.add(
+            await self.passkeys.add(
                 caller.tenant, id_, given.name, given.challenge, given.credential
             )
         )
@@ -153,10 +148,10 @@ class AccountOperations(OperationSet):
         def edit(user: User) -> User:
             return user.replace(passkeys=[each for each in user.passkeys if each.id != given.id])
 
-        return user_out(await self._users.change(caller.tenant, self._user(caller).id, edit))
+        return user_out(await self.users.change(caller.tenant, self._user(caller).id, edit))
 
     def _user(self, caller: Caller) -> User:
-        user = self._users.users(caller.tenant).get(caller.principal.user)
+        user = self.users.users(caller.tenant).get(caller.principal.user)
         if user is None:
             raise Problem(404, "not-found", "tokens and links have no account: sign in as a user")
         return user
@@ -164,6 +159,6 @@ class AccountOperations(OperationSet):
     async def _confirm(self, caller: Caller, given: Confirmed) -> str:
         """The id of the caller's user, if the password is right."""
         user = self._user(caller)
-        async with self._guesses.attempt(f"{caller.tenant}/{user.id}", caller.address):
-            await self._credentials.confirm(user, given.current_password)
+        async with self.guesses.attempt(f"{caller.tenant}/{user.id}", caller.address):
+            await self.credentials.confirm(user, given.current_password)
         return user.id

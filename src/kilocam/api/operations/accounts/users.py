@@ -1,5 +1,6 @@
 """Operations of administrators on users."""
 
+from dataclasses import dataclass
 from typing import Annotated, Literal
 
 from pydantic import Field
@@ -78,20 +79,14 @@ class InvitationOut(UserOut):
     link: Annotated[str, Field(description="Works once. Relative to the server's address.")]
 
 
+@dataclass(eq=False, repr=False)
 class UserOperations(OperationSet):
     """The operations on users."""
 
-    def __init__(
-        self,
-        users: UserDirectory,
-        credentials: Credentials,
-        inbox: Inbox,
-        authors: LinkAuthors,
-    ) -> None:
-        self._authors = authors
-        self._inbox = inbox
-        self._users = users
-        self._credentials = credentials
+    users: UserDirectory
+    credentials: Credentials
+    inbox: Inbox
+    authors: LinkAuthors
 
     @operation(
         name="list_users", summary="List the users.",
@@ -99,7 +94,7 @@ class UserOperations(OperationSet):
     )  # fmt: skip
     async def list(self, caller: Caller, _given: Nothing) -> UserList:
         """All users."""
-        users = sorted(self._users.users(caller.tenant).values(), key=lambda e: e.name.casefold())
+        users = sorted(self.users.users(caller.tenant).values(), key=lambda e: e.name.casefold())
         return UserList(items=[user_out(each) for each in users])
 
     @operation(
@@ -110,7 +105,7 @@ class UserOperations(OperationSet):
         """A new user."""
         user = _check_permissions(User(id=user_id(given.name), **dict(given)))
         try:
-            await self._users.add(caller.tenant, user, actor=caller.actor)
+            await self.users.add(caller.tenant, user, actor=caller.actor)
         except FleetConflict:
             raise InvalidField("name", "a user has this name already: choose another") from None
         return await self.renew_invitation(caller, OneUser(id=user.id))
@@ -121,7 +116,7 @@ class UserOperations(OperationSet):
     )  # fmt: skip
     async def renew_invitation(self, caller: Caller, given: OneUser) -> InvitationOut:
         """A link with the secret in its fragment, which reaches no log of a server."""
-        user, invitation = await self._credentials.invite(
+        user, invitation = await self.credentials.invite(
             caller.tenant, given.id, is_first_administrator=self._is_first(caller, given.id)
         )
         return InvitationOut(**dict(user_out(user)), link=f"/#/invitation/{invitation}")
@@ -130,7 +125,7 @@ class UserOperations(OperationSet):
         """Whoever holds an invitation can take the account, so it gives no right that they lack."""
         if caller.tenant != DEFAULT_TENANT or not caller.manages_models:
             return False
-        users = self._users.users(caller.tenant).values()
+        users = self.users.users(caller.tenant).values()
         admins = {each.id: each for each in users if each.role == "admin" and each.enabled}
         return id_ in admins and not any(
             each.is_first_administrator for each in admins.values() if each.id != id_
@@ -153,7 +148,7 @@ class UserOperations(OperationSet):
                 raise InvalidField("role", "the provider's groups decide this: change them there")
             return _check_permissions(changed)
 
-        return user_out(await self._users.change(caller.tenant, given.id, edit))
+        return user_out(await self.users.change(caller.tenant, given.id, edit))
 
     @operation(
         name="remove_user", summary="Remove a user with private layouts, rules and links.",
@@ -162,9 +157,9 @@ class UserOperations(OperationSet):
     async def remove(self, caller: Caller, given: OneUser) -> UserOut:
         """Remove a user; the result is for the audit log."""
         _refuse_self(caller, given.id)
-        await self._authors.remove_links(caller.tenant, f"user/{given.id}")
-        user = await self._users.remove(caller.tenant, given.id)
-        await self._inbox.clear(caller.tenant, f"user/{given.id}")
+        await self.authors.remove_links(caller.tenant, f"user/{given.id}")
+        user = await self.users.remove(caller.tenant, given.id)
+        await self.inbox.clear(caller.tenant, f"user/{given.id}")
         return user_out(user)
 
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import Annotated, Protocol
 
 from pydantic import AfterValidator, Field
@@ -275,20 +276,14 @@ _UNKNOWN = CameraStatusOut(
 )  # fmt: skip
 
 
+@dataclass(eq=False, repr=False)
 class CameraOperations(OperationSet):
     """The operations on cameras."""
 
-    def __init__(
-        self,
-        fleet: Fleet,
-        states: CameraStatusSource,
-        users: UserDirectory,
-        networks: NetworkGuard,
-    ) -> None:
-        self._networks = networks
-        self._users = users
-        self._fleet = fleet
-        self._states = states
+    fleet: Fleet
+    states: CameraStatusSource
+    users: UserDirectory
+    networks: NetworkGuard
 
     @operation(
         name="list_cameras", summary="List the cameras with their state.",
@@ -296,10 +291,10 @@ class CameraOperations(OperationSet):
     )  # fmt: skip
     async def list(self, caller: Caller, given: ListCameras) -> CameraList:
         """A page of the tenant's cameras."""
-        page = await self._fleet.cameras(
+        page = await self.fleet.cameras(
             caller.tenant, cursor=given.cursor, limit=given.limit, only=caller.principal.cameras
         )
-        figures = await self._states.figures()
+        figures = await self.states.figures()
         items = [self._out(caller, camera, figures) for camera in page.items]
         return CameraList(items=items, next_cursor=page.next_cursor)
 
@@ -310,17 +305,17 @@ class CameraOperations(OperationSet):
     async def add(self, caller: Caller, given: AddCamera) -> CameraOut:
         """A new camera."""
         camera = await self.store_new(caller, given)
-        await self._users.refresh(caller.tenant)
+        await self.users.refresh(caller.tenant)
         return await self._show(caller, camera)
 
     async def check_reach(self, caller: Caller, given: AddCamera | ChangeCamera) -> None:
         """Refuse new addresses that are closed to the caller; stores nothing."""
-        if (check := address_check(self._networks, caller)) is None:
+        if (check := address_check(self.networks, caller)) is None:
             return
         if isinstance(given, AddCamera):
             await check((given.full_url(), given.detect_url))
         else:
-            await self._fleet.check_change(caller.tenant, given.id, _change(given), check)
+            await self.fleet.check_change(caller.tenant, given.id, _change(given), check)
 
     async def store_new(self, caller: Caller, given: AddCamera) -> Camera:
         """Add a camera; its groups apply after the next refresh of the users."""
@@ -338,11 +333,11 @@ class CameraOperations(OperationSet):
             restricted=not caller.is_owner,
         )
         await self.check_reach(caller, given)
-        added = await self._fleet.add_camera(caller.tenant, camera, actor=caller.actor)
-        self._networks.note_change(caller.tenant)
+        added = await self.fleet.add_camera(caller.tenant, camera, actor=caller.actor)
+        self.networks.note_change(caller.tenant)
         details = CameraDetails(id=added.id, **given.model_dump(include=set(_DETAILS)))
-        await self._fleet.documents.put(caller.tenant, details)
-        await set_muted(self._fleet.documents, caller.tenant, added.id, muted=False)  # a reused id
+        await self.fleet.documents.put(caller.tenant, details)
+        await set_muted(self.fleet.documents, caller.tenant, added.id, muted=False)  # a reused id
         return added
 
     @operation(
@@ -352,7 +347,7 @@ class CameraOperations(OperationSet):
     )  # fmt: skip
     async def status(self, caller: Caller, given: ListStates) -> FleetStatusOut:
         """Recorded cameras by id; works without the database."""
-        figures = await self._states.figures()
+        figures = await self.states.figures()
         after = given.cursor or ""
         keys = sorted(k for k in figures if k.tenant == caller.tenant and k.camera > after)
         keys = [key for key in keys if caller.principal.sees(key.camera)]
@@ -371,7 +366,7 @@ class CameraOperations(OperationSet):
     )  # fmt: skip
     async def get(self, caller: Caller, given: OneCamera) -> CameraOut:
         """One camera."""
-        return await self._show(caller, await self._fleet.camera(caller.tenant, given.id))
+        return await self._show(caller, await self.fleet.camera(caller.tenant, given.id))
 
     @operation(
         name="get_pipeline", summary="Get the GStreamer pipeline of a camera as a graph.",
@@ -380,8 +375,8 @@ class CameraOperations(OperationSet):
     async def pipeline(self, caller: Caller, given: OneCamera) -> PipelineOut:
         """The pipeline of a recorded camera; works without the database."""
         key = CameraKey(caller.tenant, given.id)
-        graph = await self._states.graph(key)
-        figures = (await self._states.figures()).get(key)
+        graph = await self.states.graph(key)
+        figures = (await self.states.figures()).get(key)
         if not graph or figures is None:
             raise FleetNotFound(
                 f"no pipeline runs for camera {given.id!r} now; only recorded cameras without RTSP "
@@ -396,7 +391,7 @@ class CameraOperations(OperationSet):
     async def change(self, caller: Caller, given: ChangeCamera) -> CameraOut:
         """Change a camera; return its new settings."""
         camera = await self.store_change(caller, given)
-        await self._users.refresh(caller.tenant)
+        await self.users.refresh(caller.tenant)
         return await self._show(caller, camera)
 
     async def store_change(self, caller: Caller, given: ChangeCamera) -> Camera:
@@ -407,15 +402,15 @@ class CameraOperations(OperationSet):
         change = _change(given)
         described = {name: getattr(given, name) for name in _DETAILS & changed}
         if described and change == CameraChange():  # also for cameras of the settings file
-            camera = await self._fleet.camera(caller.tenant, given.id)
+            camera = await self.fleet.camera(caller.tenant, given.id)
         else:
-            camera = await self._fleet.update_camera(
+            camera = await self.fleet.update_camera(
                 caller.tenant, given.id, change, actor=caller.actor, expected=given.version,
-                check=address_check(self._networks, caller),
+                check=address_check(self.networks, caller),
             )  # fmt: skip
-            self._networks.note_change(caller.tenant)
+            self.networks.note_change(caller.tenant)
         if described:
-            documents = self._fleet.documents
+            documents = self.fleet.documents
             with suppress(FleetConflict):
                 await documents.put(caller.tenant, CameraDetails(id=given.id), replace=False)
             await documents.change(
@@ -430,8 +425,8 @@ class CameraOperations(OperationSet):
     )  # fmt: skip
     async def remove(self, caller: Caller, given: OneCamera) -> Nothing:
         """Remove a camera; its footage stays."""
-        await self._fleet.remove_camera(caller.tenant, given.id, actor=caller.actor)
-        self._networks.note_change(caller.tenant)
+        await self.fleet.remove_camera(caller.tenant, given.id, actor=caller.actor)
+        self.networks.note_change(caller.tenant)
         return Nothing()
 
     @operation(
@@ -441,20 +436,20 @@ class CameraOperations(OperationSet):
     )  # fmt: skip
     async def restore(self, caller: Caller, given: RestoreCamera) -> CameraOut:
         """Return to an earlier version, with its password."""
-        check = address_check(self._networks, caller)
-        camera = await self._fleet.restore_camera(
+        check = address_check(self.networks, caller)
+        camera = await self.fleet.restore_camera(
             caller.tenant, given.id, given.version, actor=caller.actor, check=check
         )
-        self._networks.note_change(caller.tenant)
+        self.networks.note_change(caller.tenant)
         return await self._show(caller, camera)
 
     async def _show(self, caller: Caller, camera: Camera) -> CameraOut:
-        return self._out(caller, camera, await self._states.figures())
+        return self._out(caller, camera, await self.states.figures())
 
     def _out(
         self, caller: Caller, camera: Camera, figures: Mapping[CameraKey, ReportedCameraStatus]
     ) -> CameraOut:
-        details = self._users.cameras(caller.tenant).get(camera.id, _NO_DETAILS)
+        details = self.users.cameras(caller.tenant).get(camera.id, _NO_DETAILS)
         return _camera_out(caller, camera, details, figures.get(camera.key))
 
 

@@ -61,20 +61,14 @@ class CameraStreamsOut(ApiModel):
     ] = Field(default_factory=list)
 
 
+@dataclass(eq=False, repr=False)
 class StreamOperations(OperationSet):
     """The operation on the streams of a camera."""
 
-    def __init__(
-        self,
-        fleet: Fleet,
-        statuses: CameraStatusSource,
-        reports: StreamReportSource,
-        rtsp: RtspSettings,
-    ) -> None:
-        self._rtsp = rtsp
-        self._fleet = fleet
-        self._statuses = statuses
-        self._reports = reports
+    fleet: Fleet
+    statuses: CameraStatusSource
+    reports: StreamReportSource
+    rtsp: RtspSettings
 
     @operation(
         name="get_streams",
@@ -83,10 +77,10 @@ class StreamOperations(OperationSet):
     )  # fmt: skip
     async def streams(self, caller: Caller, given: OneCamera) -> CameraStreamsOut:
         """The streams, with the figures of their newest footage."""
-        camera = await self._fleet.camera(caller.tenant, given.id)
-        status = (await self._statuses.figures()).get(camera.key)
+        camera = await self.fleet.camera(caller.tenant, given.id)
+        status = (await self.statuses.figures()).get(camera.key)
         at_us = (status.last_packet_us if status else 0) or now_us()
-        report = await self._reports.report(camera.key, at_us - STORED_AFTER_US)
+        report = await self.reports.report(camera.key, at_us - STORED_AFTER_US)
         own = _Stream(report.main, status.state, status.reason) if status else _Stream(report.main)
         urls = self._restream_urls(camera)
         if not camera.detect_url:
@@ -114,7 +108,7 @@ class StreamOperations(OperationSet):
         has_two = camera.detect_url and camera.options.record != "sub"
         return [
             f"{scheme}://any:TOKEN@HOST:{listen.rpartition(':')[2]}/{camera.id}{stream}"
-            for scheme, listen in (("rtsp", self._rtsp.listen), ("rtsps", self._rtsp.tls_listen))
+            for scheme, listen in (("rtsp", self.rtsp.listen), ("rtsps", self.rtsp.tls_listen))
             if listen and url_scheme(camera.url) != SITE_SCHEME
             for stream in (("", "/sub") if has_two else ("",))
         ]

@@ -3,7 +3,7 @@
 import asyncio
 import secrets
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 
 from kilocam.accounts import UserDirectory, hash_password
@@ -62,39 +62,28 @@ _SITE_WAIT_US = 90_000_000
 """For a caller that waits for the answer: proxies give up after two minutes."""
 
 
+@dataclass(eq=False, repr=False, kw_only=True)
 class CaseOperations(OperationSet):
     """The operations on cases."""
 
-    def __init__(
-        self,
-        *,
-        documents: DocumentStore,
-        files: ClipFiles,
-        exporter: CaseExporter,
-        keeping: KeepSteps,
-        exports: ExportOperations,
-        events: EventQueries,
-        users: UserDirectory,
-        authors: LinkAuthors,
-    ) -> None:
-        self._documents = documents
-        self._files = files
-        self._exporter = exporter
-        self._keeping = keeping
-        self._exports = exports
-        self._events = events
-        self._users = users
-        self._authors = authors
+    documents: DocumentStore
+    files: ClipFiles
+    exporter: CaseExporter
+    keeping: KeepSteps
+    exports: ExportOperations
+    events: EventQueries
+    users: UserDirectory
+    authors: LinkAuthors
 
     @operation(
         name="keep_footage", summary="Keep footage in a case, safe from retention.",
         method="POST", path="/v1/cases", needs=Role.OPERATOR, reach=Reach.PERMITTED, status=201,
-        begin=lambda self: self._keeping.long.starter(self._prepare_keep),
+        begin=lambda self: self.keeping.long.starter(self._prepare_keep),
     )  # fmt: skip
     async def keep(self, caller: Caller, given: KeepFootage) -> CaseOut:
         """Copy the footage of all cameras, or of none."""
         prepare = partial(self._prepare_keep, site_wait_us=_SITE_WAIT_US)
-        record = await self._keeping.long.run(caller, given, prepare)
+        record = await self.keeping.long.run(caller, given, prepare)
         return await self._out(await self._get(caller, record.result["id"]))
 
     async def _prepare_keep(
@@ -116,12 +105,12 @@ class CaseOperations(OperationSet):
             case=case, is_new=not given.id, start_us=given.start, end_us=min(given.end, now_us()),
             masked=given.masked, fetch_until_us=now_us() + site_wait_us,
         )  # fmt: skip
-        return await self._keeping.plan(caller.tenant, [*dict.fromkeys(given.cameras)], order)
+        return await self.keeping.plan(caller.tenant, [*dict.fromkeys(given.cameras)], order)
 
     async def _case_events(self, caller: Caller, given: KeepFootage) -> tuple[CaseEvent, ...]:
         if given.event is None:
             return ()
-        event = await self._events.event(caller.tenant, str(given.event))
+        event = await self.events.event(caller.tenant, str(given.event))
         if event.camera not in given.cameras:
             raise InvalidField("event", "the event belongs to another camera: keep that one, too")
         title = event_title(event)
@@ -133,11 +122,11 @@ class CaseOperations(OperationSet):
     )  # fmt: skip
     async def list(self, caller: Caller, _given: Nothing) -> CaseList:
         """The cases that the caller may see."""
-        cases = await self._documents.list(caller.tenant, Case)
+        cases = await self.documents.list(caller.tenant, Case)
         cases.sort(key=lambda case: -case.created_us)
         return CaseList(
             items=[await self._out(e) for e in cases if may_open(caller, e)],
-            fingerprints=self._exporter.list_fingerprints(caller.tenant),
+            fingerprints=self.exporter.list_fingerprints(caller.tenant),
         )
 
     @operation(
@@ -149,10 +138,10 @@ class CaseOperations(OperationSet):
         """Delete a case; the result is for the audit log."""
         case = await self._get(caller, given.id)
         # First, or a store that is away would keep footage that nobody can find and delete.
-        await self._files.remove_copies(caller.tenant, [clip.id for clip in case.clips])
-        await self._documents.remove(caller.tenant, Case, case.id)
+        await self.files.remove_copies(caller.tenant, [clip.id for clip in case.clips])
+        await self.documents.remove(caller.tenant, Case, case.id)
         for clip in case.clips:
-            await self._files.remove(caller.tenant, clip.id)
+            await self.files.remove(caller.tenant, clip.id)
         return case_out(case)
 
     @operation(
@@ -174,9 +163,7 @@ class CaseOperations(OperationSet):
     )  # fmt: skip
     async def clip(self, caller: Caller, given: OneKeptClip) -> BinaryAnswer:
         """One file."""
-        return clip_answer(
-            self._files, caller.tenant, await self._get(caller, given.id), given.clip
-        )
+        return clip_answer(self.files, caller.tenant, await self._get(caller, given.id), given.clip)
 
     @operation(
         name="get_kept_picture", summary="Get a picture of a kept clip.",
@@ -186,7 +173,7 @@ class CaseOperations(OperationSet):
     async def picture(self, caller: Caller, given: OneKeptClip) -> BinaryAnswer:
         """A picture from a clip's file."""
         case = await self._get(caller, given.id)
-        jpeg = await self._exporter.pictures.take(caller.tenant, case, _find_clip(case, given.clip))
+        jpeg = await self.exporter.pictures.take(caller.tenant, case, _find_clip(case, given.clip))
         if jpeg is None:
             raise FleetNotFound(f"clip {given.clip} begins without a picture: play it instead")
         headers = download_headers("inline", f"{given.clip}.jpg")
@@ -201,7 +188,7 @@ class CaseOperations(OperationSet):
         name="export_case", summary="Get a case as a signed ZIP with a report and a verifier.",
         method="GET", path="/v1/cases/{id}/export", needs=Role.OPERATOR, reach=Reach.PERMITTED,
         gives=BinaryAnswer, media_type="application/zip",
-        begin=lambda self: self._exports.starter(
+        begin=lambda self: self.exports.starter(
             "case", ExportCase, self.export, self._prepare_export
         ),
     )  # fmt: skip
@@ -211,9 +198,9 @@ class CaseOperations(OperationSet):
         description = case_out(case).model_dump_json(exclude={"links"}, indent=2)
         handover = Handover(
             tenant=caller.tenant, case=case, description=description, language=given.language,
-            zone=self._users.zone(caller.tenant), sender=_author(caller),
+            zone=self.users.zone(caller.tenant), sender=_author(caller),
         )  # fmt: skip
-        return zip_answer(self._exporter, handover)
+        return zip_answer(self.exporter, handover)
 
     @operation(
         name="share_case", summary="Create a link that shows outsiders the clips of a case.",
@@ -264,17 +251,17 @@ class CaseOperations(OperationSet):
         return await self._out(await self._change(caller, given.id, edit))
 
     async def _out(self, case: Case) -> CaseOut:
-        suspended = [e.id for e in case.links if not await self._authors.may_share(case, e)]
+        suspended = [e.id for e in case.links if not await self.authors.may_share(case, e)]
         return case_out(case, suspended)
 
     async def _get(self, caller: Caller, id_: str) -> Case:
-        return check_case(caller, await self._documents.get(caller.tenant, Case, id_))
+        return check_case(caller, await self.documents.get(caller.tenant, Case, id_))
 
     async def _change(self, caller: Caller, id_: str, edit: Callable[[Case], Case]) -> Case:
         def checked_edit(case: Case) -> Case:
             return edit(check_case(caller, case)).check_size()
 
-        return await self._documents.change(caller.tenant, Case, id_, checked_edit)
+        return await self.documents.change(caller.tenant, Case, id_, checked_edit)
 
 
 def _check_times(start_us: int, end_us: int) -> None:

@@ -1,6 +1,7 @@
 """Operations on retention: the rules of cameras and groups, and how many days fit."""
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Annotated
 
 from pydantic import Field
@@ -122,20 +123,14 @@ class RetentionOut(DiskForecastOut):
     object_store_problems: Annotated[list[str], Field(description="Why copies fail or are late.")]
 
 
+@dataclass(eq=False, repr=False)
 class RetentionOperations(OperationSet):
     """The operations; `store` has what the machines report about their copies."""
 
-    def __init__(
-        self,
-        fleet: Fleet,
-        storage: StorageSettings,
-        reports: ReportReader[StorageReport],
-        store: ReportReader[StoreReport] | None = None,
-    ) -> None:
-        self._fleet = fleet
-        self._storage = storage
-        self._reports = reports
-        self._store = store
+    fleet: Fleet
+    storage: StorageSettings
+    reports: ReportReader[StorageReport]
+    store: ReportReader[StoreReport] | None = None
 
     @operation(
         name="get_retention",
@@ -144,7 +139,7 @@ class RetentionOperations(OperationSet):
     )  # fmt: skip
     async def forecast(self, caller: Caller, _given: Nothing) -> RetentionOut:
         """The reports of the recorders."""
-        return await self.summarise(caller, await self._reports.current())
+        return await self.summarise(caller, await self.reports.current())
 
     async def summarise(self, caller: Caller, reports: Sequence[StorageReport]) -> RetentionOut:
         """The sum of reports. Machines and the store are no concern of other tenants."""
@@ -157,11 +152,11 @@ class RetentionOperations(OperationSet):
             for name in names
         ]
         total = _forecast(reports, with_names=is_owner)
-        copies = await self._store.current() if self._store and is_owner else []
+        copies = await self.store.current() if self.store and is_owner else []
         return RetentionOut(
             **dict(total if is_owner else _without_totals(total)),
             machines=machines,
-            has_object_store=bool(self._storage.cold) or any(each.has_store for each in reports),
+            has_object_store=bool(self.storage.cold) or any(each.has_store for each in reports),
             object_store=store_summary(copies),
             object_store_problems=store_problems(copies),
         )
@@ -178,9 +173,9 @@ class RetentionOperations(OperationSet):
             for id_, values in sorted(stored.items())
             if id_.startswith("group/")
         ]
-        details = await self._fleet.documents.list(caller.tenant, CameraDetails)
+        details = await self.fleet.documents.list(caller.tenant, CameraDetails)
         groups = {each.id: each.groups for each in details}
-        for camera in await self._fleet.all_cameras(caller.tenant):
+        for camera in await self.fleet.all_cameras(caller.tenant):
             found = CameraRetention.of_camera(
                 camera.id, camera.keep_us, groups.get(camera.id, ()), stored
             )
@@ -203,7 +198,7 @@ class RetentionOperations(OperationSet):
     async def _change_group(
         self, tenant: str, group: str, changes: dict[str, int | None]
     ) -> RetentionRuleOut:
-        documents, id_ = self._fleet.documents, f"group/{group}"
+        documents, id_ = self.fleet.documents, f"group/{group}"
         if not await documents.list(tenant, StoredRetentionRule, [id_]) and not any(
             group in each.groups for each in await documents.list(tenant, CameraDetails)
         ):
@@ -215,7 +210,7 @@ class RetentionOperations(OperationSet):
         self, caller: Caller, id_: str, changes: dict[str, int | None]
     ) -> RetentionRuleOut:
         tenant = caller.tenant
-        camera = await self._fleet.camera(tenant, id_)
+        camera = await self.fleet.camera(tenant, id_)
         if camera.declared:
             raise InvalidField("camera", f"camera {id_!r} is in the settings file: change it there")
         if camera.url.startswith(f"{SITE_SCHEME}:"):
@@ -225,8 +220,8 @@ class RetentionOperations(OperationSet):
         await self._put_values(tenant, f"camera/{id_}", changes)
         if keep_us != camera.keep_us:
             change = CameraChange(keep_us=keep_us)
-            await self._fleet.update_camera(tenant, id_, change, actor=caller.actor, expected=None)
-        details = await self._fleet.documents.get_or(tenant, CameraDetails(id=id_))
+            await self.fleet.update_camera(tenant, id_, change, actor=caller.actor, expected=None)
+        details = await self.fleet.documents.get_or(tenant, CameraDetails(id=id_))
         found = CameraRetention.of_camera(
             id_, keep_us, details.groups, await self.stored_rules(tenant)
         )
@@ -235,7 +230,7 @@ class RetentionOperations(OperationSet):
     async def _put_values(
         self, tenant: str, id_: str, changes: dict[str, int | None]
     ) -> RetentionValues:
-        documents = self._fleet.documents
+        documents = self.fleet.documents
         first = StoredRetentionRule(id=id_, values=RetentionValues(**changes))
         try:
             await documents.put(tenant, first, replace=False)
@@ -252,12 +247,12 @@ class RetentionOperations(OperationSet):
 
     async def stored_rules(self, tenant: str) -> dict[str, RetentionValues]:
         """The values of a tenant's cameras and groups, by `camera/ID` and `group/NAME`."""
-        rules = await self._fleet.documents.list(tenant, StoredRetentionRule)
+        rules = await self.fleet.documents.list(tenant, StoredRetentionRule)
         return {each.id: each.values for each in rules}
 
     async def default_rule(self) -> RetentionRule:
         """The rule of cameras without another one."""
-        return (await load_defaults(self._fleet.documents, self._storage)).rule
+        return (await load_defaults(self.fleet.documents, self.storage)).rule
 
 
 def _parse(name: str, text: str | None) -> int | None:

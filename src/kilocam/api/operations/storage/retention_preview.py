@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import Annotated
 
 from pydantic import Field
@@ -47,20 +48,14 @@ class FootageLossOut(ApiModel):
     text: Annotated[str, Field(description="The same as a sentence; empty if nothing is lost.")]
 
 
+@dataclass(eq=False, repr=False)
 class RetentionPreview(OperationSet):
     """Compares the rules before and after a change with the cameras' timelines."""
 
-    def __init__(
-        self,
-        fleet: Fleet,
-        retention: RetentionOperations,
-        playback: Playback,
-        states: CameraStatusSource,
-    ) -> None:
-        self._fleet = fleet
-        self._retention = retention
-        self._playback = playback
-        self._states = states
+    fleet: Fleet
+    retention: RetentionOperations
+    playback: Playback
+    states: CameraStatusSource
 
     @operation(
         name="preview_retention",
@@ -76,7 +71,7 @@ class RetentionPreview(OperationSet):
     ) -> dict[str, FootageLossOut]:
         """The loss of each camera that has one; `default` is a new default rule."""
         lost = await self._lost_ages(tenant, changes, default)
-        figures, measured = await self._states.figures(), {}
+        figures, measured = await self.states.figures(), {}
         with suppress(TimeoutError):
             async with asyncio.timeout(_MEASURE_S):
                 for key, stages in lost.items():
@@ -93,10 +88,10 @@ class RetentionPreview(OperationSet):
     async def _lost_ages(
         self, tenant: str, changes: Sequence[PlannedChange], new_default: RetentionRule | None
     ) -> dict[CameraKey, list[LostAges]]:
-        default = await self._retention.default_rule()
-        stored = await self._retention.stored_rules(tenant)
-        cameras = await self._fleet.all_cameras(tenant)
-        details = await self._fleet.documents.list(tenant, CameraDetails)
+        default = await self.retention.default_rule()
+        stored = await self.retention.stored_rules(tenant)
+        cameras = await self.fleet.all_cameras(tenant)
+        details = await self.fleet.documents.list(tenant, CameraDetails)
         groups = {each.id: each.groups for each in details}
         new_groups = groups | {e.camera: e.groups for e in changes if e.groups is not None}
         keeps = {each.id: each.keep_us for each in cameras}
@@ -115,7 +110,7 @@ class RetentionPreview(OperationSet):
 
     async def _stored_s(self, key: CameraKey, ages: LostAges) -> float:
         now = now_us()
-        timeline = await self._playback.footage(
+        timeline = await self.playback.footage(
             key, max(0, now - ages.to_us), max(0, now - ages.from_us)
         )
         parts: list[Span | Gap] = [*timeline.ranges, *timeline.away]
