@@ -26,10 +26,12 @@ from kilocam.database.named_queries import load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.requests import BACKFILL_KIND, read_scope, scope_parameters
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import map_storage_errors
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.search.query_parser import similar_labels
 from kilocam.events.store.contributions import ContributionKind, add_contributions
+from kilocam.events.transactions import (
+    storage_transaction,
+)
 from kilocam.operations import OperationStore
 
 _SQL = load_queries("kilocam.events.backfill")
@@ -100,19 +102,18 @@ class BackfillQueue:
         """
         key, labels = backfill_range.key, sorted(backfill_range.labels)
         at = (key.tenant, key.camera, backfill_range.start_us)
-        with map_storage_errors():
-            async with self._database.for_tenant(key.tenant) as transaction:
-                hold = load_event_queries()["hold"]
-                await transaction.execute(hold, key.tenant, [key.partition])
-                if not await transaction.fetchval(_SQL["mark_analysed"], *at, labels):
-                    return None
-                await transaction.execute(_SQL["delete_finished_range"], *at)
-                new = await self._replace(transaction, backfill_range, result)
-                opened = len({each.event_id for _, each in new if each.opens})
-                await transaction.execute(
-                    _SQL["add_progress"], key.tenant, backfill_range.backfill, result.looked,
-                    result.unreadable, opened, result.cost_us,
-                )  # fmt: skip
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            hold = load_event_queries()["hold"]
+            await transaction.execute(hold, key.tenant, [key.partition])
+            if not await transaction.fetchval(_SQL["mark_analysed"], *at, labels):
+                return None
+            await transaction.execute(_SQL["delete_finished_range"], *at)
+            new = await self._replace(transaction, backfill_range, result)
+            opened = len({each.event_id for _, each in new if each.opens})
+            await transaction.execute(
+                _SQL["add_progress"], key.tenant, backfill_range.backfill, result.looked,
+                result.unreadable, opened, result.cost_us,
+            )  # fmt: skip
         return new
 
     async def _replace(

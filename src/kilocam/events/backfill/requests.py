@@ -5,8 +5,7 @@ Analysts work on it range by range (`queue.py`). They skip ranges in which the c
 analysed (`disabled_classes.py`).
 """
 
-from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any
 
@@ -15,7 +14,8 @@ from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.missing_windows import find_missing_windows
-from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
+from kilocam.events.errors import EventsNotFound, InvalidEventRequest
+from kilocam.events.transactions import event_transaction
 from kilocam.operations import NewOperation, OperationState, insert_operation
 
 _SQL = load_queries("kilocam.events.backfill")
@@ -116,7 +116,7 @@ class BackfillRequestStore:
 
     async def estimate(self, tenant: str, scope: BackfillScope) -> BackfillEstimate:
         """Estimate the work of a backfill without starting it."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             parameters = scope_parameters(tenant, scope)
             stretches = await transaction.fetchval(_SQL["count_ranges"], *parameters)
             if not stretches:
@@ -143,7 +143,7 @@ class BackfillRequestStore:
             BACKFILL_KIND, title=", ".join(scope.labels), cameras=scope.cameras, role="operator",
             key=key, fingerprint=BACKFILL_KIND,
         )  # fmt: skip
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             open_count = len(await transaction.fetch(_SQL["open_requests"], tenant))
             id_ = (await insert_operation(transaction, tenant, new)).id
             await transaction.execute(_SQL["delete_old_requests"], tenant)
@@ -171,14 +171,14 @@ class BackfillRequestStore:
         Raises:
             EventsNotFound: no request has this id, or it was deleted after 30 days.
         """
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             return await _one(transaction, tenant, id_)
 
     async def disabled_classes(
         self, tenant: str, cameras: Sequence[str], from_us: int, to_us: int
     ) -> tuple[DisabledClassSpan, ...]:
         """When classes were not analysed on some cameras, in steps of five minutes."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(
                 _SQL["disabled_class_spans"],
                 tenant,
@@ -201,14 +201,8 @@ class BackfillRequestStore:
         self, tenant: str, cameras: Sequence[str], from_us: int, now_us: int
     ) -> Mapping[str, Sequence[Span]]:
         """When some cameras have no stored window (`missing_windows.py`), in order of time."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             return await find_missing_windows(transaction, tenant, cameras, from_us, now_us)
-
-    @asynccontextmanager
-    async def _for(self, tenant: str) -> AsyncIterator[Transaction]:
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                yield transaction
 
 
 def estimate_cost(

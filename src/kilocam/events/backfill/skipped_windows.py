@@ -3,12 +3,16 @@
 from collections.abc import Sequence
 
 from kilocam.core import CameraKey, Window
-from kilocam.core.types.analysis_results import Contribution, ResultDeferred, TimedBox, WindowResult
+from kilocam.core.types.analysis_results import Contribution, ResultDeferred, WindowResult
 from kilocam.database import Row, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
 from kilocam.events.rules.hits import LoadRules, apply_rules
-from kilocam.events.store.contributions import ContributionKind, add_contributions
+from kilocam.events.store.contributions import (
+    ContributionKind,
+    add_contributions,
+    contribution_from_row,
+)
 from kilocam.events.store.window_folding import unfold_windows
 from kilocam.events.store.window_rows import replace_windows
 
@@ -26,14 +30,8 @@ async def load_objects(
     transaction: Transaction, key: CameraKey, from_us: int, to_us: int
 ) -> list[Contribution]:
     """The stored detections in order of time."""
-    return [
-        Contribution(
-            event_id=row["id"], opens=False, label=row["label"], still=row["still"],
-            boxes=[TimedBox(at_us=at, score=s, box=tuple(box)) for at, s, box in row["sights"]],
-            appearance=row["appearance"],
-        )
-        for row in await transaction.fetch(_SQL["stored_objects"], *key, from_us, to_us)
-    ]  # fmt: skip
+    rows = await transaction.fetch(_SQL["stored_objects"], *key, from_us, to_us)
+    return [contribution_from_row(row) for row in rows]
 
 
 async def save_late_results(

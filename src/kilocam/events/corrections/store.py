@@ -6,8 +6,7 @@ events needs to know of corrections, and outputs see an ordinary change or withd
 """
 
 from collections import defaultdict
-from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Mapping, Sequence
 from dataclasses import astuple, dataclass
 from itertools import pairwise
 from uuid import UUID
@@ -20,11 +19,14 @@ from kilocam.core.types.geometry import Box, iou
 from kilocam.core.units import HOUR_US, SECOND_US
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
-from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
+from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.store.contributions import ContributionKind, add_contributions
+from kilocam.events.transactions import (
+    event_transaction,
+    locked_transaction,
+)
 from kilocam.events.types import ResultPage
 
 _SQL = load_queries("kilocam.events.corrections")
@@ -90,13 +92,13 @@ class CorrectionStore:
 
     async def find(self, key: CameraKey, event_id: str) -> Correction | None:
         """The correction of an event, if it has one."""
-        async with self._for(key.tenant) as transaction:
+        async with event_transaction(self._database, key.tenant) as transaction:
             return await _find(transaction, key, event_id)
 
     async def page(self, key: CameraKey, cursor: str | None, limit: int) -> ResultPage[Correction]:
         """A camera's corrections, newest first; raises `InvalidEventRequest` for a bad cursor."""
         after = _parse_cursor(cursor) if cursor else (None, None)
-        async with self._for(key.tenant) as transaction:
+        async with event_transaction(self._database, key.tenant) as transaction:
             rows = await transaction.fetch(
                 _SQL["corrections"], key.tenant, key.camera, None, *after, limit + 1
             )
@@ -106,7 +108,7 @@ class CorrectionStore:
 
     async def picture(self, key: CameraKey, event_id: str) -> bytes | None:
         """The JPEG of a correction with a pattern."""
-        async with self._for(key.tenant) as transaction:
+        async with event_transaction(self._database, key.tenant) as transaction:
             row = await transaction.fetchrow(_SQL["picture"], key.tenant, key.camera, event_id)
         return row["picture"] if row else None
 
@@ -120,7 +122,7 @@ class CorrectionStore:
             EventsNotFound: the camera has no such event.
             InvalidEventRequest: analysis gave it this class, or the camera has too many patterns.
         """
-        async with self._locked(key) as transaction:
+        async with locked_transaction(self._database, key) as transaction:
             if before := await _find(transaction, key, event_id):
                 if before.label == label:
                     return before
@@ -140,7 +142,7 @@ class CorrectionStore:
 
     async def undo(self, key: CameraKey, event_id: str) -> None:
         """Make an event what analysis found; raises `EventsNotFound` if it has no correction."""
-        async with self._locked(key) as transaction:
+        async with locked_transaction(self._database, key) as transaction:
             correction = await _find(transaction, key, event_id)
             if correction is None:
                 raise no_correction(key, event_id)
@@ -162,19 +164,6 @@ class CorrectionStore:
             tenant=key.tenant, camera=key.camera, start_us=start_us, end_us=correction.end_us + 1
         )
         await apply_rules(transaction, self._rules_of, span, events)
-
-    @asynccontextmanager
-    async def _locked(self, key: CameraKey) -> AsyncIterator[Transaction]:
-        """A transaction that locks out writers of the camera's windows."""
-        async with self._for(key.tenant) as transaction:
-            await transaction.execute(load_event_queries()["hold"], key.tenant, [key.partition])
-            yield transaction
-
-    @asynccontextmanager
-    async def _for(self, tenant: str) -> AsyncIterator[Transaction]:
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                yield transaction
 
 
 def no_correction(key: CameraKey, event_id: str) -> EventsNotFound:

@@ -8,8 +8,7 @@ object are evaluated together (`split_events.py`).
 """
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
 from uuid import UUID
@@ -20,8 +19,7 @@ from kilocam.core.types.object_classes import final_label
 from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
-from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
+from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.group_rules import (
     GROUP_RULE_KINDS,
@@ -33,6 +31,10 @@ from kilocam.events.rules.split_events import find_chains
 from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
 from kilocam.events.rules.track_rules import RuleHit, find_joined_hits, rule_labels, zones_by_name
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
+from kilocam.events.transactions import (
+    event_transaction,
+    locked_transaction,
+)
 from kilocam.events.types import Event, ResultPage
 
 _SQL = load_queries("kilocam.events.rules")
@@ -113,7 +115,7 @@ class RuleHitStore:
         if not 1 <= limit <= MAX_PAGE_HITS:
             raise InvalidEventRequest(f"limit {limit} is not valid: ask for 1 to {MAX_PAGE_HITS}")
         after = _parse_page_start(cursor) if cursor else (None, None, None, None)
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(
                 _SQL["hits"], tenant, camera, rule, from_us, to_us, *after, limit + 1
             )
@@ -126,13 +128,13 @@ class RuleHitStore:
         self, tenant: str, camera: str, *, rule: str | None = None, from_us: int, to_us: int
     ) -> tuple[HitCount, ...]:
         """Number of hits in [from, to) by rule, direction and class."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(_SQL["count_hits"], tenant, camera, rule, from_us, to_us)
         return tuple(HitCount(**row) for row in rows)
 
     async def zone_visits(self, tenant: str, events: Sequence[Event]) -> ZoneVisits:
         """When these events were in which zones."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             return await load_zone_visits(transaction, tenant, {e.id: e.start_us for e in events})
 
     async def try_zones(
@@ -146,7 +148,7 @@ class RuleHitStore:
         for camera in {each.camera for each in events}:
             own = {each.id: each for each in events if each.camera == camera}
             starts = [each.start_us for each in own.values()]
-            async with self._for(tenant) as transaction:
+            async with event_transaction(self._database, tenant) as transaction:
                 rules = await self._rules_of(transaction, tenant, camera)
                 rows = await transaction.fetch(_SQL["first_sights_of"], tenant, list(own), starts)
             zones = [rule for rule in rules if rule.kind == "zone" and rule.name in names]
@@ -180,7 +182,7 @@ class RuleHitStore:
         self, key: CameraKey, rule: str, from_us: int, to_us: int, since_us: int
     ) -> EvaluationResult:
         tenant, camera = key.tenant, key.camera
-        async with self._locked_transaction(key) as transaction:
+        async with locked_transaction(self._database, key) as transaction:
             found, _ = await self._rule(transaction, key, rule)
             await transaction.execute(
                 _SQL["drop_hits_of_other_kinds"], tenant, camera, rule, found.kind, from_us, to_us
@@ -198,7 +200,7 @@ class RuleHitStore:
     ) -> int:
         last, count = _NO_EVENT, 0
         while True:
-            async with self._locked_transaction(key) as transaction:
+            async with locked_transaction(self._database, key) as transaction:
                 rule, rules = await self._rule(transaction, key, name)
                 rows = await transaction.fetch(
                     _SQL["events_between"], key.tenant, key.camera, from_us, to_us, last,
@@ -215,7 +217,7 @@ class RuleHitStore:
     async def _minutes(self, key: CameraKey, name: str, from_us: int, to_us: int) -> None:
         first = from_us // MINUTE_US * MINUTE_US
         for start in range(first, to_us, BATCH_MINUTES * MINUTE_US):
-            async with self._locked_transaction(key) as transaction:
+            async with locked_transaction(self._database, key) as transaction:
                 rule, rules = await self._rule(transaction, key, name)
                 end = min(to_us, start + BATCH_MINUTES * MINUTE_US)
                 await _apply_to_minutes(transaction, key, rule, rules, range(start, end, MINUTE_US))
@@ -228,20 +230,6 @@ class RuleHitStore:
         if found is None:
             raise EventsNotFound(f"camera {key.camera!r} has no rule {name!r}")
         return found, rules
-
-    @asynccontextmanager
-    async def _locked_transaction(self, key: CameraKey) -> AsyncIterator[Transaction]:
-        """A transaction that locks out writers of the camera's windows."""
-        async with self._for(key.tenant) as transaction:
-            hold = load_event_queries()["hold"]
-            await transaction.execute(hold, key.tenant, [key.partition])
-            yield transaction
-
-    @asynccontextmanager
-    async def _for(self, tenant: str) -> AsyncIterator[Transaction]:
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                yield transaction
 
 
 async def _apply_to_events(

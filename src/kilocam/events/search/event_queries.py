@@ -1,7 +1,6 @@
 """Reads events: lists, search, counts and changes."""
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Mapping, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, tzinfo
 from functools import partial
@@ -13,7 +12,7 @@ from kilocam.core.types.analysis_results import StageCount, TimedBox
 from kilocam.core.units import DAY_US
 from kilocam.database import Row, TenantDatabase, Transaction, repeat_on_primary
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
+from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.cyclists import exclude_parked_bicycles
 from kilocam.events.search.event_search import (
@@ -47,6 +46,7 @@ from kilocam.events.search.ranking import (
     rank_events,
     use_custom_plans,
 )
+from kilocam.events.transactions import custom_plan_transaction, event_transaction
 from kilocam.events.types import (
     ANALYSED,
     AccessFilter,
@@ -127,8 +127,7 @@ class EventQueries(EventSearch):
             tenant, *filter_parameters(wanted), wanted.text or None, *after,
             list(wanted.zones) or None, most, earliest_event_start(wanted),
         )  # fmt: skip
-        async with self._for(tenant, replica=True) as transaction:
-            await use_custom_plans(transaction)
+        async with custom_plan_transaction(self._database, tenant, replica=True) as transaction:
             if wanted.plates is not None:
                 return await fetch_plate_events(transaction, wanted.plates, parameters)
             rows = await transaction.fetch(_SQL["events"], *parameters)
@@ -140,7 +139,7 @@ class EventQueries(EventSearch):
         Raises:
             EventsNotFound: there is no event with this id, or it was deleted.
         """
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             row = await transaction.fetchrow(_SQL["event"], tenant, *_id_and_earliest_row(id_))
         if row is None:
             raise EventsNotFound(
@@ -150,7 +149,7 @@ class EventQueries(EventSearch):
 
     async def object_positions(self, tenant: str, id_: str) -> tuple[TimedBox, ...]:
         """Return the positions of the event's object over time."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(_SQL["sights"], tenant, *_id_and_earliest_row(id_))
         return tuple(
             TimedBox(at_us=at, score=score, box=(box[0], box[1], box[2], box[3]))
@@ -160,7 +159,7 @@ class EventQueries(EventSearch):
 
     async def events_by_id(self, tenant: str, starts: Mapping[str, int]) -> list[Event]:
         """Return those that exist, in the order of `starts`, which has each one's `start_us`."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             between = {id_: (start_us, start_us) for id_, start_us in starts.items()}
             found = {each.id: each for each in await fetch_events(transaction, tenant, between)}
         return [found[id_] for id_ in starts if id_ in found]
@@ -170,7 +169,7 @@ class EventQueries(EventSearch):
         self, tenant: str, text: str, context: QueryContext, only: Sequence[str], plan: PlanStep
     ) -> tuple[SearchQuery, Sequence[SearchMatch]]:
         """One transaction does both, which is faster."""
-        async with self._for(tenant, replica=True) as transaction:
+        async with event_transaction(self._database, tenant, replica=True) as transaction:
             query = await self._parse_query(transaction, tenant, text, context, only)
             step = plan(query)
             return query, await _find_best(transaction, tenant, step) if step else ()
@@ -181,7 +180,7 @@ class EventQueries(EventSearch):
         if step.kind == "newest":
             events = await self._events(tenant, step.wanted, (None, None), step.most)
             return [SearchMatch(event=each, score=0, matched=frozenset()) for each in events]
-        async with self._for(tenant, replica=True) as transaction:
+        async with event_transaction(self._database, tenant, replica=True) as transaction:
             if step.kind == "best":
                 return await _find_best(transaction, tenant, step)
             if not await self._has_trigrams(transaction):
@@ -193,7 +192,7 @@ class EventQueries(EventSearch):
         self, tenant: str, step: SearchStep, cameras_without_text: Sequence[str]
     ) -> CandidateStarts:
         """Return when the events began that a step ranks."""
-        async with self._for(tenant, replica=True) as transaction:
+        async with event_transaction(self._database, tenant, replica=True) as transaction:
             return await find_candidate_starts(
                 transaction, tenant, step.query, step.wanted, cameras_without_text
             )
@@ -210,7 +209,7 @@ class EventQueries(EventSearch):
         """Return a page in order of time; events that began before the searched time come last."""
 
         async def read(after: PageStart, most: int) -> list[Event]:
-            async with self._for(tenant, replica=True) as transaction:
+            async with event_transaction(self._database, tenant, replica=True) as transaction:
                 return await _fetch_in_time_order(transaction, tenant, scope, after, most)
 
         return await _page(
@@ -225,7 +224,7 @@ class EventQueries(EventSearch):
         Raises:
             InvalidEventRequest: the question has a time that cannot be read, or excludes something.
         """
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             return await self._parse_query(transaction, tenant, text, context, only)
 
     @repeat_on_primary
@@ -237,19 +236,19 @@ class EventQueries(EventSearch):
         zone: tzinfo | None,
     ) -> Facets:
         """Count events as `facets` does."""
-        async with self._for(tenant, replica=True) as transaction:
+        async with event_transaction(self._database, tenant, replica=True) as transaction:
             return await count_facets(
                 transaction, tenant, scope, zone or self._zone, cameras_without_text
             )
 
     async def cameras(self, tenant: str) -> list[str]:
         """Return the cameras that were ever offered for analysis, even if removed."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             return [row["camera"] for row in await transaction.fetch(_SQL["cameras"], tenant, 0)]
 
     async def known_cameras(self, tenant: str, cameras: Collection[str]) -> frozenset[str]:
         """Return those of `cameras` that have events or analysis statistics, even if removed."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(_SQL["seen"], tenant, list(cameras))
         return frozenset(row["camera"] for row in rows)
 
@@ -261,7 +260,7 @@ class EventQueries(EventSearch):
         The counts are for whole hours, from the hour of `since_us` on.
         """
         parameters = (tenant, since_us, list(cameras) or None)
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(_SQL["counts"], *parameters)
             stage_rows = await transaction.fetch(_SQL["stages"], *parameters)
         by_camera: dict[str, list[Row]] = {}
@@ -283,7 +282,7 @@ class EventQueries(EventSearch):
     ) -> Mapping[str, Sequence[Span]]:
         """Return the times up to now whose sound is not analysed yet, by camera and in order."""
         parameters = (tenant, list(cameras), self._clock.wall_us())
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(_SQL["unheard"], *parameters)
         found: dict[str, list[Span]] = {camera: [] for camera in cameras}
         for row in rows:
@@ -293,12 +292,12 @@ class EventQueries(EventSearch):
 
     async def latest_cursor(self, tenant: str) -> ChangeCursor:
         """Return the cursor after all committed changes."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             return ChangeCursor.before(await transaction.fetchval(_SQL["now_at"]))
 
     async def cursor_at(self, tenant: str, at_us: int) -> ChangeCursor:
         """Return a cursor before the changes of all events that lasted until a time or later."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             first = await transaction.fetchval(_CURSOR_SQL["cursor_at"], tenant, at_us)
         return ChangeCursor.before(first)
 
@@ -310,7 +309,7 @@ class EventQueries(EventSearch):
         They are in the order of changes; continue after the `changed` of the last one. No event is
         left out: changes wait until older transactions have ended.
         """
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(
                 _SQL["changes"], tenant, after.transaction, after.event, check_limit(limit)
             )
@@ -321,7 +320,7 @@ class EventQueries(EventSearch):
     ) -> tuple[Event | WithdrawnEvent, ...]:
         """Return `changes` and deleted events in one order, for outputs that keep a copy."""
         position = (after.transaction, after.event)
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             # Each statement sees more than the one before. Changes that the first one could not see
             # wait for the next call.
             bound = await transaction.fetchval(_SQL["now_at"])
@@ -342,7 +341,7 @@ class EventQueries(EventSearch):
         if not events:
             return {}
         ids, since_us = [each.id for each in events], min(each.start_us for each in events)
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(_SQL["former_classes"], tenant, ids, since_us, [*labels])
         return {row["id"]: row["label"] for row in rows}
 
@@ -354,7 +353,7 @@ class EventQueries(EventSearch):
             return access_filter
 
         async def filter_events(events: Sequence[Event]) -> Sequence[Event]:
-            async with self._for(tenant) as transaction:
+            async with event_transaction(self._database, tenant) as transaction:
                 ridden = await exclude_parked_bicycles(transaction, tenant, events)
             remaining = [event for event in events if event.id in ridden]
             return await access_filter(remaining) if access_filter else remaining
@@ -409,13 +408,6 @@ class EventQueries(EventSearch):
         if self._trigrams is None:
             self._trigrams = bool(await transaction.fetchval(_SQL["has_trigrams"]))
         return self._trigrams
-
-    @asynccontextmanager
-    async def _for(self, tenant: str, *, replica: bool = False) -> AsyncIterator[Transaction]:
-        begin = self._database.for_reading if replica else self._database.for_tenant
-        with map_event_errors():
-            async with begin(tenant) as transaction:
-                yield transaction
 
 
 async def _find_best(transaction: Transaction, tenant: str, step: SearchStep) -> list[SearchMatch]:

@@ -16,8 +16,6 @@ from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import (
     InvalidEventRequest,
     NoVectorSupport,
-    map_event_errors,
-    map_storage_errors,
 )
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.event_queries import check_limit
@@ -26,6 +24,10 @@ from kilocam.events.search.ranking import (
     fetch_events,
     filter_parameters,
     use_custom_plans,
+)
+from kilocam.events.transactions import (
+    event_transaction,
+    storage_transaction,
 )
 from kilocam.events.types import Event, EventFilter, SimilarEvent
 
@@ -68,27 +70,26 @@ class SimilarityIndex:
             ResultDeferred: the database cannot store vectors.
             ResultRejected: there is no partition for one of the events.
         """
-        with map_storage_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                if not await self._stores_vectors(transaction):
-                    raise ResultDeferred(NO_VECTORS_MESSAGE)
-                for model in sorted({each.model for each in embeddings}):
-                    ids = [each.event_id for each in embeddings if each.model == model]
-                    since_us = earliest_row_us(ids)
-                    await transaction.execute(_SQL["drop_likeness"], tenant, ids, model, since_us)
-                ends = list(accumulate(len(each.vector) for each in embeddings))
-                await transaction.execute(
-                    _SQL["put_likenesses"], tenant,
-                    [each.window.camera for each in embeddings],
-                    [each.window.start_us for each in embeddings],
-                    [each.event_id for each in embeddings],
-                    [each.label for each in embeddings],
-                    [each.model for each in embeddings],
-                    [each.at_us for each in embeddings],
-                    # One array of numbers: vectors as text take five times as long.
-                    list(chain.from_iterable(each.vector for each in embeddings)),
-                    [0, *ends][:-1], ends,
-                )  # fmt: skip
+        async with storage_transaction(self._database, tenant) as transaction:
+            if not await self._stores_vectors(transaction):
+                raise ResultDeferred(NO_VECTORS_MESSAGE)
+            for model in sorted({each.model for each in embeddings}):
+                ids = [each.event_id for each in embeddings if each.model == model]
+                since_us = earliest_row_us(ids)
+                await transaction.execute(_SQL["drop_likeness"], tenant, ids, model, since_us)
+            ends = list(accumulate(len(each.vector) for each in embeddings))
+            await transaction.execute(
+                _SQL["put_likenesses"], tenant,
+                [each.window.camera for each in embeddings],
+                [each.window.start_us for each in embeddings],
+                [each.event_id for each in embeddings],
+                [each.label for each in embeddings],
+                [each.model for each in embeddings],
+                [each.at_us for each in embeddings],
+                # One array of numbers: vectors as text take five times as long.
+                list(chain.from_iterable(each.vector for each in embeddings)),
+                [0, *ends][:-1], ends,
+            )  # fmt: skip
 
     async def find_by_image_embedding(
         self, tenant: str, embedding: EmbeddingOutcome, wanted: EventFilter, *, limit: int = 20
@@ -103,12 +104,11 @@ class SimilarityIndex:
         from_us, to_us = self._search_range(wanted)
         check_time_range(from_us, to_us)
         wanted = replace(wanted, from_us=from_us, to_us=to_us)
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                if not await self._stores_vectors(transaction):
-                    raise NoVectorSupport(NO_VECTORS_MESSAGE)
-                query_vector = vector_literal(embedding.vector), embedding.model
-                return await find_nearest(transaction, tenant, query_vector, wanted, limit)
+        async with event_transaction(self._database, tenant) as transaction:
+            if not await self._stores_vectors(transaction):
+                raise NoVectorSupport(NO_VECTORS_MESSAGE)
+            query_vector = vector_literal(embedding.vector), embedding.model
+            return await find_nearest(transaction, tenant, query_vector, wanted, limit)
 
     def _search_range(self, wanted: EventFilter) -> tuple[int, int]:
         """Return start and end of the search; by default, the last week."""

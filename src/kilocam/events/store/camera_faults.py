@@ -20,6 +20,9 @@ from kilocam.events.errors import EventsNotFound, map_event_errors
 from kilocam.events.partitions import valid_day
 from kilocam.events.store.reported_events import save_reported_events, stored_event_ids
 from kilocam.events.store.unstorable_windows import UnstorableWindows
+from kilocam.events.transactions import (
+    event_transaction,
+)
 
 _EVENTS_SQL = load_event_queries()
 _SQL = load_queries("kilocam.events.store", "camera_faults.sql")
@@ -99,9 +102,8 @@ class CameraFaultStore:
             await self._run("put_views", tenant, [*views], [*views.values()], self._clock.wall_us())
 
     async def _run(self, query: str, tenant: str, *values: object) -> list[Row]:
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                return await transaction.fetch(_SQL[query], tenant, *values)
+        async with event_transaction(self._database, tenant) as transaction:
+            return await transaction.fetch(_SQL[query], tenant, *values)
 
 
 async def save_lasting_faults(

@@ -128,14 +128,17 @@ async def load_last_objects(
     rows = await transaction.fetch(_SQL["last_objects"], tenant, partition, since_us, _LAST_S)
     objects: dict[CameraKey, list[Contribution]] = {}
     for row in rows:
-        boxes = [TimedBox(at_us=at, score=s, box=tuple(box)) for at, s, box in row["sights"]]
-        objects.setdefault(CameraKey(tenant, row["camera"]), []).append(
-            Contribution(
-                event_id=row["id"], opens=False, label=row["label"], still=row["still"],
-                boxes=boxes, appearance=row["appearance"],
-            )
-        )  # fmt: skip
+        objects.setdefault(CameraKey(tenant, row["camera"]), []).append(contribution_from_row(row))
     return objects
+
+
+def contribution_from_row(row: Row) -> Contribution:
+    """A stored detection, as a tracker needs it to continue the event."""
+    return Contribution(
+        event_id=row["id"], opens=False, label=row["label"], still=row["still"],
+        boxes=[TimedBox(at_us=at, score=s, box=tuple(box)) for at, s, box in row["sights"]],
+        appearance=row["appearance"],
+    )  # fmt: skip
 
 
 async def _rebuild_events(

@@ -24,13 +24,15 @@ from kilocam.core.types.analysis_results import (
 from kilocam.core.types.event_attributes import MAX_EVENT_TAGS
 from kilocam.database import DatabaseError, Row, TenantDatabase
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import map_storage_errors
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.store.contributions import (
     ContributionKind,
     compare_events,
     publish_changes,
     replace_contributions,
+)
+from kilocam.events.transactions import (
+    storage_transaction,
 )
 
 _SQL = load_event_queries()
@@ -54,9 +56,8 @@ class EnrichmentStore:
         Raises:
             ResultRejected: the text can never be stored.
         """
-        with map_storage_errors():
-            async with self._database.for_tenant(window.tenant) as transaction:
-                await replace_contributions(transaction, window, ContributionKind.OCR, texts)
+        async with storage_transaction(self._database, window.tenant) as transaction:
+            await replace_contributions(transaction, window, ContributionKind.OCR, texts)
 
     async def load_ocr_texts(self, key: CameraKey, since_us: int, limit: int) -> list[Contribution]:
         """A camera's text events that had not ended at a time: lasting ones first, then the newest.
@@ -64,8 +65,8 @@ class EnrichmentStore:
         Each has a box at its start and at its end. A tenant that does not exist has none.
         """
         rows: Sequence[Row] = ()
-        with suppress(ResultRejected), map_storage_errors():
-            async with self._database.for_tenant(key.tenant) as transaction:
+        with suppress(ResultRejected):
+            async with storage_transaction(self._database, key.tenant) as transaction:
                 at = (key.tenant, key.camera, since_us, limit)
                 rows = await transaction.fetch(_OCR_SQL["recent_texts"], *at)
         return [
@@ -85,15 +86,9 @@ class EnrichmentStore:
         Raises:
             ResultRejected: the tenant does not exist.
         """
-        with map_storage_errors():
-            async with self._database.for_tenant(key.tenant) as transaction:
-                rows = await transaction.fetch(_SQL["audio_progress"], key.tenant, key.camera)
-        return tuple(
-            AudioProgress(
-                start_us=row["start_us"], until_us=row["until_us"], ends_us=row["ends_us"]
-            )
-            for row in rows
-        )
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            rows = await transaction.fetch(_SQL["audio_progress"], key.tenant, key.camera)
+        return tuple(AudioProgress(**row) for row in rows)
 
     async def start_live_audio(
         self, key: CameraKey, at_us: int, instead_of: int | None = None
@@ -105,13 +100,12 @@ class EnrichmentStore:
         Raises:
             ResultRejected: the tenant does not exist.
         """
-        with map_storage_errors():
-            async with self._database.for_tenant(key.tenant) as transaction:
-                if instead_of is not None:
-                    await transaction.execute(
-                        _SQL["end_audio_range"], key.tenant, key.camera, at_us, instead_of
-                    )
-                await transaction.execute(_SQL["start_live_audio"], key.tenant, key.camera, at_us)
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            if instead_of is not None:
+                await transaction.execute(
+                    _SQL["end_audio_range"], key.tenant, key.camera, at_us, instead_of
+                )
+            await transaction.execute(_SQL["start_live_audio"], key.tenant, key.camera, at_us)
 
     async def save_transcript(
         self,
@@ -130,22 +124,16 @@ class EnrichmentStore:
             ResultRejected: the transcript can never be stored.
         """
         at = (key.tenant, key.camera, start_us, from_us, until_us)
-        with map_storage_errors():
-            return await self._save_transcript(key, at, contributions)
-
-    async def _save_transcript(
-        self, key: CameraKey, at: tuple[object, ...], contributions: Sequence[Contribution]
-    ) -> bool:
-        async with self._database.for_tenant(key.tenant) as transaction:
+        async with storage_transaction(self._database, key.tenant) as transaction:
             ours = await transaction.fetchval(_SQL["advance_audio_range"], *at)
             if ours:
                 at_once: dict[int, list[Contribution]] = defaultdict(list)
                 for each in contributions:  # two may begin at the same time
                     at_once[each.first_us].append(each)
-                for start_us, group in at_once.items():
+                for first_us, group in at_once.items():
                     end_us = max(each.last_us for each in group)
                     window = Window(
-                        tenant=key.tenant, camera=key.camera, start_us=start_us, end_us=end_us
+                        tenant=key.tenant, camera=key.camera, start_us=first_us, end_us=end_us
                     )
                     await replace_contributions(transaction, window, ContributionKind.AUDIO, group)
         return bool(ours)
@@ -174,11 +162,8 @@ class EnrichmentStore:
         for tenant, group in by_tenant.items():
             columns = map(list, zip(*group, strict=True))
             try:
-                with (
-                    suppress(ResultRejected),
-                    map_storage_errors(),
-                ):  # the tenant was deleted
-                    async with self._database.for_tenant(tenant) as transaction:
+                with suppress(ResultRejected):  # the tenant was deleted
+                    async with storage_transaction(self._database, tenant) as transaction:
                         await transaction.execute(_SQL[query], tenant, *columns)
             except DatabaseError as error:
                 failure = error  # go on with the other tenants
@@ -187,9 +172,8 @@ class EnrichmentStore:
 
     async def delete_finished_audio(self, key: CameraKey) -> None:
         """Delete a camera's ranges that are completely transcribed."""
-        with map_storage_errors():
-            async with self._database.for_tenant(key.tenant) as transaction:
-                await transaction.execute(_SQL["delete_finished_audio"], key.tenant, key.camera)
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            await transaction.execute(_SQL["delete_finished_audio"], key.tenant, key.camera)
 
     async def reserve_caption(
         self, key: CameraKey, event_id: str, day: date, budget: int
@@ -205,21 +189,19 @@ class EnrichmentStore:
         Raises:
             ResultRejected: the tenant does not exist.
         """
-        with map_storage_errors():
-            async with self._database.for_tenant(key.tenant) as transaction:
-                if not await transaction.fetchval(_SQL["needs_caption"], key.tenant, event_id):
-                    return CaptionReservation.NEEDLESS
-                at = (key.tenant, day)
-                count = await transaction.fetchval(_SQL["reserve_caption"], *at, budget)
-                if count == 1:
-                    await transaction.execute(_SQL["delete_old_budgets"], *at)
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            if not await transaction.fetchval(_SQL["needs_caption"], key.tenant, event_id):
+                return CaptionReservation.NEEDLESS
+            at = (key.tenant, day)
+            count = await transaction.fetchval(_SQL["reserve_caption"], *at, budget)
+            if count == 1:
+                await transaction.execute(_SQL["delete_old_budgets"], *at)
         return CaptionReservation.GIVEN if count is not None else CaptionReservation.SPENT
 
     async def release_caption(self, tenant: str, day: date) -> None:
         """Return a reservation whose caption was not made."""
-        with map_storage_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                await transaction.execute(_SQL["release_caption"], tenant, day)
+        async with storage_transaction(self._database, tenant) as transaction:
+            await transaction.execute(_SQL["release_caption"], tenant, day)
 
     async def save_caption(self, key: CameraKey, event_id: str, caption: str, model: str) -> bool:
         """Save the caption of an event, and return whether it was saved.
@@ -229,16 +211,15 @@ class EnrichmentStore:
         Raises:
             ResultRejected: the caption can never be stored.
         """
-        with map_storage_errors():
-            async with self._database.for_tenant(key.tenant) as transaction:
-                # Lock out window writers: they would rebuild the event without the caption.
-                await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
-                row = await transaction.fetchrow(
-                    _SQL["save_caption"], key.tenant, event_id, caption, model
-                )
-                if row is not None:
-                    changes = compare_events(key.tenant, [{**row, "description": ""}], [row])
-                    await publish_changes(transaction, key.camera, changes)
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            # Lock out window writers: they would rebuild the event without the caption.
+            await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
+            row = await transaction.fetchrow(
+                _SQL["save_caption"], key.tenant, event_id, caption, model
+            )
+            if row is not None:
+                changes = compare_events(key.tenant, [{**row, "description": ""}], [row])
+                await publish_changes(transaction, key.camera, changes)
         return row is not None
 
     async def needs_plate(self, key: CameraKey, event_id: str) -> bool:
@@ -248,9 +229,8 @@ class EnrichmentStore:
             ResultRejected: the tenant does not exist.
         """
         at = (key.tenant, event_id, earliest_row_us([event_id]))
-        with map_storage_errors():
-            async with self._database.for_tenant(key.tenant) as transaction:
-                return bool(await transaction.fetchval(_PLATE_SQL["needs_plate"], *at))
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            return bool(await transaction.fetchval(_PLATE_SQL["needs_plate"], *at))
 
     async def save_plate(self, key: CameraKey, event_id: str, plate: str) -> bool:
         """Save the plate of an event and publish the change.
@@ -261,13 +241,12 @@ class EnrichmentStore:
             ResultRejected: the plate can never be stored.
         """
         at = (key.tenant, event_id, earliest_row_us([event_id]))
-        with map_storage_errors():
-            async with self._database.for_tenant(key.tenant) as transaction:
-                await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
-                row = await transaction.fetchrow(_PLATE_SQL["save_plate"], *at, plate)
-                if row is not None:
-                    changes = compare_events(key.tenant, [{**row, "plate": ""}], [row])
-                    await publish_changes(transaction, key.camera, changes)
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
+            row = await transaction.fetchrow(_PLATE_SQL["save_plate"], *at, plate)
+            if row is not None:
+                changes = compare_events(key.tenant, [{**row, "plate": ""}], [row])
+                await publish_changes(transaction, key.camera, changes)
         return row is not None
 
     async def add_tags(self, key: CameraKey, event_id: str, tags: Sequence[str]) -> None:

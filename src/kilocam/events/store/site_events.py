@@ -22,6 +22,9 @@ from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.store.camera_faults import save_lasting_faults
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.unstorable_windows import UnstorableWindows
+from kilocam.events.transactions import (
+    event_transaction,
+)
 
 _SQL = load_event_queries()
 
@@ -185,9 +188,8 @@ async def hourly_window_counts(
     database: TenantDatabase, tenant: str, since_us: int
 ) -> tuple[HourlyWindowCount, ...]:
     """Window counts since the hour that contains `since_us`, for sending to the central server."""
-    with map_event_errors():
-        async with database.for_tenant(tenant) as transaction:
-            rows = await transaction.fetch(_SQL["hours"], tenant, since_us)
+    async with event_transaction(database, tenant) as transaction:
+        rows = await transaction.fetch(_SQL["hours"], tenant, since_us)
     return tuple(HourlyWindowCount(**row) for row in rows)
 
 

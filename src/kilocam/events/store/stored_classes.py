@@ -4,7 +4,9 @@ from collections.abc import Sequence
 
 from kilocam.database import TenantDatabase
 from kilocam.database.named_queries import load_queries
-from kilocam.events.errors import map_event_errors
+from kilocam.events.transactions import (
+    event_transaction,
+)
 
 _SQL = load_queries("kilocam.events.store", "stored_classes.sql")
 MAX_CLASSES = 200
@@ -18,8 +20,7 @@ class StoredClasses:
 
     async def find(self, tenant: str, cameras: Sequence[str], labels: Sequence[str]) -> list[str]:
         """Those of `labels` with an event at one of `cameras`; an empty list means all."""
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                labels = labels or await transaction.fetchval(_SQL["classes"], tenant, MAX_CLASSES)
-                rows = await transaction.fetch(_SQL["with_event"], tenant, labels, cameras or None)
+        async with event_transaction(self._database, tenant) as transaction:
+            labels = labels or await transaction.fetchval(_SQL["classes"], tenant, MAX_CLASSES)
+            rows = await transaction.fetch(_SQL["with_event"], tenant, labels, cameras or None)
         return [row["label"] for row in rows]

@@ -18,9 +18,10 @@ from kilocam.core.units import HOUR_US, MINUTE_US
 from kilocam.database import Row, TenantDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
-from kilocam.events.errors import map_event_errors
 from kilocam.events.search.query_parser import stored_labels
-from kilocam.events.search.ranking import use_custom_plans
+from kilocam.events.transactions import (
+    custom_plan_transaction,
+)
 from kilocam.events.types import ANALYSED, EventFilter
 from kilocam.reports.charts.heat_map import count_tracks
 from kilocam.reports.charts.hours import (
@@ -198,10 +199,8 @@ class ChartService:
         return offered, covered
 
     async def _fetch(self, query: str, tenant: str, *values: object) -> Sequence[Row]:
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                await use_custom_plans(transaction)
-                return await transaction.fetch(_SQL[query], tenant, *values)
+        async with custom_plan_transaction(self._database, tenant) as transaction:
+            return await transaction.fetch(_SQL[query], tenant, *values)
 
 
 def _times_of(cameras: Sequence[str], times: Mapping[str, int]) -> Numbers:

@@ -8,8 +8,7 @@ analysis.
 
 import asyncio
 from collections import Counter
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta, tzinfo
 from itertools import pairwise
@@ -22,9 +21,13 @@ from kilocam.core.units import HOUR_US
 from kilocam.database import Row, TenantDatabase, Transaction, repeat_on_primary
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import DayNotStored, InvalidEventRequest, map_event_errors
+from kilocam.events.errors import DayNotStored, InvalidEventRequest
 from kilocam.events.search.clock_times import local_time_us
-from kilocam.events.search.ranking import filter_parameters, use_custom_plans
+from kilocam.events.search.ranking import filter_parameters
+from kilocam.events.transactions import (
+    custom_plan_transaction,
+    event_transaction,
+)
 from kilocam.events.types import ANALYSED, Event, EventFilter, event_from_row
 from kilocam.reports.digest.anomalies import (
     Anomaly,
@@ -147,8 +150,7 @@ class DigestService:
         OCR text is left out, because masks may hide it.
         """
         cameras, labels, _, _ = filter_parameters(wanted)
-        async with self._for(tenant, replica=True) as transaction:
-            await use_custom_plans(transaction)
+        async with custom_plan_transaction(self._database, tenant, replica=True) as transaction:
             rows = await transaction.fetch(
                 _SQL["seen"], tenant, bounds, bounds[0], bounds[-1], [*FAULT_LABELS, TEXT],
                 cameras, labels, list(wanted.zones) or None,
@@ -190,8 +192,7 @@ class DigestService:
         start_us, end_us = bounds[_TODAY], bounds[-1]
         now_us = self._clock.wall_us()
         first_us, last_us = (_hour_near(at_us) for at_us in (start_us, end_us))
-        async with self._for(tenant, replica=True) as transaction:
-            await use_custom_plans(transaction)
+        async with custom_plan_transaction(self._database, tenant, replica=True) as transaction:
             account = await transaction.fetch(_SQL["account"], tenant, first_us, last_us)
             if not account:
                 await self._check_day_is_stored(transaction, tenant, day, end_us)
@@ -242,28 +243,21 @@ class DigestService:
 
     async def claim_sending(self, tenant: str, day: date) -> bool:
         """Claim the sending of a digest; False if it was sent or another process has the claim."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             return bool(await transaction.fetchval(_SQL["claim"], tenant, day, _CLAIM_US))
 
     async def is_sent(self, tenant: str, day: date) -> bool:
         """Whether the digest was sent."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             return bool(await transaction.fetchval(_SQL["is_sent"], tenant, day))
 
     async def finish_sending(self, tenant: str, day: date, *, sent: bool) -> None:
         """Save whether a claimed digest was sent."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             await transaction.execute(_SQL["note_sent" if sent else "give_up_claim"], tenant, day)
 
     def _today(self) -> date:
         return datetime.fromtimestamp(self._clock.wall_us() / 1e6, self._zone).date()
-
-    @asynccontextmanager
-    async def _for(self, tenant: str, *, replica: bool = False) -> AsyncIterator[Transaction]:
-        begin = self._database.for_reading if replica else self._database.for_tenant
-        with map_event_errors():
-            async with begin(tenant) as transaction:
-                yield transaction
 
 
 def part_of_day_bounds(day: date, zone: tzinfo) -> list[int]:

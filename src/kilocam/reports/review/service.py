@@ -1,17 +1,17 @@
 """Lists, counts and marks incidents. They are computed from events at each request."""
 
 from collections import defaultdict
-from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.core.units import DAY_US
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import map_event_errors
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.incidents import STEP_US
-from kilocam.events.search.ranking import use_custom_plans
+from kilocam.events.transactions import (
+    custom_plan_transaction,
+)
 from kilocam.events.types import Event, event_from_row
 from kilocam.reports.review.incident_scan import has_events, load_parts, scan_incidents
 from kilocam.reports.review.neighbours import join_neighbours
@@ -31,7 +31,7 @@ class ReviewService:
 
     async def present_state(self, tenant: str, from_us: int) -> tuple[int, list[str]]:
         """The present `as_of`, and the cameras with windows since a time, removed or not."""
-        async with self._for(tenant) as transaction:
+        async with custom_plan_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(_EVENT_SQL["cameras"], tenant, from_us - DAY_US)
             return await transaction.fetchval(_EVENT_SQL["now_at"]), [row["camera"] for row in rows]
 
@@ -39,7 +39,7 @@ class ReviewService:
         self, selection: Selection, limit: int, before: Position | None = None
     ) -> tuple[list[IncidentCard], Position | None]:
         """A page of incidents, newest first, and where the next one begins."""
-        async with self._for(selection.tenant) as transaction:
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
             incidents, after = await scan_incidents(transaction, selection, limit, before)
             return await _load_cards(transaction, selection, incidents), after
 
@@ -52,7 +52,7 @@ class ReviewService:
         cameras = {event.camera, *selection.neighbours.get(event.camera, ())} & selection.cameras
         at_us = event.start_us
         ranges = [CameraRange(each, at_us - STEP_US, at_us + STEP_US) for each in cameras]
-        async with self._for(selection.tenant) as transaction:
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
             parts = await load_parts(transaction, selection, ranges)
             incidents, _ = join_neighbours(parts, selection.neighbours, len(parts))
             holding = [each for each in incidents if any(_holds(part, event) for part in each)]
@@ -64,13 +64,13 @@ class ReviewService:
 
     async def count(self, selection: Selection, limit: int) -> tuple[int, bool]:
         """The number of incidents up to a limit, and whether there are more."""
-        async with self._for(selection.tenant) as transaction:
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
             incidents, after = await scan_incidents(transaction, selection, limit)
         return len(incidents), after is not None
 
     async def has_incidents(self, selection: Selection) -> bool:
         """Whether a list would show any."""
-        async with self._for(selection.tenant) as transaction:
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
             found = await has_events(transaction, selection)
             if found and selection.only_unseen:
                 return bool((await scan_incidents(transaction, selection, 1))[0])
@@ -80,7 +80,7 @@ class ReviewService:
         self, selection: Selection, ranges: Sequence[CameraRange], page: range, *, seen: bool
     ) -> list[Event]:
         """Some of an incident's events, in order of time."""
-        async with self._for(selection.tenant) as transaction:
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
             rows = await fetch_in_ranges(
                 transaction, "events_of_ranges", selection, ranges, seen, page.start, len(page)
             )
@@ -89,7 +89,7 @@ class ReviewService:
     async def faults(self, selection: Selection) -> list[tuple[str, CameraRange]]:
         """Label and time of the faults during which a camera showed nothing, the longest first."""
         span = selection.tenant, selection.from_us, selection.to_us
-        async with self._for(selection.tenant) as transaction:
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
             rows = await transaction.fetch(
                 SQL["faults"], *span, list(selection.cameras), _BLINDING_FAULTS, _MAX_FAULTS
             )
@@ -109,7 +109,7 @@ class ReviewService:
         if ranges is None:
             ranges = [CameraRange(e, selection.from_us, selection.to_us) for e in selection.cameras]
         if ranges:
-            async with self._for(selection.tenant) as transaction:
+            async with custom_plan_transaction(self._database, selection.tenant) as transaction:
                 await transaction.execute(
                     SQL["put_marks"], selection.tenant, id_, *zip(*ranges, strict=True),
                     sorted(selection.labels) or None, sorted(selection.zones) or None,
@@ -128,7 +128,7 @@ class ReviewService:
     ) -> None:
         """Mark single events, if they are of these cameras (empty: all)."""
         named = events, earliest_row_us(events), cameras or None
-        async with self._for(tenant) as transaction:
+        async with custom_plan_transaction(self._database, tenant) as transaction:
             await transaction.execute(SQL["put_event_marks"], tenant, *named, id_, seen, actor)
 
     async def seen_events(
@@ -136,21 +136,14 @@ class ReviewService:
     ) -> dict[str, str]:
         """The actor for those of some events that are seen, and of these cameras (empty: all)."""
         named = events, earliest_row_us(events), cameras or None
-        async with self._for(tenant) as transaction:
+        async with custom_plan_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(SQL["seen_events"], tenant, *named)
         return {row["id"]: row["seen_by"] for row in rows if row["seen_by"]}
 
     async def undo(self, tenant: str, id_: str, actor: str) -> None:
         """Take back a mark of this actor. Other marks of the same events stay."""
-        async with self._for(tenant) as transaction:
+        async with custom_plan_transaction(self._database, tenant) as transaction:
             await transaction.execute(SQL["drop_marks"], tenant, id_, actor)
-
-    @asynccontextmanager
-    async def _for(self, tenant: str) -> AsyncIterator[Transaction]:
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                await use_custom_plans(transaction)
-                yield transaction
 
 
 def _holds(part: IncidentPart, event: Event) -> bool:

@@ -14,9 +14,10 @@ from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import map_event_errors
 from kilocam.events.search.query_parser import stored_labels
-from kilocam.events.search.ranking import use_custom_plans
+from kilocam.events.transactions import (
+    custom_plan_transaction,
+)
 from kilocam.events.types import EventFilter
 
 _SQL = load_event_queries("kilocam.visual_search.embeddings")
@@ -83,21 +84,19 @@ class MissingEmbeddingFinder:
         """
         found: list[EventWithoutEmbedding] = []
         count, until_us = 0, self._clock.monotonic_us() + MAX_COUNTING_US
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                await use_custom_plans(transaction)
-                query = _DayQuery(transaction, tenant, model)
-                for day_us in _days(wanted, self._clock.wall_us()):
-                    if count >= MAX_COUNTED or self._clock.monotonic_us() > until_us:
-                        count = min(count, MAX_COUNTED)
-                        return MissingEmbeddings(newest=found, count=count, is_whole=False)
-                    if (known := await self._of_past_day(query, day_us)) is None:
-                        of_day = await query.fetch(day_us, wanted, excluded, MAX_COUNTED - count)
-                    else:
-                        passed = [e for e in known if e.id not in excluded and e.passes(wanted)]
-                        of_day = await query.recheck(day_us, passed)
-                    found += of_day.newest[: MAX_LISTED - len(found)]
-                    count += of_day.count
+        async with custom_plan_transaction(self._database, tenant) as transaction:
+            query = _DayQuery(transaction, tenant, model)
+            for day_us in _days(wanted, self._clock.wall_us()):
+                if count >= MAX_COUNTED or self._clock.monotonic_us() > until_us:
+                    count = min(count, MAX_COUNTED)
+                    return MissingEmbeddings(newest=found, count=count, is_whole=False)
+                if (known := await self._of_past_day(query, day_us)) is None:
+                    of_day = await query.fetch(day_us, wanted, excluded, MAX_COUNTED - count)
+                else:
+                    passed = [e for e in known if e.id not in excluded and e.passes(wanted)]
+                    of_day = await query.recheck(day_us, passed)
+                found += of_day.newest[: MAX_LISTED - len(found)]
+                count += of_day.count
         is_whole = count < MAX_COUNTED
         return MissingEmbeddings(newest=found, count=min(count, MAX_COUNTED), is_whole=is_whole)
 

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import NoVectorSupport, map_event_errors
+from kilocam.events.errors import NoVectorSupport
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.ranking import filter_parameters, use_custom_plans
 from kilocam.events.search.similarity import (
@@ -20,6 +20,9 @@ from kilocam.events.search.similarity import (
     fetch_embedded_events,
     index_candidates,
     vector_literal,
+)
+from kilocam.events.transactions import (
+    event_transaction,
 )
 from kilocam.events.types import Event, EventFilter
 from kilocam.visual_search.embeddings.camera_means import CameraSample
@@ -181,11 +184,10 @@ async def read_vectors(database: TenantDatabase, tenant: str) -> AsyncIterator[V
     Raises:
         EventsUnavailable: the database cannot be reached, or cannot store vectors.
     """
-    with map_event_errors():
-        async with database.for_tenant(tenant) as transaction:
-            if not await transaction.fetchval(_EVENT_SQL["has_vectors"]):
-                raise NoVectorSupport(NO_VECTORS_MESSAGE)
-            yield VectorReader(transaction, tenant)
+    async with event_transaction(database, tenant) as transaction:
+        if not await transaction.fetchval(_EVENT_SQL["has_vectors"]):
+            raise NoVectorSupport(NO_VECTORS_MESSAGE)
+        yield VectorReader(transaction, tenant)
 
 
 def _decode(data: bytes) -> Floats:

@@ -8,7 +8,9 @@ from dataclasses import dataclass
 from kilocam.database import NoPartition, TenantDatabase
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import map_event_errors
-from kilocam.events.search.ranking import use_custom_plans
+from kilocam.events.transactions import (
+    custom_plan_transaction,
+)
 from kilocam.events.types import Event
 
 _SQL = load_event_queries("kilocam.visual_search.picture_checks")
@@ -32,13 +34,11 @@ class StoredAnswers:
         """By id, for the present best pictures; `masks` names what covers a picture, by id."""
         wanted = {event.id: (event.best_us, masks.get(event.id, "")) for event in events}
         times_us = [event.best_us for event in events]
-        with map_event_errors():
-            async with self.database.for_tenant(self.tenant) as transaction:
-                await use_custom_plans(transaction)
-                rows = await transaction.fetch(
-                    _SQL["answers"], self.tenant, [*wanted], self.model, self._digest(),
-                    min(times_us, default=0), max(times_us, default=0),
-                )  # fmt: skip
+        async with custom_plan_transaction(self.database, self.tenant) as transaction:
+            rows = await transaction.fetch(
+                _SQL["answers"], self.tenant, [*wanted], self.model, self._digest(),
+                min(times_us, default=0), max(times_us, default=0),
+            )  # fmt: skip
         return {r["id"]: r["yes"] for r in rows if wanted[r["id"]] == (r["at_us"], r["masks"])}
 
     async def save(self, event: Event, masks: str, answers: Sequence[float]) -> None:
