@@ -15,7 +15,7 @@ from kilocam.analysis.models.coco import COCO
 from kilocam.analysis.models.manifest import DETR_RUNTIME
 from kilocam.model_catalogue.conversion.layout import ModelLayout
 from kilocam.model_catalogue.conversion.onnx_graph import OnnxGraph
-from kilocam.model_catalogue.conversion.safetensors_file import Floats, SafetensorsFile
+from kilocam.model_catalogue.conversion.safetensors_file import SafetensorsFile
 
 WIDTH = 256
 HEAD_COUNT = 8
@@ -44,7 +44,9 @@ class _Network:
 
     def write(self) -> None:
         graph = self._graph
-        grid = graph.node("Conv", self._backbone("pixels"), *self._layer("model.input_projection"))
+        grid = graph.node(
+            "Conv", self._backbone("pixels"), *self._weights.layer("model.input_projection")
+        )
         positions = self._positions(grid)
         tokens = graph.node("Transpose", graph.reshape(grid, 1, WIDTH, -1), perm=[0, 2, 1])
         objects = self._decode(self._encode(tokens, positions), positions)
@@ -81,7 +83,7 @@ class _Network:
 
     def _convolve(self, grid: str, name: str, norm: str, stride: int = 1) -> str:
         """A convolution with its batch normalisation folded in."""
-        gain, shift = self._layer(norm)
+        gain, shift = self._weights.layer(norm)
         scale = gain / np.sqrt(self._weights[f"{norm}.running_var"] + _EPSILON)
         kernel = self._weights[f"{name}.weight"] * scale.reshape(-1, 1, 1, 1)
         bias = shift - self._weights[f"{norm}.running_mean"] * scale
@@ -142,10 +144,9 @@ class _Network:
         return self._norm(total, f"{name}.final_layer_norm")
 
     def _dense(self, tokens: str, name: str) -> str:
-        return self._graph.dense(tokens, *self._layer(name))
+        return self._graph.dense(tokens, *self._weights.layer(name))
 
     def _norm(self, tokens: str, name: str) -> str:
-        return self._graph.node("LayerNormalization", tokens, *self._layer(name), epsilon=_EPSILON)
-
-    def _layer(self, name: str) -> tuple[Floats, Floats]:
-        return self._weights[f"{name}.weight"], self._weights[f"{name}.bias"]
+        return self._graph.node(
+            "LayerNormalization", tokens, *self._weights.layer(name), epsilon=_EPSILON
+        )

@@ -17,6 +17,8 @@ import onnx
 from numpy.typing import NDArray
 from onnx import TensorProto, helper, numpy_helper
 
+from kilocam.analysis.detection.yolox.network_reshape import needed_nodes
+
 SCALES = Path(__file__).with_name("embedding_scales.json")
 LAYER = "FeatureExtractor/MobilenetV2/expanded_conv_3/expand/Relu6"
 CHANNELS, STRIDE = 144, 4
@@ -39,7 +41,9 @@ def embedding_network(detector: onnx.ModelProto, scales: Scales | None) -> onnx.
 
     Without `scales` the output is neither centred nor scaled.
     """
-    nodes, constants = _upto(detector.graph, LAYER)
+    nodes = needed_nodes(detector.graph.node, [LAYER])
+    used = {name for node in nodes for name in node.input}
+    constants = [each for each in detector.graph.initializer if each.name in used]
     side = SIDE // STRIDE
     strip = [side // STRIPS, side]
     more: dict[str, NDArray[Any]] = {"likeness/flat": np.array([1, DIMENSIONS], np.int64)}
@@ -69,15 +73,3 @@ def embedding_network(detector: onnx.ModelProto, scales: Scales | None) -> onnx.
     model: onnx.ModelProto = helper.make_model(graph, opset_imports=[opset], ir_version=8)
     onnx.checker.check_model(model, full_check=True)
     return model
-
-
-def _upto(
-    graph: onnx.GraphProto, output: str
-) -> tuple[list[onnx.NodeProto], list[onnx.TensorProto]]:
-    """The nodes and constants that an output needs, in order."""
-    needed, nodes = {output}, []
-    for node in reversed(graph.node):
-        if needed.intersection(node.output):
-            needed.update(node.input)
-            nodes.append(node)
-    return nodes[::-1], [each for each in graph.initializer if each.name in needed]

@@ -31,6 +31,10 @@ class SafetensorsFile:
     def __getitem__(self, name: str) -> Floats:
         return self.rows(name, 0, self.shape(name)[0])
 
+    def layer(self, name: str) -> tuple[Floats, Floats]:
+        """The weights and the biases of a layer."""
+        return self[f"{name}.weight"], self[f"{name}.bias"]
+
     def shape(self, name: str) -> tuple[int, ...]:
         """The shape of an array."""
         return tuple(self._header[name]["shape"])

@@ -15,7 +15,7 @@ import numpy as np
 from kilocam.analysis.models.manifest import EMBEDDING_RUNTIME, EmbeddingFormat
 from kilocam.model_catalogue.conversion.layout import ModelLayout
 from kilocam.model_catalogue.conversion.onnx_graph import ORT_DOMAIN, OnnxGraph
-from kilocam.model_catalogue.conversion.safetensors_file import Floats, SafetensorsFile
+from kilocam.model_catalogue.conversion.safetensors_file import SafetensorsFile
 
 WIDTH = 768
 HEAD_COUNT = 12
@@ -58,7 +58,7 @@ class _Tower:
 
     def write_picture_network(self) -> None:
         graph, name = self._graph, "vision_model"
-        kernel = self._layer(f"{name}.embeddings.patch_embedding")
+        kernel = self._weights.layer(f"{name}.embeddings.patch_embedding")
         patches = graph.node("Conv", "pixels", *kernel, strides=[PATCH_SIDE, PATCH_SIDE])
         tokens = graph.node("Transpose", graph.reshape(patches, 1, WIDTH, -1), perm=[0, 2, 1])
         tokens = self._norm(self._encode(tokens, name), f"{name}.post_layernorm")
@@ -70,7 +70,7 @@ class _Tower:
         graph, name = self._graph, "text_model"
         tokens = graph.look_up("ids", self._weights, f"{name}.embeddings.token_embedding.weight")
         last = self._norm(self._encode(tokens, name, only_last=True), f"{name}.final_layer_norm")
-        vector = graph.reshape(graph.dense(last, *self._layer(f"{name}.head")), 1, WIDTH)
+        vector = graph.reshape(graph.dense(last, *self._weights.layer(f"{name}.head")), 1, WIDTH)
         graph.save("ids", np.int64, (1, TOKEN_COUNT), {"vector": vector})
 
     def _encode(self, tokens: str, name: str, *, only_last: bool = False) -> str:
@@ -112,13 +112,14 @@ class _Tower:
         graph = self._graph
         wide = self._dense(self._norm(tokens, norm), f"{name}.fc1")
         active = graph.node("FastGelu", wide, domain=ORT_DOMAIN)
-        return graph.node("Add", tokens, graph.dense_blocks(active, *self._layer(f"{name}.fc2")))
+        return graph.node(
+            "Add", tokens, graph.dense_blocks(active, *self._weights.layer(f"{name}.fc2"))
+        )
 
     def _dense(self, tokens: str, name: str) -> str:
-        return self._graph.dense_int8(tokens, *self._layer(name))
+        return self._graph.dense_int8(tokens, *self._weights.layer(name))
 
     def _norm(self, tokens: str, name: str) -> str:
-        return self._graph.node("LayerNormalization", tokens, *self._layer(name), epsilon=1e-6)
-
-    def _layer(self, name: str) -> tuple[Floats, Floats]:
-        return self._weights[f"{name}.weight"], self._weights[f"{name}.bias"]
+        return self._graph.node(
+            "LayerNormalization", tokens, *self._weights.layer(name), epsilon=1e-6
+        )

@@ -22,13 +22,8 @@ from kilocam.enrichments.vision_language.types import (
 )
 from kilocam.model_catalogue.conversion.layout import ModelLayout
 from kilocam.model_catalogue.conversion.onnx_graph import ORT_DOMAIN, GraphInput, OnnxGraph
-from kilocam.model_catalogue.conversion.safetensors_file import Floats, SafetensorsFile
-from kilocam.model_catalogue.conversion.siglip import (
-    HEAD_COUNT,
-    LAYER_COUNT,
-    PATCH_SIDE,
-    WIDTH,
-)
+from kilocam.model_catalogue.conversion.safetensors_file import SafetensorsFile
+from kilocam.model_catalogue.conversion.siglip import HEAD_COUNT, LAYER_COUNT, PATCH_SIDE, WIDTH
 
 INPUT = (1, 3, PICTURE_SIDE, PICTURE_SIDE)
 MERGED_SIDE = 4
@@ -59,7 +54,7 @@ class _PictureNetwork:
 
     def write(self) -> None:
         graph, name = self._graph, "model.vision_model"
-        kernel = self._layer(f"{name}.embeddings.patch_embedding")
+        kernel = self._weights.layer(f"{name}.embeddings.patch_embedding")
         patches = graph.node("Conv", "pixels", *kernel, strides=[PATCH_SIDE, PATCH_SIDE])
         tokens = graph.node("Transpose", graph.reshape(patches, 1, WIDTH, -1), perm=[0, 2, 1])
         positions = self._weights[f"{name}.embeddings.position_embedding.weight"]
@@ -84,13 +79,12 @@ class _PictureNetwork:
         return graph.node("Add", tokens, self._dense(active, f"{name}.mlp.fc2"))
 
     def _dense(self, tokens: str, name: str) -> str:
-        return self._graph.dense_rotated(tokens, *self._layer(name))
+        return self._graph.dense_rotated(tokens, *self._weights.layer(name))
 
     def _norm(self, tokens: str, name: str) -> str:
-        return self._graph.node("LayerNormalization", tokens, *self._layer(name), epsilon=1e-6)
-
-    def _layer(self, name: str) -> tuple[Floats, Floats]:
-        return self._weights[f"{name}.weight"], self._weights[f"{name}.bias"]
+        return self._graph.node(
+            "LayerNormalization", tokens, *self._weights.layer(name), epsilon=1e-6
+        )
 
 
 class _TextNetwork:

@@ -37,7 +37,7 @@ def reshape_network(network: bytes, width: int, height: int) -> bytes:
             _resize_by_factor(graph, node, shapes)
         elif node.op_type == "Slice":
             _slice_to_the_end(graph, node, shapes, constants)
-    nodes = _needed_nodes(graph.node, heads)
+    nodes = needed_nodes(graph.node, heads)
     used = {name for node in nodes for name in node.input}
     reshaped = helper.make_graph(
         nodes,
@@ -107,7 +107,7 @@ def _slice_to_the_end(
         )
 
 
-def _needed_nodes(nodes: Sequence[onnx.NodeProto], outputs: Sequence[str]) -> list[onnx.NodeProto]:
+def needed_nodes(nodes: Sequence[onnx.NodeProto], outputs: Sequence[str]) -> list[onnx.NodeProto]:
     """The nodes from which these tensors are computed, in their order."""
     needed, kept = set(outputs), []
     for node in reversed(nodes):
