@@ -32,13 +32,9 @@ from typing_extensions import override
 from kilocam.analysis import Contribution, WindowResult
 from kilocam.bench.search.database import BenchDatabase, open_bench_database
 from kilocam.bench.search.load import load_events, read_state
-from kilocam.bench.search.synthetic_events import (
-    NOW_US,
-    SyntheticEmbedding,
-    SyntheticFleet,
-    SyntheticTenant,
-)
+from kilocam.bench.search.synthetic_events import NOW_US, SyntheticFleet, SyntheticTenant
 from kilocam.core import SystemClock
+from kilocam.core.types.analysis_results import ObjectEmbedding
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.events import EventFilter, EventQueries, HybridSearch, warm_up_search
@@ -90,7 +86,7 @@ class _DescribedFleet(SyntheticFleet):
         day: int,
         results: Sequence[WindowResult],
         seen: dict[int, Contribution],
-    ) -> list[SyntheticEmbedding]:
+    ) -> list[ObjectEmbedding]:
         space, random = np.random.default_rng(1), np.random.default_rng([2, day])
         length, count = self.directions.shape[1], len(seen)
         common, basis = _unit(space.normal(size=length)), space.normal(size=(_LATENT, length))
@@ -99,7 +95,7 @@ class _DescribedFleet(SyntheticFleet):
         strength = _LEANING * random.uniform(0, 2, (count, 1))
         vectors = _unit(_COMMON * common + _OWN * own + strength * leaning)
         return [
-            SyntheticEmbedding(
+            ObjectEmbedding(
                 window=results[n].window, event_id=each.event_id, label=each.label,
                 at_us=each.first_us, vector=vector.tolist(), model=self.model,
             )

@@ -20,9 +20,10 @@ from numpy.typing import NDArray
 
 from kilocam.analysis import RedactionDetector, cache_directory, models_directory
 from kilocam.bench.quality.labelled_clips import clip_pictures
-from kilocam.bench.quality.labels import Box, LabelledPicture, Labels, read_labels
+from kilocam.bench.quality.labels import LabelledPicture, Labels, read_labels
 from kilocam.bench.quality.run import FILMS, LABELS
 from kilocam.bench.quality.small_objects import place_in_large_picture
+from kilocam.core.types.geometry import Box
 from kilocam.media import DecodedPicture
 from kilocam.media.video_redaction import VideoRedactor
 

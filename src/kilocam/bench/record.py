@@ -130,11 +130,11 @@ def measure_record(cameras: int, seconds: float, rounds: int) -> RecordFigures:
 
 def _round(footage: Path, cameras: int, seconds: float, pids: tuple[int, int, list[int]]) -> _Round:
     recording, simulator, copies = pids
-    stored = _size(footage)
+    stored = folder_bytes(footage)
     meters = UsageMeter([recording]), UsageMeter(copies), UsageMeter([simulator])
     time.sleep(seconds)
     ours, theirs, played = (meter.stop() for meter in meters)
-    stored = _size(footage) - stored
+    stored = folder_bytes(footage) - stored
     other = theirs.cpu_percent_of_core / len(copies)
     return _Round(
         wall_s=ours.wall_s,
@@ -185,7 +185,8 @@ def run_ffmpegs(ffmpeg: str, folder: Path, url: str, count: int) -> Iterator[lis
         yield pids
 
 
-def _size(folder: Path) -> int:
+def folder_bytes(folder: Path) -> int:
+    """The size of all files below a folder."""
     total = 0
     for parent, _, names in os.walk(folder):
         for name in names:

@@ -11,7 +11,8 @@ from kilocam.bench.quality.detection_metrics import (
     count_identities,
     match,
 )
-from kilocam.bench.quality.labels import Box, IgnoredArea, LabelledObject, LabelledPicture
+from kilocam.bench.quality.labels import IgnoredArea, LabelledObject, LabelledPicture
+from kilocam.core.types.geometry import Box
 
 LEFT: Box = (0.1, 0.1, 0.1, 0.2)
 RIGHT: Box = (0.6, 0.1, 0.1, 0.2)

@@ -9,8 +9,9 @@ from kilocam.bench.quality.detector_accuracy import (
     run_tracker,
     tracker_section,
 )
-from kilocam.bench.quality.labels import Box, LabelledObject, LabelledPicture, LabelledSpan, Labels
+from kilocam.bench.quality.labels import LabelledObject, LabelledPicture, LabelledSpan, Labels
 from kilocam.core import Detection
+from kilocam.core.types.geometry import Box
 
 FPS = 10
 

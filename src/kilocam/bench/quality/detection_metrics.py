@@ -13,8 +13,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from kilocam.analysis.detection.tracking.assignment import assign_pairs
-from kilocam.bench.quality.labels import Box, LabelledObject, LabelledPicture
-from kilocam.core.types.geometry import intersection, iou
+from kilocam.bench.quality.labels import LabelledObject, LabelledPicture
+from kilocam.core.types.geometry import Box, intersection, iou
 
 OVERLAP = 0.5
 _RECALLS = 101

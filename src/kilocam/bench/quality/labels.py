@@ -7,9 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from kilocam.core import ConfigError
-
-Box = tuple[float, float, float, float]
-"""(x, y, w, h) as fractions of the picture, origin top left."""
+from kilocam.core.types.geometry import Box
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -12,9 +12,9 @@ from pathlib import Path
 import numpy as np
 
 from kilocam.bench.quality.labelled_clips import clip_pictures
-from kilocam.bench.quality.labels import Box, Labels
+from kilocam.bench.quality.labels import Labels
 from kilocam.core import ConfigError
-from kilocam.core.types.geometry import iou
+from kilocam.core.types.geometry import Box, iou
 from kilocam.media import FileTrack, PictureArray, VideoEncoding, encode_media
 
 WINDOW_S = 2

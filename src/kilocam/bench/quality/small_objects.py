@@ -12,8 +12,9 @@ from pathlib import Path
 import numpy as np
 
 from kilocam.bench.quality.labelled_clips import clip_pictures, decode_track
-from kilocam.bench.quality.labels import Box, Labels
+from kilocam.bench.quality.labels import Labels
 from kilocam.core import ConfigError
+from kilocam.core.types.geometry import Box
 from kilocam.media import DecodedPicture, PictureArray, VideoEncoding, encode_media, resized
 
 SIZE = (1920, 1080)

@@ -9,7 +9,7 @@ import gc
 import json
 import os
 import time
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
@@ -22,12 +22,12 @@ from kilocam.bench.search.synthetic_events import (
     DAYS,
     NOW_US,
     VERSION,
-    SyntheticEmbedding,
     SyntheticFleet,
     SyntheticTenant,
     day_us,
 )
 from kilocam.core.files import write_atomic
+from kilocam.core.types.analysis_results import ObjectEmbedding
 from kilocam.database import Outbox, OutboxMessage
 from kilocam.events import PartitionMaintenance, SimilarityIndex, WindowWriter, create_partitions
 
@@ -38,7 +38,7 @@ _MADE_AT_ONCE = 20_000
 """Maximum number of events in memory before they are stored."""
 _STATE = "search.json"
 ReportProgress = Callable[[str], None]
-_Day = tuple[SyntheticTenant, list[WindowResult], list[SyntheticEmbedding]]
+_Day = tuple[SyntheticTenant, list[WindowResult], list[ObjectEmbedding]]
 
 
 @dataclass
@@ -89,7 +89,7 @@ async def load_events(
     for day in range(0, DAYS + 1, 4):
         await create_partitions(bench.control, day_us(day))
     outboxes = bench.control.outboxes()
-    relays = [asyncio.create_task(_relay(outbox)) for outbox in outboxes]
+    relays = [asyncio.create_task(outbox.run(_discard)) for outbox in outboxes]
     try:
         again = bool(state.done)  # unfinished days may be partly stored
         for day in range(DAYS):
@@ -169,7 +169,7 @@ async def _store(
     state: LoadState,
     tenant: SyntheticTenant,
     results: Sequence[WindowResult],
-    embeddings: Sequence[SyntheticEmbedding],
+    embeddings: Sequence[ObjectEmbedding],
     *,
     again: bool,
 ) -> None:
@@ -188,14 +188,8 @@ async def _store(
     state.vectors += len(embeddings)
 
 
-async def _relay(outbox: Outbox) -> None:
-    """Empty the outbox as the control process does, but discard the messages."""
-    publish: Callable[[OutboxMessage], Awaitable[None]] = _publish
-    await outbox.run(publish)
-
-
-async def _publish(_: OutboxMessage) -> None:
-    return
+async def _discard(_: OutboxMessage) -> None:
+    """The outbox is emptied as by the control process, but nothing is published."""
 
 
 def _write(folder: Path, state: LoadState) -> None:

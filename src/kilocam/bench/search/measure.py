@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import shutil
 import tempfile
 import time
 from collections import defaultdict
@@ -13,6 +12,7 @@ from pathlib import Path
 import numpy as np
 
 from kilocam.bench.cpu_usage import UsageMeter, pss_mb
+from kilocam.bench.record import folder_bytes
 from kilocam.bench.search.database import BenchDatabase, open_bench_database
 from kilocam.bench.search.load import LoadState, ReportProgress, load_events, read_state
 from kilocam.bench.search.synthetic_events import (
@@ -21,12 +21,12 @@ from kilocam.bench.search.synthetic_events import (
     MODEL,
     NOW_US,
     Floats,
-    QueryEmbedding,
     SearchQuestion,
     SyntheticFleet,
     SyntheticTenant,
 )
 from kilocam.core import SystemClock
+from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.events import Event, EventQueries, HybridSearch, SimilarityIndex, warm_up_search
 from kilocam.visual_search.embeddings.description_search import DescriptionSearch
 from kilocam.visual_search.embeddings.nearest_vectors import NearestVectors
@@ -145,11 +145,8 @@ def measure_search(
     """
     if folder is not None:
         return asyncio.run(_measure(fleet, folder, questions, report))
-    folder = Path(tempfile.mkdtemp(prefix="kilocam-search-"))
-    try:
-        return asyncio.run(_measure(fleet, folder, questions, report))
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
+    with tempfile.TemporaryDirectory(prefix="kilocam-search-", ignore_cleanup_errors=True) as name:
+        return asyncio.run(_measure(fleet, Path(name), questions, report))
 
 
 async def _measure(
@@ -182,7 +179,7 @@ async def _ask(
     hybrid = HybridSearch(queries, descriptions)
     took = []
     for question in questions:
-        model.vector = question.embedding.vector
+        model.vector = question.vector
         begun = time.perf_counter()
         await hybrid.search(question.tenant, question.text, question.wanted)
         took.append((question, 1000 * (time.perf_counter() - begun)))
@@ -200,9 +197,10 @@ async def _recall(
         nearest = await asyncio.to_thread(_nearest, fleet, tenant, queried)
         hits = []
         for vector, truth in zip(queried, nearest, strict=True):
+            embedding = EmbeddingOutcome(vector=vector.tolist(), model=MODEL, cost_us=0)
             begun = time.perf_counter()
             found = await similarity.find_by_image_embedding(
-                tenant.id, QueryEmbedding(vector.tolist()), ALL_TIME, limit=_RECALL_AT
+                tenant.id, embedding, ALL_TIME, limit=_RECALL_AT
             )
             took.append(1000 * (time.perf_counter() - begun))
             hits.append(len(truth & {each.event.id for each in found}) / max(1, len(truth)))
@@ -269,17 +267,6 @@ async def _used(bench: BenchDatabase) -> _Used:
     return _Used(
         rss_mb=UsageMeter([bench.pid]).stop().rss_mb,
         pss_mb=pss_mb([bench.pid]),
-        disk_mb=await asyncio.to_thread(_disk_mb, bench.cluster),
+        disk_mb=await asyncio.to_thread(folder_bytes, bench.cluster) / 1e6,
         sizes=await bench.control.sizes(),
-    )
-
-
-def _disk_mb(folder: Path) -> float:
-    return (
-        sum(
-            Path(parent, name).stat().st_size
-            for parent, _, names in os.walk(folder)
-            for name in names
-        )
-        / 1e6
     )

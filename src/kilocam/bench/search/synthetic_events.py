@@ -18,7 +18,7 @@ import numpy.typing as npt
 from kilocam.analysis import Contribution, StageCount, TimedBox, WindowResult, event_id
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Window
-from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbedding
+from kilocam.core.types.analysis_results import ObjectEmbedding
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import EventFilter
 
@@ -73,22 +73,6 @@ Floats = npt.NDArray[np.float32]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SyntheticEmbedding(ObjectEmbedding):
-    """An object's embedding."""
-
-    model: str = MODEL
-
-
-@dataclass(frozen=True, slots=True)
-class QueryEmbedding(EmbeddingOutcome):
-    """The embedding of a query."""
-
-    vector: Sequence[float]
-    model: str = MODEL
-    cost_us: int = 0
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
 class SearchQuestion:
     """A search query."""
 
@@ -96,7 +80,7 @@ class SearchQuestion:
     tenant: str
     text: str
     wanted: EventFilter
-    embedding: QueryEmbedding
+    vector: Sequence[float]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -139,7 +123,7 @@ class SyntheticFleet:
 
     def day(
         self, tenant: SyntheticTenant, day: int
-    ) -> tuple[list[WindowResult], list[SyntheticEmbedding]]:
+    ) -> tuple[list[WindowResult], list[ObjectEmbedding]]:
         """Analysis results and embeddings of a tenant's day; each event has one window."""
         random = np.random.default_rng([1, tenant.number, day])
         count = round(self.events * tenant.share / DAYS)
@@ -187,16 +171,16 @@ class SyntheticFleet:
         day: int,
         results: Sequence[WindowResult],
         seen: dict[int, Contribution],
-    ) -> list[SyntheticEmbedding]:
+    ) -> list[ObjectEmbedding]:
         random = np.random.default_rng([2, tenant.number, day])
         share = self.vectors / (self.events * _SEEN_SHARE)
         chosen = [n for n in seen if random.random() < share]
         kinds = [_SEEN.index(seen[n].label) for n in chosen]
         vectors = _vectors(random, tenant, np.array(kinds, dtype=np.int64))
         return [
-            SyntheticEmbedding(
+            ObjectEmbedding(
                 window=results[n].window, event_id=seen[n].event_id, label=seen[n].label,
-                at_us=seen[n].boxes[0].at_us, vector=vector.tolist(),
+                at_us=seen[n].boxes[0].at_us, vector=vector.tolist(), model=MODEL,
             )
             for n, vector in zip(chosen, vectors, strict=True)
         ]  # fmt: skip
@@ -239,7 +223,7 @@ class SyntheticFleet:
         return SearchQuestion(
             kind=kind, tenant=tenant.id, text=text,
             wanted=EventFilter(cameras=cameras, from_us=max(_FIRST_US, to_us - span), to_us=to_us),
-            embedding=QueryEmbedding(_vectors(random, tenant, kinds)[0].tolist()),
+            vector=_vectors(random, tenant, kinds)[0].tolist(),
         )  # fmt: skip
 
 

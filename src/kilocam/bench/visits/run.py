@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kilocam.bench.cpu_usage import ProcessUsage, UsageMeter
+from kilocam.bench.lost_packets import camera_id
 from kilocam.bench.recorder_process import process, wait_until
 from kilocam.bench.visits.event_log import EventLog
 from kilocam.bench.visits.labels import read_film_set
@@ -69,7 +70,7 @@ def measure_visits(
         )
         for film, starts, epoch_s in zip(films, starts_s, epochs_s, strict=True)
     ]
-    events = log.events({_camera_id(n): film.labels.name for n, film in enumerate(films)})
+    events = log.events({camera_id(n): film.labels.name for n, film in enumerate(films)})
     return VisitReport(
         score=score_visits(played, events, since_s=min(epochs_s) + pace.lead_s),
         labels=film_set.labels,
@@ -99,10 +100,6 @@ def _last_end_s(films: Sequence[CutFilm], starts_s: Sequence[Sequence[float]]) -
     return max(starts[-1] + film.take_lengths_s[-1] for film, starts in pairs)
 
 
-def _camera_id(number: int) -> str:
-    return f"cam{number}"
-
-
 async def _play(
     server: _Server, fleet: SimulatedFleet, log: EventLog, lead_s: float, length_s: float
 ) -> tuple[list[float], ProcessUsage]:
@@ -111,7 +108,7 @@ async def _play(
         epochs_s = [camera.timeline.epoch_us / 1e6 for camera in simulator.cameras]
         cursor = (await client.poll_events(wait=0))["after"]
         for number in range(len(epochs_s)):
-            await client.add_camera(id=_camera_id(number), url=simulator.url(number))
+            await client.add_camera(id=camera_id(number), url=simulator.url(number))
         cursor = await _follow(client, cursor, log, until_s=min(epochs_s) + lead_s)
         meter = UsageMeter([server.pid])
         await _follow(client, cursor, log, until_s=max(epochs_s) + length_s)
