@@ -53,3 +53,31 @@ where tenant = $1 and start >= $3 and start < $4 and outcome = 'looked' and look
   and camera = any(array(
     select distinct camera from window_count where tenant = $1 and partition = $2
       and hour >= date_trunc('hour', $3::timestamptz, 'UTC')))
+
+-- name: on_page
+-- An event passes the filters of a list, and is older than the last one ($7, $8) of the page before.
+tenant = $1 and ($2::text[] is null or camera = any($2))
+  and ($3::text[] is null or class = any($3))
+  and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
+  and ($6::text is null or document @@ websearch_to_tsquery('english', $6))
+  and ($7::timestamptz is null or (start, id) < ($7, $8::text::uuid))
+  and ($9::text[] is null or zones && $9)
+
+-- name: in_order_match
+-- An event passes the filters of `in_order`, and contains its words and phrases.
+tenant = $1 and ($2::text[] is null or camera = any($2))
+  and ($3::text[] is null or class = any($3)) and ($13::text[] is null or zones && $13)
+  and ends >= $4::timestamptz and start < $5::timestamptz
+  and ($7::text is null or document @@ websearch_to_tsquery('english', $7))
+  and ($8::text is null or numnode(websearch_to_tsquery('english', $8)) = 0
+    or document @@ websearch_to_tsquery('english', $8))
+  and text ~* all($9::text[])
+
+-- name: is_candidate
+-- An event has the cameras, classes and times of a search, and began since $6.
+-- An index has events in order of time only for `=`, not for `= any`, even of a single value.
+tenant = $1
+  and ($2::text[] is null or case when cardinality($2) = 1 then camera = $2[1] else camera = any($2) end)
+  and ($3::text[] is null or case when cardinality($3) = 1 then class = $3[1] else class = any($3) end)
+  and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
+  and ($6::timestamptz is null or start >= $6)

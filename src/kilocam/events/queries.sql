@@ -217,22 +217,12 @@ select camera, id, label, still, sights, appearance from (
 -- $11, and earlier ones that last over a day.
 select {{event_columns}} from (
   (select * from event
-  where tenant = $1 and ($2::text[] is null or camera = any($2))
-    and ($3::text[] is null or class = any($3))
-    and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
-    and ($6::text is null or document @@ websearch_to_tsquery('english', $6))
-    and ($7::timestamptz is null or (start, id) < ($7, $8::text::uuid))
-    and ($9::text[] is null or zones && $9)
+  where {{on_page}}
     and ($11::timestamptz is null or start >= $11)
   order by start desc, id desc limit $10)
   union all
   (select * from event
-  where tenant = $1 and ($2::text[] is null or camera = any($2))
-    and ($3::text[] is null or class = any($3))
-    and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
-    and ($6::text is null or document @@ websearch_to_tsquery('english', $6))
-    and ($7::timestamptz is null or (start, id) < ($7, $8::text::uuid))
-    and ($9::text[] is null or zones && $9)
+  where {{on_page}}
     and start < $11 and ends - start > interval '24 hours'
   order by start desc, id desc limit $10)
 ) each
@@ -332,7 +322,6 @@ select set_config('plan_cache_mode', 'force_generic_plan', true);
 -- name: search_words
 -- The newest events that pass the filters and contain one of the words, ranked by matching words
 -- and score (`Query.score`); with the words that each contains, and the number of matches.
--- An index has events in order of time only for `=`, not for `= any`, even of a single value.
 with asked as materialized (
   select word, plainto_tsquery('english', word) as wanted from unnest($11::text[]) word
 )
@@ -344,12 +333,7 @@ from (
     )::float8 / $10 * (0.5 + 0.5 * least(score, 1)))::numeric, 4) as rank
   from (
     select * from event
-    where tenant = $1
-      and ($2::text[] is null or case when cardinality($2) = 1 then camera = $2[1] else camera = any($2) end)
-      and ($3::text[] is null or case when cardinality($3) = 1 then class = $3[1] else class = any($3) end)
-      and ($13::text[] is null or zones && $13)
-      and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
-      and ($6::timestamptz is null or start >= $6)
+    where {{is_candidate}} and ($13::text[] is null or zones && $13)
       and document @@ websearch_to_tsquery('english', $12)
     order by start desc limit $7
   ) newest
@@ -364,12 +348,7 @@ select {{event_columns}}, '{}'::text[] as matched, rank,
 from (
   select *, round(($9::float8 / $10 * (0.5 + 0.5 * least(score, 1)))::numeric, 4) as rank from (
     select event.* from event
-    where tenant = $1
-      and ($2::text[] is null or case when cardinality($2) = 1 then camera = $2[1] else camera = any($2) end)
-      and ($3::text[] is null or case when cardinality($3) = 1 then class = $3[1] else class = any($3) end)
-      and ($12::text[] is null or zones && $12)
-      and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
-      and ($6::timestamptz is null or start >= $6)
+    where {{is_candidate}} and ($12::text[] is null or zones && $12)
       and ($11::text is null or not document @@ websearch_to_tsquery('english', $11))
     order by start desc limit $7
   ) newest

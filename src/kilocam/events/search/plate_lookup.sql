@@ -4,12 +4,7 @@
 -- server may walk all plates in order of time, in the hope of an early match.
 select {{event_columns}} from unnest($11::text[]) wanted (key) cross join lateral (
 select * from event
-where tenant = $1 and plate_key <> '' and plate_key = wanted.key and ($2::text[] is null or camera = any($2))
-  and ($3::text[] is null or class = any($3))
-  and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
-  and ($6::text is null or document @@ websearch_to_tsquery('english', $6))
-  and ($7::timestamptz is null or (start, id) < ($7, $8::text::uuid))
-  and ($9::text[] is null or zones && $9)
+where plate_key <> '' and plate_key = wanted.key and {{on_page}}
   and ($12::timestamptz is null or start >= $12 or ends - start > interval '24 hours')
 offset 0
 ) event
@@ -18,13 +13,7 @@ order by start desc, event.id desc limit $10;
 -- name: events_without_keys
 -- The same for plates with none of the keys $11.
 select {{event_columns}} from event
-where tenant = $1 and plate_key <> '' and plate_key <> all($11::text[])
-  and ($2::text[] is null or camera = any($2))
-  and ($3::text[] is null or class = any($3))
-  and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
-  and ($6::text is null or document @@ websearch_to_tsquery('english', $6))
-  and ($7::timestamptz is null or (start, id) < ($7, $8::text::uuid))
-  and ($9::text[] is null or zones && $9)
+where plate_key <> '' and plate_key <> all($11::text[]) and {{on_page}}
   and ($12::timestamptz is null or start >= $12 or ends - start > interval '24 hours')
 order by start desc, event.id desc limit $10;
 

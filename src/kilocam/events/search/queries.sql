@@ -56,36 +56,18 @@ order by events desc, value;
 -- before it: up to a day before ($6), and earlier if they last over a day.
 select {{event_columns}} from (
   (select * from event
-  where tenant = $1 and ($2::text[] is null or camera = any($2))
-    and ($3::text[] is null or class = any($3)) and ($13::text[] is null or zones && $13)
-    and ends >= $4::timestamptz and start < $5::timestamptz
-    and ($7::text is null or document @@ websearch_to_tsquery('english', $7))
-    and ($8::text is null or numnode(websearch_to_tsquery('english', $8)) = 0
-      or document @@ websearch_to_tsquery('english', $8))
-    and text ~* all($9::text[])
+  where {{in_order_match}}
     and start >= $4 and ($10::timestamptz is null or ($10 >= $4 and (start, id) > ($10, $11::text::uuid)))
   order by start, id limit $12)
   union all
   (select * from event
-  where tenant = $1 and ($2::text[] is null or camera = any($2))
-    and ($3::text[] is null or class = any($3)) and ($13::text[] is null or zones && $13)
-    and ends >= $4::timestamptz and start < $5::timestamptz
-    and ($7::text is null or document @@ websearch_to_tsquery('english', $7))
-    and ($8::text is null or numnode(websearch_to_tsquery('english', $8)) = 0
-      or document @@ websearch_to_tsquery('english', $8))
-    and text ~* all($9::text[])
+  where {{in_order_match}}
     and start < $4 and start >= $6::timestamptz
     and ($10::timestamptz is null or $10 >= $4 or (start, id) > ($10, $11::text::uuid))
   order by start, id limit $12)
   union all
   (select * from event
-  where tenant = $1 and ($2::text[] is null or camera = any($2))
-    and ($3::text[] is null or class = any($3)) and ($13::text[] is null or zones && $13)
-    and ends >= $4::timestamptz and start < $5::timestamptz
-    and ($7::text is null or document @@ websearch_to_tsquery('english', $7))
-    and ($8::text is null or numnode(websearch_to_tsquery('english', $8)) = 0
-      or document @@ websearch_to_tsquery('english', $8))
-    and text ~* all($9::text[])
+  where {{in_order_match}}
     and start < $6 and ends - start > interval '24 hours'
     and ($10::timestamptz is null or $10 >= $4 or (start, id) > ($10, $11::text::uuid))
   order by start, id limit $12)
@@ -118,11 +100,7 @@ where (select greatest(
 -- does not count.
 select array_agg((extract(epoch from start) * 1000000)::bigint) as starts, count(*) as fitting from (
   select start from event
-  where tenant = $1
-    and ($2::text[] is null or case when cardinality($2) = 1 then camera = $2[1] else camera = any($2) end)
-    and ($3::text[] is null or case when cardinality($3) = 1 then class = $3[1] else class = any($3) end)
-    and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
-    and ($6::timestamptz is null or start >= $6) and ($9::text[] is null or zones && $9)
+  where {{is_candidate}} and ($9::text[] is null or zones && $9)
     and not (class = 'text' and camera = any($10::text[]))
     and case when $11::bool then document @@ websearch_to_tsquery('english', $8::text)
       else $8 is null or not document @@ websearch_to_tsquery('english', $8) end
