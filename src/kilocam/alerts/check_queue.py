@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from kilocam.alerts.match import Match
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
-from kilocam.events.errors import map_event_errors
+from kilocam.events.transactions import event_transaction
 from kilocam.events.types import Event
 
 _SQL = load_queries("kilocam.alerts")
@@ -77,6 +77,5 @@ class CheckQueue:
         )  # fmt: skip
 
     async def _run(self, query: str, tenant: str, *values: object) -> list[Row]:
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                return await transaction.fetch(_SQL[query], tenant, *values)
+        async with event_transaction(self._database, tenant) as transaction:
+            return await transaction.fetch(_SQL[query], tenant, *values)

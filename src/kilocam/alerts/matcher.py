@@ -22,8 +22,8 @@ from kilocam.core.units import MINUTE_US, find_timezone
 from kilocam.database import DatabaseUnavailable, StatementTimeout, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events import Event
-from kilocam.events.errors import map_event_errors
 from kilocam.events.plates.disclosure import LoadPlates
+from kilocam.events.transactions import event_transaction
 from kilocam.fleet import CameraDetails, DocumentStore, FleetUnavailable
 from kilocam.fleet.documents import list_documents
 from kilocam.fleet.plates.lists import PlateDirectory
@@ -77,12 +77,11 @@ class Matcher:
         watches = watches if isinstance(watches, Watches) else Watches(watches)
         if not events or not any(each.is_for_events for each in watches.all):
             return []
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                return await self.match_in(
-                    transaction, tenant, watches, events, from_us=from_us,
-                    at_first_sight=at_first_sight,
-                )  # fmt: skip
+        async with event_transaction(self._database, tenant) as transaction:
+            return await self.match_in(
+                transaction, tenant, watches, events, from_us=from_us,
+                at_first_sight=at_first_sight,
+            )  # fmt: skip
 
     async def match_in(
         self, transaction: Transaction, tenant: str, watches: Watches[Watch],
@@ -120,9 +119,8 @@ class Matcher:
         """The time zone of a condition's hours."""
         if condition.timezone:
             return find_timezone(condition.timezone)
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                return await self._zone(transaction, tenant)
+        async with event_transaction(self._database, tenant) as transaction:
+            return await self._zone(transaction, tenant)
 
     async def _zone(self, transaction: Transaction, tenant: str) -> tzinfo:
         chosen = await list_documents(transaction, tenant, ChosenTimeZone)

@@ -4,8 +4,8 @@ Each read of alerts first searches the events that changed since the last read. 
 and each event gives at most one alert for each search. Only pictures are checked in the background.
 """
 
-from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Sequence
+from contextlib import suppress
 from copy import copy
 from dataclasses import replace
 from uuid import UUID
@@ -16,19 +16,15 @@ from kilocam.alerts.match import Match
 from kilocam.alerts.matcher import Matcher
 from kilocam.alerts.old_searches import repair_old_searches
 from kilocam.alerts.search_rows import Origin, parse_search, search_columns, search_key
-from kilocam.alerts.types import (
-    Alert,
-    AlertReference,
-    SavedSearch,
-    reference_from_row,
-)
+from kilocam.alerts.types import Alert, AlertReference, SavedSearch, reference_from_row
 from kilocam.alerts.watch_cache import WatchCache
 from kilocam.core import Clock, SystemClock
 from kilocam.database import Row, TenantDatabase, Transaction, delete_in_batches
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.search.event_queries import EventQueries, check_limit
-from kilocam.events.search.ranking import LONG_EVENT_US, fetch_events, use_custom_plans
+from kilocam.events.search.ranking import LONG_EVENT_US, fetch_events
+from kilocam.events.transactions import event_transaction, use_custom_plans
 from kilocam.events.types import event_from_row
 
 _SQL = load_event_queries("kilocam.alerts", "saved_searches.sql")
@@ -83,7 +79,7 @@ class SavedSearchStore:
         Raises:
             InvalidEventRequest: another search has its name, or the tenant has too many.
         """
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             await transaction.execute(_SQL["begin"], tenant, _ZERO_ID)
             others = await self._own_searches(transaction, tenant)
             if search in others:
@@ -101,7 +97,7 @@ class SavedSearchStore:
     async def change(self, tenant: str, search: SavedSearch) -> None:
         """Give the search with this name another condition; its alerts stay."""
         key = search_key(self._origin, search.name)
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             await transaction.execute(_SQL["change"], tenant, key, *search_columns(search))
 
     async def replace_all(self, tenant: str, wanted: Sequence[SavedSearch]) -> None:
@@ -115,12 +111,12 @@ class SavedSearchStore:
 
     async def can_find(self, tenant: str, words: str) -> bool:
         """Whether an event can have these words; full-text search ignores "no" and "out"."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             return bool(await transaction.fetchval(_SQL["can_find"], words))
 
     async def list_searches(self, tenant: str) -> tuple[SavedSearch, ...]:
         """Return all searches, sorted by name."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             return await self._own_searches(transaction, tenant)
 
     async def _own_searches(self, transaction: Transaction, tenant: str) -> tuple[SavedSearch, ...]:
@@ -129,7 +125,7 @@ class SavedSearchStore:
 
     async def has_descriptions(self, tenant: str) -> bool:
         """Whether some alerts wait for a model, so that they come while no event changes."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             return bool(await transaction.fetchval(_SQL["has_descriptions"], tenant))
 
     async def delete(self, tenant: str, name: str) -> None:
@@ -141,8 +137,10 @@ class SavedSearchStore:
         key = search_key(self._origin, name)
         queries = (_SQL["forget_checks"], _SQL["forget_alerts"])
         for query in queries:
-            await delete_in_batches(lambda: self._for(tenant), query, tenant, key)
-        async with self._for(tenant) as transaction:
+            await delete_in_batches(
+                lambda: event_transaction(self._database, tenant), query, tenant, key
+            )
+        async with event_transaction(self._database, tenant) as transaction:
             await transaction.execute(_SQL["place"], tenant)  # nobody applies the search meanwhile
             if not await transaction.fetchval(_SQL["forget"], tenant, key):
                 raise EventsNotFound(f"no search is saved as {name!r}: GET /v1/searches lists them")
@@ -165,7 +163,7 @@ class SavedSearchStore:
         """The same, with the references to the alerts of regions."""
         check_limit(limit)
         await self.catch_up(tenant)
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             await use_custom_plans(transaction)  # only they use a partial index
             if after is None:
                 rows = await transaction.fetch(_SQL["newest_alerts"], tenant, limit, self._origin)
@@ -178,7 +176,7 @@ class SavedSearchStore:
 
     async def numbered_alerts(self, tenant: str, numbers: Sequence[int]) -> tuple[Alert, ...]:
         """Return those alerts with these numbers that still exist."""
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             await use_custom_plans(transaction)
             query = _SQL["numbered_alerts"]
             rows = await transaction.fetch(query, tenant, list(numbers), self._origin)
@@ -187,7 +185,7 @@ class SavedSearchStore:
     async def add_references(self, tenant: str, alerts: Sequence[Alert]) -> None:
         """Give each of a region's alerts a number here, once."""
         if rows := [(e.search, e.event_hash, e.event.camera, e.number) for e in alerts]:
-            async with self._for(tenant) as transaction:
+            async with event_transaction(self._database, tenant) as transaction:
                 await transaction.execute(_SQL["place"], tenant)
                 await transaction.execute(_SQL["add_references"], tenant, *zip(*rows, strict=True))
 
@@ -197,7 +195,7 @@ class SavedSearchStore:
         """Return the alerts of events that began in [from, to), newest first; no cameras: all."""
         check_limit(limit)
         await self.catch_up(tenant)
-        async with self._for(tenant) as transaction:
+        async with event_transaction(self._database, tenant) as transaction:
             await use_custom_plans(transaction)
             rows = await transaction.fetch(
                 _SQL["alerts_between"], tenant, from_us, to_us, list(cameras), limit,
@@ -212,7 +210,7 @@ class SavedSearchStore:
                 await repair_old_searches(self._database, self._event_queries, tenant)
             self._updated_tenants.add(tenant)
         for _ in range(_MAX_BATCHES):
-            async with self._for(tenant) as transaction:
+            async with event_transaction(self._database, tenant) as transaction:
                 if not await self._search_changes(transaction, tenant):
                     break
 
@@ -256,12 +254,6 @@ class SavedSearchStore:
             for row in rows
             if row["event"] in events and (watch := searches.get(row["search"]))
         )  # fmt: skip
-
-    @asynccontextmanager
-    async def _for(self, tenant: str) -> AsyncIterator[Transaction]:
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                yield transaction
 
 
 async def _store_matches(transaction: Transaction, tenant: str, matches: Sequence[Match]) -> None:

@@ -1,19 +1,13 @@
 """The public names of this package. Import them from `kilocam.analysis`."""
 
-from kilocam.analysis.backfill.service import BackfillOptions, BackfillService
+from kilocam.analysis.backfill.service import BackfillService
 from kilocam.analysis.canary.service import CanaryOptions, CanaryService
 from kilocam.analysis.canary.store import TRIAL_BUCKET, BusTrialStore, CanaryTrial
 from kilocam.analysis.canary.verdict import CanaryCounts, CanaryLimits, CanaryVerdict
 from kilocam.analysis.detection.plugins import check_detector
 from kilocam.analysis.detection.redaction import RedactionDetector
-from kilocam.analysis.errors import AnalysisError, FootageError, ModelError, WorkerError
-from kilocam.analysis.interfaces import (
-    AnalysisObserver,
-    AnalysisSummary,
-    ResultStorage,
-    TaskWorkers,
-    WindowSource,
-)
+from kilocam.analysis.errors import FootageError, ModelError, WorkerError
+from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.analysis.models.manifest import (
     DETECTOR_MODEL,
     EMBEDDING_MODEL,
@@ -30,22 +24,17 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.analysis.pictures import PieceSource, StoredPieces
 from kilocam.analysis.scheduling.options import SchedulerOptions
-from kilocam.analysis.scheduling.types import ActivityBaseline, WindowCounts
-from kilocam.analysis.service import AnalysisOptions, AnalysisService, AnalysisStatus
+from kilocam.analysis.service import AnalysisOptions, AnalysisService
 from kilocam.analysis.types import PIPELINE_VERSION, event_id
 from kilocam.analysis.window_source import LEASE_GROUP, BusWindowSource
 from kilocam.analysis.workers.worker_pool import (
     AnalysisPool,
     ComparisonPool,
-    PoolCounts,
     PoolOptions,
     WorkerPool,
     worker_command,
 )
 from kilocam.core.types.analysis_results import (
-    SPEECH,
-    TEXT,
-    BackfillResult,
     Contribution,
     EmbeddingOutcome,
     ObjectEmbedding,
@@ -68,20 +57,12 @@ __all__ = [
     "LEASE_GROUP",
     "OCR_MODEL",
     "PIPELINE_VERSION",
-    "SPEECH",
     "SPEECH_MODEL",
-    "TEXT",
     "TRIAL_BUCKET",
-    "ActivityBaseline",
-    "AnalysisError",
-    "AnalysisObserver",
     "AnalysisOptions",
     "AnalysisPool",
     "AnalysisService",
-    "AnalysisStatus",
     "AnalysisSummary",
-    "BackfillOptions",
-    "BackfillResult",
     "BackfillService",
     "BusTrialStore",
     "BusWindowSource",
@@ -100,12 +81,10 @@ __all__ = [
     "ModelManifest",
     "ObjectEmbedding",
     "PieceSource",
-    "PoolCounts",
     "PoolOptions",
     "RedactionDetector",
     "ResultDeferred",
     "ResultRejected",
-    "ResultStorage",
     "ResumePoint",
     "SchedulerOptions",
     "SkipReason",
@@ -114,9 +93,7 @@ __all__ = [
     "StoredPieces",
     "TaskWorkers",
     "TimedBox",
-    "WindowCounts",
     "WindowResult",
-    "WindowSource",
     "WorkerError",
     "WorkerPool",
     "cache_directory",

@@ -14,7 +14,6 @@ from kilocam.events.backfill.requests import (
     BackfillEstimate,
     BackfillRequestStore,
     BackfillScope,
-    DisabledClassSpan,
 )
 from kilocam.events.errors import (
     DayNotStored,
@@ -25,13 +24,11 @@ from kilocam.events.errors import (
     NoEmbedding,
 )
 from kilocam.events.partitions import (
-    DAYS_AHEAD,
-    DAYS_BEHIND,
     create_partitions,
     create_requested_partitions,
     drop_partitions,
 )
-from kilocam.events.rules.hits import EvaluationResult, HitCount, LoadRules, RuleHitStore
+from kilocam.events.rules.hits import HitCount, RuleHitStore
 from kilocam.events.rules.track_rules import RuleHit
 from kilocam.events.search.event_queries import EventQueries
 from kilocam.events.search.facets import Facets
@@ -39,7 +36,6 @@ from kilocam.events.search.hybrid import HybridSearch
 from kilocam.events.search.incidents import Incident, group_incidents
 from kilocam.events.search.lexicon import CYCLIST, TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.query_parser import (
-    OBJECT_CLASSES,
     QueryContext,
     explain_unknown_class,
     labels_of_class,
@@ -62,13 +58,12 @@ from kilocam.events.store.site_events import (
     hourly_window_counts,
     thin_positions,
 )
-from kilocam.events.store.stage_stats import AUDIT, GATE, MissRate, estimate_miss_rate, total_stages
+from kilocam.events.store.stage_stats import AUDIT, GATE, estimate_miss_rate, total_stages
 from kilocam.events.store.window_writer import WindowWriter
 from kilocam.events.types import (
     AccessFilter,
     CameraWindowCounts,
     ChangeCursor,
-    ChangeKind,
     EditingFilter,
     EncodeImage,
     Event,
@@ -84,11 +79,8 @@ from kilocam.events.types import (
 __all__ = [
     "AUDIT",
     "CYCLIST",
-    "DAYS_AHEAD",
-    "DAYS_BEHIND",
     "EVENTS_TOPIC",
     "GATE",
-    "OBJECT_CLASSES",
     "OBJECT_LABELS",
     "TEXT_AND_AUDIO_CLASSES",
     "AccessFilter",
@@ -101,15 +93,12 @@ __all__ = [
     "CameraWindowCounts",
     "ChangeCursor",
     "ChangeFeed",
-    "ChangeKind",
     "ChangeNotifications",
     "DayNotStored",
     "DisabledClassLog",
-    "DisabledClassSpan",
     "EditingFilter",
     "EncodeImage",
     "EnrichmentStore",
-    "EvaluationResult",
     "Event",
     "EventChange",
     "EventFilter",
@@ -123,8 +112,6 @@ __all__ = [
     "HybridSearch",
     "Incident",
     "InvalidEventRequest",
-    "LoadRules",
-    "MissRate",
     "NoEmbedding",
     "PartitionMaintenance",
     "QueryContext",

@@ -7,9 +7,16 @@ from kilocam.core import CameraKey
 from kilocam.database import TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import map_event_errors, map_storage_errors
-from kilocam.events.search.ranking import use_custom_plans
 
 _SQL = load_event_queries()
+
+
+async def use_custom_plans(transaction: Transaction, candidates: int = 100) -> None:
+    """Plan the next queries for their own values, so that only the partitions they need are opened.
+
+    `candidates` is how many entries the vector index of each day returns.
+    """
+    await transaction.execute(_SQL["plan_each_time"], str(candidates))
 
 
 @asynccontextmanager

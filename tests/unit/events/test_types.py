@@ -9,13 +9,12 @@ from hypothesis import strategies as st
 
 from kilocam.events import (
     ChangeCursor,
-    ChangeKind,
     EventChange,
     EventFilter,
     InvalidEventRequest,
     matches_filter,
 )
-from kilocam.events.types import event_from_row
+from kilocam.events.types import ChangeKind, event_from_row
 
 
 @given(st.integers(0, 10**18 - 1), st.uuids())

@@ -15,8 +15,8 @@ from kilocam.core.units import SECOND_US
 from kilocam.database import TenantDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.events import BackfillRequestStore, Event, stored_labels
-from kilocam.events.errors import map_event_errors
 from kilocam.events.rules.stays import ZoneVisits
+from kilocam.events.transactions import event_transaction
 
 _SQL = load_queries("kilocam.alerts.absence")
 
@@ -89,13 +89,12 @@ class LocalLookout:
         """See `Lookout`."""
         blind: set[str] = set()
         for camera in cameras:  # one query for each: a day of a camera has 43,000 windows
-            with map_event_errors():
-                async with self.database.for_tenant(tenant) as transaction:
-                    if await transaction.fetchval(
-                        _SQL["was_blind"], tenant, camera, from_us, to_us, _BLINDING_FAULTS,
-                        MAX_UNSEEN_US / SECOND_US,
-                    ):  # fmt: skip
-                        blind.add(camera)
+            async with event_transaction(self.database, tenant) as transaction:
+                if await transaction.fetchval(
+                    _SQL["was_blind"], tenant, camera, from_us, to_us, _BLINDING_FAULTS,
+                    MAX_UNSEEN_US / SECOND_US,
+                ):  # fmt: skip
+                    blind.add(camera)
         disabled = await self.backfills.disabled_classes(tenant, cameras, from_us, to_us)
         wanted = stored_labels([*(condition.classes or ["person"]), *condition.with_classes])
         blind.update(each.camera for each in disabled if each.label in wanted)

@@ -5,7 +5,6 @@ the detector in use.
 """
 
 import time
-from collections.abc import Callable
 from dataclasses import dataclass
 
 from kilocam.analysis.detection.plugins import Detector, detector_pixels
@@ -47,17 +46,10 @@ class ComparisonOutcome:
 class DetectorComparer:
     """Compares two detectors, one picture at a time; not thread-safe."""
 
-    def __init__(
-        self,
-        current: Detector,
-        candidate: Detector,
-        pictures: PictureSource,
-        stopwatch_ns: Callable[[], int] = time.process_time_ns,
-    ) -> None:
+    def __init__(self, current: Detector, candidate: Detector, pictures: PictureSource) -> None:
         self._current = current
         self._candidate = candidate
         self._pictures = pictures
-        self._stopwatch_ns = stopwatch_ns
 
     def compare(self, task: ComparisonTask) -> ComparisonOutcome:
         """Run both detectors on the picture.
@@ -73,7 +65,7 @@ class DetectorComparer:
 
     def _run(self, detector: Detector, picture: Picture) -> DetectorOutput:
         pixels = detector_pixels(detector, picture)
-        started_ns = self._stopwatch_ns()
+        started_ns = time.process_time_ns()
         detections = detector.detect(pixels, picture.width / picture.height, picture.at_us)
-        cost_us = (self._stopwatch_ns() - started_ns) // 1000
+        cost_us = (time.process_time_ns() - started_ns) // 1000
         return DetectorOutput(seen=tuple(detections), cost_us=cost_us)

@@ -10,7 +10,8 @@ where not unsought.classes @> excluded.classes;
 
 -- name: disabled_class_spans
 -- Classes that were not analysed on some cameras, with adjacent ranges merged.
-select camera, class, min(start) as start_us, max(start) + $5 * interval '1 microsecond' as end_us
+select camera, class as label, min(start) as start_us,
+  max(start) + $5 * interval '1 microsecond' as end_us
 from (
   select camera, class, start, start - $5 * interval '1 microsecond'
     * row_number() over (partition by camera, class order by start) as run

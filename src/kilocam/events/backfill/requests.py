@@ -187,15 +187,7 @@ class BackfillRequestStore:
                 to_us,
                 SPAN_US,
             )
-        return tuple(
-            DisabledClassSpan(
-                camera=row["camera"],
-                label=row["class"],
-                start_us=row["start_us"],
-                end_us=row["end_us"],
-            )
-            for row in rows
-        )
+        return tuple(DisabledClassSpan(**row) for row in rows)
 
     async def missing_windows(
         self, tenant: str, cameras: Sequence[str], from_us: int, now_us: int

@@ -23,10 +23,7 @@ from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.store.contributions import ContributionKind, add_contributions
-from kilocam.events.transactions import (
-    event_transaction,
-    locked_transaction,
-)
+from kilocam.events.transactions import event_transaction, locked_transaction
 from kilocam.events.types import ResultPage
 
 _SQL = load_queries("kilocam.events.corrections")

@@ -31,10 +31,7 @@ from kilocam.events.rules.split_events import find_chains
 from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
 from kilocam.events.rules.track_rules import RuleHit, find_joined_hits, rule_labels, zones_by_name
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
-from kilocam.events.transactions import (
-    event_transaction,
-    locked_transaction,
-)
+from kilocam.events.transactions import event_transaction, locked_transaction
 from kilocam.events.types import Event, ResultPage
 
 _SQL = load_queries("kilocam.events.rules")

@@ -44,9 +44,8 @@ from kilocam.events.search.ranking import (
     find_candidate_starts,
     find_misspelt,
     rank_events,
-    use_custom_plans,
 )
-from kilocam.events.transactions import custom_plan_transaction, event_transaction
+from kilocam.events.transactions import custom_plan_transaction, event_transaction, use_custom_plans
 from kilocam.events.types import (
     ANALYSED,
     AccessFilter,
@@ -426,11 +425,7 @@ async def _find_best(transaction: Transaction, tenant: str, step: SearchStep) ->
 
 
 async def _fetch_in_time_order(
-    transaction: Transaction,
-    tenant: str,
-    scope: MatchScope,
-    after: tuple[int | None, str | None],
-    most: int,
+    transaction: Transaction, tenant: str, scope: MatchScope, after: PageStart, most: int
 ) -> list[Event]:
     """Return the next events that match as well as the best result, from the searched time on."""
     cameras, labels, from_us, to_us = filter_parameters(scope.wanted)

@@ -10,7 +10,8 @@ from kilocam.events.columns import load_event_queries
 from kilocam.events.search.match_scope import MatchScope
 from kilocam.events.search.phrase_search import longest_phrase
 from kilocam.events.search.query_parser import asks_for_cyclists
-from kilocam.events.search.ranking import earliest_event_start, filter_parameters, use_custom_plans
+from kilocam.events.search.ranking import earliest_event_start, filter_parameters
+from kilocam.events.transactions import use_custom_plans
 from kilocam.events.types import Event
 
 _SQL = load_event_queries("kilocam.events.search")

@@ -74,8 +74,6 @@ class NamedPlaces:
     cameras: tuple[str, ...] = ()
     """Ids, also of the cameras of groups."""
     groups: tuple[str, ...] = ()
-    single_cameras: tuple[str, ...] = ()
-    """Ids of the cameras that are named themselves."""
     words: frozenset[str] = frozenset()
     """The words of the names."""
 
@@ -126,7 +124,6 @@ def find_cameras(
         text=_GROUP_WORD.sub("", _POSSESSIVE.sub(CAMERA_MARK, marked)),
         cameras=_ids(found),
         groups=tuple(dict.fromkeys(each.text for each in found if each.kind is _Kind.GROUP)),
-        single_cameras=_ids([each for each in found if each.kind is not _Kind.GROUP]),
         words=frozenset(_TOKEN.findall(" ".join(each.text for each in found).lower())),
     )
 

@@ -7,12 +7,8 @@ from kilocam.database import Row, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.phrases import Phrase
 from kilocam.events.search.query_parser import SearchQuery
-from kilocam.events.search.ranking import (
-    earliest_event_start,
-    fetch_events,
-    filter_parameters,
-    use_custom_plans,
-)
+from kilocam.events.search.ranking import earliest_event_start, fetch_events, filter_parameters
+from kilocam.events.transactions import use_custom_plans
 from kilocam.events.types import EventFilter, SearchMatch
 
 _SQL = load_event_queries("kilocam.events.search")

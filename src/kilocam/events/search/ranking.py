@@ -17,6 +17,7 @@ from kilocam.core.units import DAY_US
 from kilocam.database import Row, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.search.query_parser import SearchQuery, stored_labels
+from kilocam.events.transactions import use_custom_plans
 from kilocam.events.types import Event, EventFilter, SearchMatch, event_from_row
 
 _SQL = load_event_queries()
@@ -64,14 +65,6 @@ def filter_parameters(wanted: EventFilter) -> FilterParameters:
 def earliest_event_start(wanted: EventFilter) -> int | None:
     """Return the earliest start of events that may match; None if there is no limit."""
     return None if wanted.from_us is None else wanted.from_us - LONG_EVENT_US
-
-
-async def use_custom_plans(transaction: Transaction, candidates: int = 100) -> None:
-    """Plan the next queries for their own values, so that only the partitions they need are opened.
-
-    `candidates` is how many entries the vector index of each day returns.
-    """
-    await transaction.execute(_SQL["plan_each_time"], str(candidates))
 
 
 async def rank_events(

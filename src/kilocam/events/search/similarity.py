@@ -13,22 +13,11 @@ from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbeddin
 from kilocam.core.units import DAY_US
 from kilocam.database import TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import (
-    InvalidEventRequest,
-    NoVectorSupport,
-)
+from kilocam.events.errors import InvalidEventRequest, NoVectorSupport
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.event_queries import check_limit
-from kilocam.events.search.ranking import (
-    LONG_EVENT_US,
-    fetch_events,
-    filter_parameters,
-    use_custom_plans,
-)
-from kilocam.events.transactions import (
-    event_transaction,
-    storage_transaction,
-)
+from kilocam.events.search.ranking import LONG_EVENT_US, fetch_events, filter_parameters
+from kilocam.events.transactions import event_transaction, storage_transaction, use_custom_plans
 from kilocam.events.types import Event, EventFilter, SimilarEvent
 
 _SQL = load_event_queries()

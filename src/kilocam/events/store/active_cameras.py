@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.database import TenantDatabase
 from kilocam.database.named_queries import load_queries
-from kilocam.events.errors import map_event_errors
 from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
+from kilocam.events.transactions import event_transaction
 
 _SQL = load_queries("kilocam.events.store", "active_cameras.sql")
 _NO_OBJECTS = [*FAULT_LABELS, *TEXT_AND_AUDIO_CLASSES]
@@ -25,7 +25,6 @@ async def load_active_cameras(
     database: TenantDatabase, tenant: str, since_us: int
 ) -> list[ActiveCamera]:
     """Cameras with a moving object since a time; raises `EventsError`."""
-    with map_event_errors():
-        async with database.for_tenant(tenant) as transaction:
-            rows = await transaction.fetch(_SQL["active"], tenant, since_us, _NO_OBJECTS)
+    async with event_transaction(database, tenant) as transaction:
+        rows = await transaction.fetch(_SQL["active"], tenant, since_us, _NO_OBJECTS)
     return [ActiveCamera(**dict(row)) for row in rows]

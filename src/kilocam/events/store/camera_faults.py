@@ -20,9 +20,7 @@ from kilocam.events.errors import EventsNotFound, map_event_errors
 from kilocam.events.partitions import valid_day
 from kilocam.events.store.reported_events import save_reported_events, stored_event_ids
 from kilocam.events.store.unstorable_windows import UnstorableWindows
-from kilocam.events.transactions import (
-    event_transaction,
-)
+from kilocam.events.transactions import event_transaction
 
 _EVENTS_SQL = load_event_queries()
 _SQL = load_queries("kilocam.events.store", "camera_faults.sql")

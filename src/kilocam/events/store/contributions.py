@@ -94,8 +94,7 @@ async def add_contributions(
         await transaction.execute(_CORRECTED_SQL["apply"], tenant, corrected, since_us)
     again = sorted({*touched} - {each.event_id for _, each in whole})
     after = await _rebuild_events(transaction, tenant, again, before, since_us)
-    if bodies := _bodies(compare_events(tenant, before, after)):
-        await transaction.execute(_SQL["add_changes_to_outbox"], tenant, EVENTS_TOPIC, bodies)
+    await publish_changes(transaction, tenant, before, after)
     return touched
 
 
@@ -187,12 +186,11 @@ def _classes(events: Sequence[Row]) -> dict[str, list[str]]:
 
 
 async def publish_changes(
-    transaction: Transaction, camera: str, changes: Sequence[EventChange]
+    transaction: Transaction, tenant: str, before: Sequence[Row], after: Sequence[Row]
 ) -> None:
-    """Add changes of a camera's events to the outbox."""
-    if changes:
-        tenant, topic = changes[0].tenant, f"{EVENTS_TOPIC}.{camera}"
-        await transaction.execute(_SQL["add_to_outbox"], tenant, topic, _bodies(changes))
+    """Add the changes between two states of events to the outbox."""
+    if bodies := _bodies(compare_events(tenant, before, after)):
+        await transaction.execute(_SQL["add_changes_to_outbox"], tenant, EVENTS_TOPIC, bodies)
 
 
 def _bodies(changes: Sequence[EventChange]) -> list[dict[str, object]]:

@@ -27,13 +27,10 @@ from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.store.contributions import (
     ContributionKind,
-    compare_events,
     publish_changes,
     replace_contributions,
 )
-from kilocam.events.transactions import (
-    storage_transaction,
-)
+from kilocam.events.transactions import storage_transaction
 
 _SQL = load_event_queries()
 _OCR_SQL = load_event_queries("kilocam.events.store", "ocr_texts.sql")
@@ -218,8 +215,7 @@ class EnrichmentStore:
                 _SQL["save_caption"], key.tenant, event_id, caption, model
             )
             if row is not None:
-                changes = compare_events(key.tenant, [{**row, "description": ""}], [row])
-                await publish_changes(transaction, key.camera, changes)
+                await publish_changes(transaction, key.tenant, [{**row, "description": ""}], [row])
         return row is not None
 
     async def needs_plate(self, key: CameraKey, event_id: str) -> bool:
@@ -245,8 +241,7 @@ class EnrichmentStore:
             await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
             row = await transaction.fetchrow(_PLATE_SQL["save_plate"], *at, plate)
             if row is not None:
-                changes = compare_events(key.tenant, [{**row, "plate": ""}], [row])
-                await publish_changes(transaction, key.camera, changes)
+                await publish_changes(transaction, key.tenant, [{**row, "plate": ""}], [row])
         return row is not None
 
     async def add_tags(self, key: CameraKey, event_id: str, tags: Sequence[str]) -> None:
@@ -256,11 +251,10 @@ class EnrichmentStore:
             ResultRejected: the tags can never be stored.
         """
         at = (key.tenant, event_id, earliest_row_us([event_id]))
-        with map_storage_errors():
-            async with self._database.for_tenant(key.tenant) as transaction:
-                await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
-                known = (await transaction.fetchval(_TAG_SQL["tags"], *at) or "").split()
-                if new := [e for e in tags if e not in known][: MAX_EVENT_TAGS - len(known)]:
-                    rows = await transaction.fetch(_TAG_SQL["add_tags"], *at, " ".join(new))
-                    changes = compare_events(key.tenant, [{**e, "tags": ""} for e in rows], rows)
-                    await publish_changes(transaction, key.camera, changes)
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
+            known = (await transaction.fetchval(_TAG_SQL["tags"], *at) or "").split()
+            if new := [e for e in tags if e not in known][: MAX_EVENT_TAGS - len(known)]:
+                rows = await transaction.fetch(_TAG_SQL["add_tags"], *at, " ".join(new))
+                before = [{**each, "tags": ""} for each in rows]
+                await publish_changes(transaction, key.tenant, before, rows)

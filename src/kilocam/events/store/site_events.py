@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from kilocam.core import CameraKey, Clock, SystemClock, Window
+from kilocam.core import CameraKey, SystemClock, Window
 from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT, Contribution, TimedBox
 from kilocam.core.types.reported_status import CameraFault
@@ -22,9 +22,7 @@ from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.store.camera_faults import save_lasting_faults
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.unstorable_windows import UnstorableWindows
-from kilocam.events.transactions import (
-    event_transaction,
-)
+from kilocam.events.transactions import event_transaction
 
 _SQL = load_event_queries()
 
@@ -101,15 +99,10 @@ def _mark_best(copy: SiteEvent) -> SiteEvent:
 class SiteEventStore:
     """Stores events and window counts of sites; calls can be repeated."""
 
-    def __init__(
-        self,
-        database: TenantDatabase,
-        rules_of: LoadRules | None = None,
-        clock: Clock | None = None,
-    ) -> None:
+    def __init__(self, database: TenantDatabase, rules_of: LoadRules | None = None) -> None:
         self._database = database
         self._rules_of = rules_of
-        self._unstorable = UnstorableWindows(database, clock or SystemClock())
+        self._unstorable = UnstorableWindows(database, SystemClock())
 
     async def save(self, tenant: str, copies: Sequence[SiteEvent]) -> None:
         """Replace events by their current state in one transaction.

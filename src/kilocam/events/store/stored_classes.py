@@ -4,9 +4,7 @@ from collections.abc import Sequence
 
 from kilocam.database import TenantDatabase
 from kilocam.database.named_queries import load_queries
-from kilocam.events.transactions import (
-    event_transaction,
-)
+from kilocam.events.transactions import event_transaction
 
 _SQL = load_queries("kilocam.events.store", "stored_classes.sql")
 MAX_CLASSES = 200

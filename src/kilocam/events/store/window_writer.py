@@ -42,10 +42,8 @@ from kilocam.database import (
     UnknownTenant,
 )
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import map_storage_errors
 from kilocam.events.partitions import day_of, valid_day
 from kilocam.events.rules.hits import LoadRules, apply_rules
-from kilocam.events.search.ranking import use_custom_plans
 from kilocam.events.store.contributions import (
     ContributionKind,
     add_contributions,
@@ -62,6 +60,7 @@ from kilocam.events.store.window_rows import (
     save_skipped_windows,
 )
 from kilocam.events.store.write_groups import WriteGroups
+from kilocam.events.transactions import storage_transaction, use_custom_plans
 
 _SQL = load_event_queries()
 
@@ -192,15 +191,12 @@ class WindowWriter:
             DatabaseError: nothing can be stored at the moment.
         """
         window = replace(window, start_us=window.start_us + 1)
-        with map_storage_errors():
-            async with self._database.for_tenant(window.tenant) as transaction:
-                await transaction.execute(_SQL["hold"], window.tenant, [window.key.partition])
-                await replace_contributions(
-                    transaction, window, ContributionKind.DETECTION, objects
-                )
-                if self._rules_of is not None:
-                    touched = sorted(each.event_id for each in objects)
-                    await apply_rules(transaction, self._rules_of, window, touched)
+        async with storage_transaction(self._database, window.tenant) as transaction:
+            await transaction.execute(_SQL["hold"], window.tenant, [window.key.partition])
+            await replace_contributions(transaction, window, ContributionKind.DETECTION, objects)
+            if self._rules_of is not None:
+                touched = sorted(each.event_id for each in objects)
+                await apply_rules(transaction, self._rules_of, window, touched)
 
     async def skip(self, windows: Sequence[SkippedWindow]) -> list[SkippedWindow]:
         """Count windows as skipped, each once, with one transaction per tenant and day.

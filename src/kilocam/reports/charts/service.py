@@ -19,9 +19,7 @@ from kilocam.database import Row, TenantDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.search.query_parser import stored_labels
-from kilocam.events.transactions import (
-    custom_plan_transaction,
-)
+from kilocam.events.transactions import custom_plan_transaction
 from kilocam.events.types import ANALYSED, EventFilter
 from kilocam.reports.charts.heat_map import count_tracks
 from kilocam.reports.charts.hours import (

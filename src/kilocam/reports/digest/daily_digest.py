@@ -24,10 +24,7 @@ from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
 from kilocam.events.search.clock_times import local_time_us
 from kilocam.events.search.ranking import filter_parameters
-from kilocam.events.transactions import (
-    custom_plan_transaction,
-    event_transaction,
-)
+from kilocam.events.transactions import custom_plan_transaction, event_transaction
 from kilocam.events.types import ANALYSED, Event, EventFilter, event_from_row
 from kilocam.reports.digest.anomalies import (
     Anomaly,

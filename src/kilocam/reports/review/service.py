@@ -9,9 +9,7 @@ from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.incidents import STEP_US
-from kilocam.events.transactions import (
-    custom_plan_transaction,
-)
+from kilocam.events.transactions import custom_plan_transaction
 from kilocam.events.types import Event, event_from_row
 from kilocam.reports.review.incident_scan import has_events, load_parts, scan_incidents
 from kilocam.reports.review.neighbours import join_neighbours

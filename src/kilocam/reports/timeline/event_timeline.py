@@ -1,21 +1,20 @@
 """Reads the events of a few cameras as marks, one by one, by where they passed, and as tracks."""
 
 from bisect import bisect_left
-from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from kilocam.core import CameraKey, Span
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.geometry import Box
 from kilocam.core.units import SECOND_US
-from kilocam.database import Row, TenantDatabase, Transaction
+from kilocam.database import Row, TenantDatabase
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import map_event_errors
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
-from kilocam.events.search.ranking import earliest_event_start, filter_parameters, use_custom_plans
+from kilocam.events.search.ranking import earliest_event_start, filter_parameters
 from kilocam.events.store.window_pictures import StoredWindow, load_stored_windows
+from kilocam.events.transactions import custom_plan_transaction
 from kilocam.events.types import Event, EventFilter, event_from_row
 
 _SQL = load_event_queries("kilocam.reports.timeline")
@@ -69,7 +68,7 @@ class EventTimeline:
         self, tenant: str, wanted: EventFilter, step_s: float, masked: Sequence[str]
     ) -> list[TimelineMark]:
         """Return at most one mark for each camera, class and step, in order of time."""
-        async with self._for(tenant) as transaction:
+        async with custom_plan_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(
                 _SQL["timeline_marks"], tenant, *filter_parameters(wanted),
                 earliest_event_start(wanted), step_s, list(masked),
@@ -82,14 +81,14 @@ class EventTimeline:
         """Return the first event that begins from a moment on, or the last one before it."""
         cameras, labels, _, _ = filter_parameters(wanted)
         query = _SQL["next_event"] if is_next else _SQL["previous_event"]
-        async with self._for(tenant) as transaction:
+        async with custom_plan_transaction(self._database, tenant) as transaction:
             row = await transaction.fetchrow(query, tenant, cameras, labels, at_us, list(masked))
         return None if row is None else event_from_row(row)
 
     async def passages(self, key: CameraKey, span: Span, area: Box, limit: int) -> AreaPassages:
         """Return the newest events whose stored tracks touch an area."""
         x, y, width, height = area
-        async with self._for(key.tenant) as transaction:
+        async with custom_plan_transaction(self._database, key.tenant) as transaction:
             earliest_us = await transaction.fetchval(
                 _SQL["earliest_searched"], *key, span.start_us, span.end_us, MAX_CONTRIBUTIONS
             )
@@ -105,7 +104,7 @@ class EventTimeline:
 
     async def tracks(self, key: CameraKey, span: Span) -> list[ObjectTrack]:
         """Return the positions of objects in a range, and their nearest one on each side of it."""
-        async with self._for(key.tenant) as transaction:
+        async with custom_plan_transaction(self._database, key.tenant) as transaction:
             rows = await transaction.fetch(
                 _SQL["tracks"], *key, span.start_us - _AROUND_US, span.end_us + _AROUND_US,
                 list(TEXT_AND_AUDIO_CLASSES), _MAX_TRACK_ROWS,
@@ -118,25 +117,18 @@ class EventTimeline:
 
     async def windows(self, key: CameraKey, span: Span) -> list[StoredWindow]:
         """Return the analysed and the skipped windows of a range, in order of time."""
-        async with self._for(key.tenant) as transaction:
+        async with custom_plan_transaction(self._database, key.tenant) as transaction:
             return await load_stored_windows(transaction, key, span)
 
     async def find_removed(self, tenant: str, events: set[str]) -> set[str]:
         """Return those of some event ids that no longer exist."""
         if not events:
             return events
-        async with self._for(tenant) as transaction:
+        async with custom_plan_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(
                 _SQL["existing_events"], tenant, list(events), earliest_row_us(events)
             )
         return events - {row["id"] for row in rows}
-
-    @asynccontextmanager
-    async def _for(self, tenant: str) -> AsyncIterator[Transaction]:
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                await use_custom_plans(transaction)
-                yield transaction
 
 
 def _sights_around(track: Row, span: Span) -> list[TimedBox]:

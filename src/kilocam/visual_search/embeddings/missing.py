@@ -15,9 +15,7 @@ from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.search.query_parser import stored_labels
-from kilocam.events.transactions import (
-    custom_plan_transaction,
-)
+from kilocam.events.transactions import custom_plan_transaction
 from kilocam.events.types import EventFilter
 
 _SQL = load_event_queries("kilocam.visual_search.embeddings")

@@ -13,7 +13,7 @@ from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import NoVectorSupport
 from kilocam.events.partitions import earliest_row_us
-from kilocam.events.search.ranking import filter_parameters, use_custom_plans
+from kilocam.events.search.ranking import filter_parameters
 from kilocam.events.search.similarity import (
     MAX_RANGE_US,
     NO_VECTORS_MESSAGE,
@@ -21,9 +21,7 @@ from kilocam.events.search.similarity import (
     index_candidates,
     vector_literal,
 )
-from kilocam.events.transactions import (
-    event_transaction,
-)
+from kilocam.events.transactions import event_transaction, use_custom_plans
 from kilocam.events.types import Event, EventFilter
 from kilocam.visual_search.embeddings.camera_means import CameraSample
 

@@ -19,22 +19,22 @@ from bench.harness.sample_windows import (
 )
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.analysis import BackfillResult as Found
 from kilocam.analysis import StageCount
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import BackfillRange
+from kilocam.core.types.analysis_results import BackfillResult as Found
 from kilocam.database import MigrationPackage
 from kilocam.events import (
     BackfillQueue,
     BackfillRequestStore,
     BackfillScope,
     DisabledClassLog,
-    DisabledClassSpan,
     EventFilter,
     EventsNotFound,
     InvalidEventRequest,
 )
 from kilocam.events.backfill.disabled_classes import SPAN_US
+from kilocam.events.backfill.requests import DisabledClassSpan
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.operations import OperationNotFound, OperationState, OperationStore
 

@@ -11,8 +11,9 @@ from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import CaptionReservation, ResultRejected
 from kilocam.database import OutboxMessage
 from kilocam.database.named_queries import load_queries
-from kilocam.events import ChangeKind, EnrichmentStore, Event, EventChange, EventFilter
+from kilocam.events import EnrichmentStore, Event, EventChange, EventFilter
 from kilocam.events.store.contributions import ContributionKind, replace_contributions
+from kilocam.events.types import ChangeKind
 
 pytestmark = pytest.mark.asyncio
 ALL = EventFilter()

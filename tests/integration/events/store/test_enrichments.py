@@ -6,9 +6,9 @@ import pytest
 from bench.harness.sample_windows import GATE, T0, S, make_contribution, make_result, window_at
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.analysis import SPEECH, TEXT, Contribution, TimedBox, event_id
+from kilocam.analysis import Contribution, TimedBox, event_id
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import AudioProgress, ResultRejected
+from kilocam.core.types.analysis_results import SPEECH, TEXT, AudioProgress, ResultRejected
 from kilocam.events import EnrichmentStore, EventFilter
 
 pytestmark = pytest.mark.asyncio

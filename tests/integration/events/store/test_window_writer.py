@@ -35,7 +35,6 @@ from kilocam.core.types.analysis_results import (
 from kilocam.database import DatabaseUnavailable, OutboxMessage, TenantDatabase, Transaction
 from kilocam.events import (
     EventFilter,
-    MissRate,
     WindowWriter,
     create_partitions,
     create_requested_partitions,
@@ -43,6 +42,7 @@ from kilocam.events import (
     estimate_miss_rate,
 )
 from kilocam.events.partitions import PARTITIONED_TABLES
+from kilocam.events.store.stage_stats import MissRate
 from kilocam.events.store.window_rows import replace_windows, save_new_windows
 
 pytestmark = pytest.mark.asyncio

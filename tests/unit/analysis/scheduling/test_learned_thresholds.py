@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from kilocam.analysis import ActivityBaseline
 from kilocam.analysis.scheduling.learned_thresholds import load_thresholds, save_thresholds
+from kilocam.analysis.scheduling.types import ActivityBaseline
 from kilocam.core import CameraKey
 
 GATE, YARD = CameraKey("default", "gate"), CameraKey("other", "yard")

@@ -4,8 +4,8 @@ import pytest
 
 from kilocam.ask.coverage import describe_disabled_classes
 from kilocam.core import ConfigError
-from kilocam.events import OBJECT_LABELS, DisabledClassSpan, enabled_labels
-from kilocam.events.backfill.requests import estimate_cost
+from kilocam.events import OBJECT_LABELS, enabled_labels
+from kilocam.events.backfill.requests import DisabledClassSpan, estimate_cost
 
 M = 60_000_000
 SAMPLE = {

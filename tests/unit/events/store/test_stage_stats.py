@@ -2,7 +2,8 @@
 
 from kilocam.core import wilson_interval
 from kilocam.core.types.analysis_results import StageCount
-from kilocam.events import CameraWindowCounts, MissRate, estimate_miss_rate, total_stages
+from kilocam.events import CameraWindowCounts, estimate_miss_rate, total_stages
+from kilocam.events.store.stage_stats import MissRate
 
 
 def counts(quiet: int, audited: int, moving: int) -> CameraWindowCounts:
