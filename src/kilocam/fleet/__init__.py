@@ -18,7 +18,7 @@ from kilocam.fleet.camera_details import (
 )
 from kilocam.fleet.camera_logins import share_login, with_login
 from kilocam.fleet.camera_urls import check_camera_url
-from kilocam.fleet.control_operations import Assignments, DeclaredChanges, FleetControl
+from kilocam.fleet.control_operations import Assignments, FleetControl
 from kilocam.fleet.documents import Document, DocumentStore, missing_document, random_id
 from kilocam.fleet.errors import (
     DecryptionFailed,
@@ -72,7 +72,6 @@ __all__ = [
     "CameraDetails",
     "CameraInput",
     "CameraRuleStore",
-    "DeclaredChanges",
     "DecryptionFailed",
     "DisplayName",
     "Document",

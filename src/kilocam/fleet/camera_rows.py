@@ -94,23 +94,9 @@ class CameraRows:
     def is_unchanged(self, row: Row, camera: CameraInput) -> bool:
         """Whether `camera` equals the stored camera."""
         try:
-            now = self.assignment(row)
+            return self.apply_change(row, CameraChange()) == camera
         except DecryptionFailed:
             return False
-        stored = (
-            now.url,
-            now.detect_url,
-            now.transport,
-            now.keep_us,
-            row["enabled"],
-            row["weight"],
-            now.options,
-            now.restricted,
-        )
-        return stored == (
-            camera.url, camera.detect_url, camera.transport, camera.keep_us, camera.enabled,
-            camera.weight, camera.options, camera.restricted,
-        )  # fmt: skip
 
     def apply_change(self, row: Row, change: CameraChange) -> CameraInput:
         """The stored camera with `change` applied.

@@ -3,7 +3,7 @@
 import logging
 from collections import defaultdict
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from kilocam.core import CameraKey
 from kilocam.core.errors import is_partial_outage
@@ -33,20 +33,10 @@ CONFIG_ACTOR = "configuration file"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class DeclaredChanges:
-    """What applying the configuration file changed."""
-
-    added: int
-    changed: int
-    removed: int
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
 class Assignments:
-    """Enabled cameras, and `sealed`: cameras whose address no key decrypts."""
+    """Cameras to record: the enabled ones whose address a key decrypts."""
 
     cameras: tuple[Assignment, ...]
-    sealed: tuple[CameraKey, ...]
     paused: tuple[tuple[CameraKey, int | None], ...] = ()
     """Cameras that are not recorded now, with their retention, which still applies to footage."""
 
@@ -59,7 +49,7 @@ class FleetControl:
         self._fleet = fleet
         self._camera_rows = CameraRows(AddressCipher(keyring))
         self._rows = LastKnownRows(control, "cameras")
-        self._assignments = Assignments(cameras=(), sealed=())
+        self._assignments = Assignments(cameras=())
         """Decrypting a thousand addresses is slow, so it is only done after a change."""
         self.postponed: set[str] = set()
         """Tenants that `apply_declared` left out, because no shard could serve them."""
@@ -71,7 +61,7 @@ class FleetControl:
 
     async def apply_declared(
         self, cameras: Sequence[CameraSettings], fate_of: UndeclaredFate = lambda _: "remove"
-    ) -> DeclaredChanges:
+    ) -> None:
         """Add, change and remove declared cameras to match the configuration file.
 
         Also adds missing tenants and the default one. A second call changes nothing.
@@ -89,14 +79,14 @@ class FleetControl:
             )  # fmt: skip
         with map_fleet_errors():
             found = await self._control.fetch_tenants(_SQL["tenants_with_declared_cameras"])
-        totals, postponed = [0, 0, 0], set(found.away)
+        postponed = set(found.away)
         tenants = {*wanted, DEFAULT_TENANT, *(row["tenant"] for row in found.rows)}
         for tenant in sorted(tenants - postponed):
             try:
                 if (tenant in wanted or tenant == DEFAULT_TENANT) and not await self._add(tenant):
                     postponed.add(tenant)
                     continue
-                counts = await self._fleet.set_declared_cameras(
+                await self._fleet.set_declared_cameras(
                     tenant, wanted[tenant], actor=CONFIG_ACTOR, fate_of=fate_of
                 )
                 await self._fleet.rules.set_declared_areas(
@@ -106,10 +96,7 @@ class FleetControl:
                 if not is_partial_outage(error):
                     raise
                 postponed.add(tenant)
-                continue
-            totals = [total + count for total, count in zip(totals, counts, strict=True)]
         self.postponed = postponed
-        return DeclaredChanges(added=totals[0], changed=totals[1], removed=totals[2])
 
     async def _add(self, tenant: str) -> bool:
         try:
@@ -127,20 +114,20 @@ class FleetControl:
                 _SQL["cameras_fingerprint"], _SQL["assigned_cameras"]
             )
         if rows is not None:
-            enabled = self._decrypt_all([row for row in rows if row["enabled"]])
-            self._assignments = _add_paused_cameras(enabled, rows)
+            self._assignments = self._decrypt_all(rows)
         return self._assignments
 
     def _decrypt_all(self, rows: Sequence[Row]) -> Assignments:
         cameras: list[Assignment] = []
-        sealed: list[CameraKey] = []
-        for row in rows:
+        for row in (each for each in rows if each["enabled"]):
             try:
                 cameras.append(self._camera_rows.assignment(row))
             except DecryptionFailed as error:
                 _log.warning("%s", error)
-                sealed.append(CameraKey(row["tenant"], row["id"]))
-        return Assignments(cameras=tuple(cameras), sealed=tuple(sealed))
+        recorded = {camera.key for camera in cameras}
+        retentions = [(CameraKey(row["tenant"], row["id"]), row["keep_us"]) for row in rows]
+        paused = tuple(each for each in retentions if each[0] not in recorded)
+        return Assignments(cameras=tuple(cameras), paused=paused)
 
     async def rebuild(self) -> int:
         """Rebuild tenants, cameras, tokens and rules from the event store; return the event count.
@@ -153,12 +140,6 @@ class FleetControl:
                 async with self._control.all_tenants(location) as transaction:
                     count += await _rebuild(transaction)
         return count
-
-
-def _add_paused_cameras(found: Assignments, rows: Sequence[Row]) -> Assignments:
-    recorded = {camera.key for camera in found.cameras}
-    retentions = [(CameraKey(row["tenant"], row["id"]), row["keep_us"]) for row in rows]
-    return replace(found, paused=tuple(each for each in retentions if each[0] not in recorded))
 
 
 async def _rebuild(transaction: Transaction) -> int:

@@ -49,7 +49,6 @@ from kilocam.fleet.types import (
     Camera,
     CameraChange,
     CameraInput,
-    FleetEvent,
     ListPage,
     Tenant,
 )
@@ -62,7 +61,6 @@ AddressCheck = Callable[[Sequence[str]], Awaitable[None]]
 """Raises if a caller of a further tenant may not use these as `url` and `detect_url`."""
 _MAX_CAMERAS = 1_000_000
 _MAX_NAME_LENGTH = 200
-_MAX_EVENT_ID = 2**63 - 1
 
 
 async def load_camera_weights(transaction: Transaction) -> Mapping[str, float]:
@@ -300,7 +298,7 @@ class Fleet:
         async with tenant_transaction(self._database, tenant) as transaction:
             row = await self._row(transaction, tenant, camera)
             _check_changeable(row, expected)
-            await _remove(transaction, row, actor)
+            await _append(transaction, row, CAMERA_REMOVED, {}, actor)
 
     async def restore_camera(
         self,
@@ -338,22 +336,6 @@ class Fleet:
             )  # fmt: skip
             return camera_from_row(await self._row(transaction, tenant, camera))
 
-    async def history(
-        self,
-        tenant: str,
-        *,
-        aggregate: str | None = None,
-        before: int | None = None,
-        limit: int = 100,
-    ) -> tuple[FleetEvent, ...]:
-        """Events of the audit log, newest first. `before` is the id of an event."""
-        async with tenant_transaction(self._database, tenant) as transaction:
-            rows = await transaction.fetch(
-                _SQL["events_before"], tenant, _MAX_EVENT_ID if before is None else before,
-                aggregate, check_limit(limit),
-            )  # fmt: skip
-        return tuple(FleetEvent(**row) for row in rows)
-
     async def set_declared_cameras(
         self,
         tenant: str,
@@ -361,13 +343,12 @@ class Fleet:
         *,
         actor: str,
         fate_of: UndeclaredFate = lambda _: "remove",
-    ) -> tuple[int, int, int]:
-        """Replace the tenant's declared cameras; return how many were added, changed and removed.
+    ) -> None:
+        """Replace the tenant's declared cameras.
 
         A declaration replaces a camera with the same id. Cameras that are no longer declared are
         removed, unless `fate_of` says otherwise; cameras that were never declared stay.
         """
-        added = changed = removed = 0
         async with tenant_transaction(self._database, tenant) as transaction:
             before = {
                 row["id"] for row in await transaction.fetch(_SQL["declared_cameras"], tenant)
@@ -375,22 +356,19 @@ class Fleet:
             for camera in cameras:
                 row = await transaction.fetchrow(_SQL["camera"], tenant, camera.id)
                 if row is None:
-                    added += 1
                     await self._declare_new(transaction, tenant, camera, actor)
-                elif await self._store(transaction, row, camera, declared=True, actor=actor):
-                    changed += 1
+                else:
+                    await self._store(transaction, row, camera, declared=True, actor=actor)
             for vanished in sorted(before - {camera.id for camera in cameras}):
                 row = await self._row(transaction, tenant, vanished)
                 fate = fate_of(CameraKey(tenant, vanished))
                 if fate == "remove":
-                    removed += 1
-                    await _remove(transaction, row, actor)
+                    await _append(transaction, row, CAMERA_REMOVED, {}, actor)
                 elif fate == "release":
                     # A device, a file or a lost address cannot be a camera of the API.
                     with suppress(InvalidFleetRequest, DecryptionFailed):
                         same = self._camera_rows.apply_change(row, CameraChange())
                         await self._store(transaction, row, same, declared=False, actor=actor)
-        return added, changed, removed
 
     async def _row(self, transaction: Transaction, tenant: str, camera: str) -> Row:
         row = await transaction.fetchrow(_SQL["camera"], tenant, camera)
@@ -416,20 +394,11 @@ class Fleet:
         *,
         declared: bool,
         actor: str,
-    ) -> bool:
-        """Append an event if the camera changes; return whether it does."""
-        if self._camera_rows.is_unchanged(row, wanted) and row["declared"] == declared:
-            return False
-        await append_event(
-            transaction,
-            tenant=row["tenant"],
-            aggregate=f"camera/{row['id']}",
-            version=row["version"] + 1,
-            kind=CAMERA_CHANGED,
-            data=self._camera_rows.event_data(row["tenant"], wanted, declared=declared),
-            actor=actor,
-        )
-        return True
+    ) -> None:
+        """Append an event if the camera changes."""
+        if not self._camera_rows.is_unchanged(row, wanted) or row["declared"] != declared:
+            data = self._camera_rows.event_data(row["tenant"], wanted, declared=declared)
+            await _append(transaction, row, CAMERA_CHANGED, data, actor)
 
 
 def _check_changeable(row: Row, expected: int | None) -> None:
@@ -445,13 +414,16 @@ def _check_changeable(row: Row, expected: int | None) -> None:
         )
 
 
-async def _remove(transaction: Transaction, row: Row, actor: str) -> None:
+async def _append(
+    transaction: Transaction, row: Row, kind: str, data: Mapping[str, object], actor: str
+) -> None:
+    """Append the next version of a stored camera."""
     await append_event(
         transaction,
         tenant=row["tenant"],
         aggregate=f"camera/{row['id']}",
         version=row["version"] + 1,
-        kind=CAMERA_REMOVED,
-        data={},
+        kind=kind,
+        data=data,
         actor=actor,
     )

@@ -8,12 +8,6 @@ returning id, at as at_us;
 -- The newest version of an aggregate; 0 if it has no events.
 select coalesce(max(version), 0) from fleet_event where tenant = $1 and aggregate = $2;
 
--- name: events_before
--- The newest events of a tenant older than an id; for the audit log.
-select id, tenant, aggregate, version, kind, data, actor, at as at_us from fleet_event
-where tenant = $1 and id < $2 and ($3::text is null or aggregate = $3)
-order by id desc limit $4;
-
 -- name: events_after
 -- Events of all tenants in the order they happened; control rebuilds projections from them.
 select id, tenant, aggregate, version, kind, data, actor, at as at_us from fleet_event

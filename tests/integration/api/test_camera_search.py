@@ -3,6 +3,7 @@
 import random
 
 import pytest
+from tests.fakes.fleet_history import fleet_history
 from tests.fakes.whole_api import ok, refused_field
 
 from kilocam.fleet import AddressCipher
@@ -17,7 +18,7 @@ LOGIN = {"user": "me", "password": "p@ss/word"}
 
 
 async def stored_urls(api, camera):
-    [event] = await api.stores.fleet.history("default", aggregate=f"camera/{camera}", limit=1)
+    event, *_ = await fleet_history(api.stores.fleet, "default", aggregate=f"camera/{camera}")
     cipher = AddressCipher(api.installation.keyring)
     return [
         cipher.unseal(event.data[name], f"default/{camera}")

@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 from bench.harness.sample_windows import window_at
+from tests.fakes.fleet_history import fleet_history
 from tests.fakes.whole_api import GATE, YARD, ok, refused_field
 
 from kilocam.core import now_us
@@ -20,7 +21,7 @@ LIST = (
 
 
 async def stored_url(api, camera):
-    [event] = await api.stores.fleet.history("default", aggregate=f"camera/{camera}", limit=1)
+    event, *_ = await fleet_history(api.stores.fleet, "default", aggregate=f"camera/{camera}")
     return AddressCipher(api.installation.keyring).unseal(
         event.data["sealed_url"], f"default/{camera}"
     )

@@ -1,5 +1,6 @@
 """Declared cameras, rebuilding of projections, published events."""
 
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -11,7 +12,6 @@ from kilocam.database import SYSTEM, OutboxMessage
 from kilocam.fleet import (
     CameraChange,
     CameraInput,
-    DeclaredChanges,
     Fleet,
     FleetConflict,
     FleetControl,
@@ -27,16 +27,28 @@ def declared(camera: str, url: str = URL, tenant: str = "default") -> CameraSett
     return CameraSettings(id=camera, url=url, tenant=tenant)
 
 
+async def count_changes(env: FleetFixture, cameras: list[CameraSettings]) -> tuple[int, ...]:
+    """Declare the cameras; return how many were added, changed and removed."""
+
+    async def count_events() -> Counter[str]:
+        async with env.control_database.all_tenants() as transaction:
+            rows = await transaction.fetch("select kind from fleet_event")
+        return Counter(row["kind"] for row in rows)
+
+    before = await count_events()
+    await env.control.apply_declared(cameras)
+    new = await count_events() - before
+    return new["camera_added"], new["camera_changed"], new["camera_removed"]
+
+
 async def test_declared_cameras_are_added_changed_and_removed(env: FleetFixture) -> None:
     first = [declared("gate"), declared("yard"), declared("till", tenant="shop")]
-    assert await env.control.apply_declared(first) == DeclaredChanges(added=3, changed=0, removed=0)
-    assert await env.control.apply_declared(first) == DeclaredChanges(added=0, changed=0, removed=0)
+    assert await count_changes(env, first) == (3, 0, 0)
+    assert await count_changes(env, first) == (0, 0, 0)
     second = [declared("gate", URL + "2"), declared("yard")]
-    assert await env.control.apply_declared(second) == DeclaredChanges(
-        added=0, changed=1, removed=1
-    )
+    assert await count_changes(env, second) == (0, 1, 1)
     assert [a.url for a in (await env.control.assignments()).cameras] == [URL + "2", URL]
-    assert await env.control.apply_declared([]) == DeclaredChanges(added=0, changed=0, removed=2)
+    assert await count_changes(env, []) == (0, 0, 2)
     assert (await env.control.assignments()).cameras == ()
     assert [tenant.id for tenant in (await env.fleet.tenants()).items] == ["default", "shop"]
 
@@ -52,9 +64,7 @@ async def test_declaration_replaces_a_camera_with_the_same_id(env: FleetFixture)
     await env.fleet.add_camera(
         "default", CameraInput(id="gate", url="rtsp://old/", enabled=False), actor="a"
     )
-    assert await env.control.apply_declared([declared("gate")]) == DeclaredChanges(
-        added=0, changed=1, removed=0
-    )
+    assert await count_changes(env, [declared("gate")]) == (0, 1, 0)
     camera = await env.fleet.camera("default", "gate")
     assert (camera.declared, camera.enabled, camera.url) == (True, True, "rtsp://cam.example/main")
 
@@ -130,7 +140,7 @@ async def test_camera_encrypted_with_a_lost_key_can_be_set_again(
     control = FleetControl(env.control_database, fleet, other)
     assignments = await control.assignments()
     assert assignments.cameras == ()
-    assert [str(key) for key in assignments.sealed] == ["default/gate", "default/yard"]
+    assert [str(key) for key, _ in assignments.paused] == ["default/gate", "default/yard"]
     await fleet.update_camera("default", "gate", CameraChange(url=URL), actor="a")
     assignments = await control.assignments()
     assert [str(a.key) for a in assignments.cameras] == ["default/gate"]

@@ -3,6 +3,7 @@
 import asyncio
 
 import pytest
+from tests.fakes.fleet_history import fleet_history
 from tests.integration.fleet.conftest import FleetFixture
 
 from kilocam.database import SYSTEM
@@ -66,7 +67,7 @@ async def test_assignments_have_credentials_of_enabled_cameras(
         ("default/gate", SECRET_URL, ""),
         ("shop/till", SECRET_URL, SECRET_URL + "2"),
     ]
-    assert assignments.sealed == ()
+    assert [str(key) for key, _ in assignments.paused] == ["shop/off"]
     assert "hunter2" not in repr(assignments)
 
 
@@ -128,7 +129,7 @@ async def test_removed_camera_can_be_added_again_with_its_history(
         await env.fleet.camera("default", "gate")
     again = await env.fleet.add_camera("default", CameraInput(id="gate", url=SECRET_URL), actor="c")
     assert again.version == 3
-    history = await env.fleet.history("default", aggregate="camera/gate")
+    history = await fleet_history(env.fleet, "default", aggregate="camera/gate")
     assert [(event.kind, event.actor, event.version) for event in history] == [
         ("camera_added", "c", 3),
         ("camera_removed", "b", 2),
@@ -192,5 +193,5 @@ async def test_cameras_of_two_tenants_may_have_the_same_id(env: FleetFixture) ->
     await env.fleet.add_camera("shop", CameraInput(id="gate", url=SECRET_URL), actor="a")
     await env.fleet.remove_camera("shop", "gate", actor="a")
     assert (await env.fleet.camera("default", "gate")).version == 1
-    assert (await env.fleet.history("default", aggregate="tenant/shop")) == ()
-    assert len(await env.fleet.history(SYSTEM, aggregate="tenant/shop")) == 1
+    assert (await fleet_history(env.fleet, "default", aggregate="tenant/shop")) == []
+    assert len(await fleet_history(env.fleet, SYSTEM, aggregate="tenant/shop")) == 1

@@ -1,6 +1,7 @@
 """Rules of cameras in the event store."""
 
 import pytest
+from tests.fakes.fleet_history import fleet_history
 from tests.integration.fleet.conftest import FleetFixture
 
 from kilocam.core.types.camera_rules import parse_rule
@@ -38,7 +39,7 @@ async def test_rule_is_created_changed_and_removed(env: FleetFixture) -> None:
     assert await rules.rules("default", "gate") == ()
     again = await rules.put("default", "gate", "hall", HALL, actor="token/1")
     assert again.version == 4  # a rule's hits name a version: none ever comes twice
-    told = await env.fleet.history("default", aggregate="rule/gate/hall")
+    told = await fleet_history(env.fleet, "default", aggregate="rule/gate/hall")
     assert [(e.kind, e.actor) for e in told] == [
         ("rule_put", "token/1"), ("rule_removed", "token/1"),
         ("rule_put", "x"), ("rule_put", "token/1"),

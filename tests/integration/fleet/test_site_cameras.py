@@ -5,6 +5,7 @@ from typing import Any, cast
 from uuid import uuid4
 
 import pytest
+from tests.fakes.fleet_history import fleet_history
 from tests.integration.fleet.conftest import FleetFixture
 
 from kilocam.api.catalogue import Caller
@@ -90,7 +91,7 @@ async def test_masks_of_a_removed_camera_are_applied(
         there = [SiteCameraIn(id=id_) for id_ in cameras]
         gone = [] if cameras == ["gate"] else [gate, yard]
         await operations.report(caller, SiteReport(machine=machine, cameras=[*there, *gone]))
-        told.append(len(await env.fleet.history("default")))
+        told.append(len(await fleet_history(env.fleet, "default")))
         assert [c.id for c in (await env.fleet.cameras("default")).items] == [f"north-{cameras[0]}"]
     assert told[1] == told[2]
     for camera in ("north-gate", "north-yard"):
