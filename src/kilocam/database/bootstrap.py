@@ -26,7 +26,7 @@ from kilocam.database.credentials import (
 from kilocam.database.error_mapping import map_driver_errors
 from kilocam.database.errors import DatabaseAccessDenied, DatabaseUnavailable, IsolationError
 from kilocam.database.named_queries import load_queries
-from kilocam.database.pool import PoolLimits
+from kilocam.database.pool import PoolLimits, using_connection
 from kilocam.database.primary import connect_to_primary, host_urls
 from kilocam.database.tenant_database import TenantProofSigner
 from kilocam.database.tenant_placement import EXTENSION_SCHEMAS, HOME, MAIN_SCHEMA, check_shard_name
@@ -56,22 +56,19 @@ async def bootstrap(url: str, secrets: DatabaseSecrets, shard: str = HOME) -> No
             f"the login of database {where} may not create or open it ({error}): create the "
             "database, and give the login CREATEROLE and its ownership"
         ) from error
-    try:
-        with map_driver_errors(where):
-            await _check_sessions(url, connection)
-            await _check_schema(where, connection)
-            with suppress(pg.InvalidSchemaNameError, pg.SyntaxOrAccessError):  # it has none yet
-                check_shard_name(shard, await connection.fetchval(_SQL["shard_name"]))
-            try:
-                await _prepare(connection, secrets, database_name(url))
-            except pg.InsufficientPrivilegeError as error:
-                raise DatabaseAccessDenied(
-                    f"the login of database {where} may not prepare it ({error.message}): "
-                    f"{await _find_remedy(connection)}"
-                ) from error
-            await _check_replication(url, connection)
-    finally:
-        connection.terminate()
+    with using_connection(connection, url):
+        await _check_sessions(url, connection)
+        await _check_schema(where, connection)
+        with suppress(pg.InvalidSchemaNameError, pg.SyntaxOrAccessError):  # it has none yet
+            check_shard_name(shard, await connection.fetchval(_SQL["shard_name"]))
+        try:
+            await _prepare(connection, secrets, database_name(url))
+        except pg.InsufficientPrivilegeError as error:
+            raise DatabaseAccessDenied(
+                f"the login of database {where} may not prepare it ({error.message}): "
+                f"{await _find_remedy(connection)}"
+            ) from error
+        await _check_replication(url, connection)
 
 
 async def has_other_keys(url: str, secrets: DatabaseSecrets) -> bool:
@@ -81,15 +78,12 @@ async def has_other_keys(url: str, secrets: DatabaseSecrets) -> bool:
         DatabaseUnavailable: the database cannot be reached.
     """
     connection = await connect_or_create(url)
-    try:
-        with map_driver_errors(redact_url(url)):
-            with suppress(pg.UndefinedTableError, pg.InsufficientPrivilegeError):
-                rows = await connection.fetch(f"select id from {MAIN_SCHEMA}.context_key")  # noqa: S608
-                own = TenantProofSigner(secrets.context_key()).key_id
-                return bool(rows) and all(row["id"] != own for row in rows)
-            return False
-    finally:
-        connection.terminate()
+    with using_connection(connection, url):
+        with suppress(pg.UndefinedTableError, pg.InsufficientPrivilegeError):
+            rows = await connection.fetch(f"select id from {MAIN_SCHEMA}.context_key")  # noqa: S608
+            own = TenantProofSigner(secrets.context_key()).key_id
+            return bool(rows) and all(row["id"] != own for row in rows)
+        return False
 
 
 async def _check_sessions(url: str, first: "asyncpg.Connection[Any]") -> None:

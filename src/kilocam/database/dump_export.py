@@ -23,10 +23,9 @@ from kilocam.database.dump import (
     file_checksum,
     rows_file,
 )
-from kilocam.database.error_mapping import map_driver_errors
 from kilocam.database.errors import DatabaseError, DatabaseUnavailable
 from kilocam.database.named_queries import load_queries
-from kilocam.database.pool import PoolLimits, connect
+from kilocam.database.pool import PoolLimits, connect, using_connection
 from kilocam.database.tenant_placement import HOME, MAIN_SCHEMA, check_shard_name
 
 _SQL = load_queries("kilocam.database", "dump.sql")
@@ -55,14 +54,11 @@ async def read_directory(url: str, secrets: DatabaseSecrets) -> DirectoryState:
         if isinstance(error.__cause__, _UNPREPARED):
             return state
         raise
-    try:
-        with map_driver_errors(redact_url(url)), suppress(pg.UndefinedTableError):
-            state.shards = {row[0]: row[1] for row in await connection.fetch(_SQL["directory"])}
-            moves = await connection.fetch(_SQL["moves"])
-            state.operations = frozenset(row["id"] for row in moves)
-            state.moving = next((row["tenant"] for row in moves if row["is_moving"]), "")
-    finally:
-        connection.terminate()
+    with using_connection(connection, url), suppress(pg.UndefinedTableError):
+        state.shards = {row[0]: row[1] for row in await connection.fetch(_SQL["directory"])}
+        moves = await connection.fetch(_SQL["moves"])
+        state.operations = frozenset(row["id"] for row in moves)
+        state.moving = next((row["tenant"] for row in moves if row["is_moving"]), "")
     return state
 
 
@@ -79,16 +75,13 @@ async def export_dump(
     await asyncio.to_thread(folder.mkdir, mode=0o700)
     login = with_login(url, MIGRATE, secrets.password(MIGRATE))
     connection = await connect(login, "kilocam-dump", DUMP_LIMITS)
-    try:
-        with map_driver_errors(where):
-            await connection.execute(SESSION_SETTINGS)
-            tables = await _begin_snapshot(connection, where)
-            await _check_complete(connection, where, tables)
-            if any(table["name"] == "shard_name" for table in tables):
-                check_shard_name(shard, await connection.fetchval(_DATABASE_SQL["shard_name"]))
-            contents = await _write_tables(connection, tables, folder)
-    finally:
-        connection.terminate()
+    with using_connection(connection, url):
+        await connection.execute(SESSION_SETTINGS)
+        tables = await _begin_snapshot(connection, where)
+        await _check_complete(connection, where, tables)
+        if any(table["name"] == "shard_name" for table in tables):
+            check_shard_name(shard, await connection.fetchval(_DATABASE_SQL["shard_name"]))
+        contents = await _write_tables(connection, tables, folder)
     await asyncio.to_thread(write_atomic, folder / CONTENTS, contents.model_dump_json(indent=1))
     return contents
 

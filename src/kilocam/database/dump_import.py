@@ -26,11 +26,10 @@ from kilocam.database.dump import (
     DumpedTable,
     rows_file,
 )
-from kilocam.database.error_mapping import map_driver_errors
 from kilocam.database.errors import DatabaseError, MigrationError
 from kilocam.database.migration_runner import Migration, MigrationPackage, migrate
 from kilocam.database.named_queries import load_queries
-from kilocam.database.pool import connect
+from kilocam.database.pool import connect, using_connection
 from kilocam.database.tenant_placement import MAIN_SCHEMA, SchemaLocation
 
 _SQL = load_queries("kilocam.database", "dump.sql")
@@ -122,7 +121,7 @@ async def import_dump(
     login = with_login(url, MIGRATE, secrets.password(MIGRATE))
     connection = await connect(login, "kilocam-import", DUMP_LIMITS)
     try:
-        with map_driver_errors(where):
+        with using_connection(connection, url):
             await connection.execute(SESSION_SETTINGS)
             await connection.execute(f"comment on schema {MAIN_SCHEMA} is '{UNFINISHED_IMPORT}'")
             for migrations in plan.values():
@@ -136,18 +135,13 @@ async def import_dump(
             f"database {where} has not taken all data ({error}): check that it has the extension "
             "pgvector and free space"
         ) from error
-    finally:
-        connection.terminate()
 
 
 @asynccontextmanager
 async def _administrator(url: str) -> AsyncIterator["asyncpg.Connection[Any]"]:
     connection = await connect_or_create(url)
-    try:
-        with map_driver_errors(redact_url(url)):
-            yield connection
-    finally:
-        connection.terminate()
+    with using_connection(connection, url):
+        yield connection
 
 
 async def _discard_unfinished(url: str) -> None:

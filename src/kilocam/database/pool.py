@@ -9,8 +9,8 @@ connection that did not answer in time is closed, never reused.
 import asyncio
 import json
 import random
-from collections.abc import AsyncIterator, Mapping
-from contextlib import asynccontextmanager, suppress
+from collections.abc import AsyncIterator, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, cast
 from weakref import WeakSet
@@ -292,6 +292,16 @@ async def connect(url: str, application: str, limits: PoolLimits) -> "asyncpg.Co
             )
             await prepare_connection(connection, limits=limits)
     return connection
+
+
+@contextmanager
+def using_connection(connection: "asyncpg.Connection[Any]", url: str) -> Iterator[None]:
+    """Raise Kilocam's errors for those of the driver, and end the connection after the block."""
+    try:
+        with map_driver_errors(redact_url(url)):
+            yield
+    finally:
+        connection.terminate()
 
 
 async def ping(url: str, timeout_s: float = 2.0) -> bool:
