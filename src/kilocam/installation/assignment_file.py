@@ -12,7 +12,7 @@ import logging
 from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any
 
 from kilocam.core import CameraKey, ConfigError
 from kilocam.core.files import write_atomic
@@ -20,7 +20,7 @@ from kilocam.core.settings import CameraSettings
 from kilocam.core.types.camera_address import CameraHosts, connected_hosts
 from kilocam.core.types.camera_options import DEFAULT_OPTIONS, CameraOptions, Transport
 from kilocam.core.types.sub_streams import sub_stream_key
-from kilocam.fleet import DecryptionFailed
+from kilocam.fleet import AddressCipher, DecryptionFailed
 from kilocam.ingest import CameraSpec
 from kilocam.ingest.tenant_networks import TenantNetworks
 
@@ -28,18 +28,6 @@ FORMAT = 1
 POLL_S = 0.5
 
 _log = logging.getLogger(__name__)
-
-
-class CameraUrlCipher(Protocol):
-    """Encrypts camera addresses; a text can be decrypted only with the same `context`."""
-
-    def seal(self, text: str, context: str) -> str:
-        """Encrypt."""
-        ...
-
-    def unseal(self, sealed: str, context: str) -> str:
-        """Decrypt; raises a `KilocamError` if key or context differ."""
-        ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -128,7 +116,7 @@ def declared_camera(camera: CameraSettings, default_keep_us: int) -> AssignedCam
     )
 
 
-def camera_item(camera: AssignedCamera, seal: CameraUrlCipher) -> dict[str, object]:
+def camera_item(camera: AssignedCamera, seal: AddressCipher) -> dict[str, object]:
     """A camera as JSON values, which `read_camera` reads."""
     return {
         "tenant": camera.tenant,
@@ -147,13 +135,13 @@ def camera_item(camera: AssignedCamera, seal: CameraUrlCipher) -> dict[str, obje
     }
 
 
-def write_assignment(file: Path, cameras: Iterable[AssignedCamera], seal: CameraUrlCipher) -> None:
+def write_assignment(file: Path, cameras: Iterable[AssignedCamera], seal: AddressCipher) -> None:
     """Write the cameras of a recorder to `file`."""
     items = [camera_item(camera, seal) for camera in cameras]
     write_atomic(file, json.dumps({"format": FORMAT, "cameras": items}, indent=1))
 
 
-def read_assignment(file: Path, seal: CameraUrlCipher) -> list[AssignedCamera]:
+def read_assignment(file: Path, seal: AddressCipher) -> list[AssignedCamera]:
     """Read the cameras of `file`; none if it does not exist yet.
 
     Raises:
@@ -173,7 +161,7 @@ def read_assignment(file: Path, seal: CameraUrlCipher) -> list[AssignedCamera]:
         raise ConfigError(f"assignment {file} is damaged ({error}); remove it") from None
 
 
-def read_camera(item: Mapping[str, Any], seal: CameraUrlCipher) -> AssignedCamera | None:
+def read_camera(item: Mapping[str, Any], seal: AddressCipher) -> AssignedCamera | None:
     """Parse one camera; None if its address was encrypted with a key that is lost."""
     # `Any`: JSON; `read_assignment` catches the errors of wrong types.
     context = f"{item['tenant']}/{item['camera']}"
@@ -200,9 +188,7 @@ def read_camera(item: Mapping[str, Any], seal: CameraUrlCipher) -> AssignedCamer
     )
 
 
-async def watch_assignment(
-    file: Path, seal: CameraUrlCipher
-) -> AsyncIterator[list[AssignedCamera]]:
+async def watch_assignment(file: Path, seal: AddressCipher) -> AsyncIterator[list[AssignedCamera]]:
     """Yield the cameras now, and again after each change of the file."""
     seen: tuple[int, int] | None = None
     while True:

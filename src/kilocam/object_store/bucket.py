@@ -50,7 +50,6 @@ class ObjectInfo:
 
     key: str
     size: int
-    modified_us: int
     """By the clock of the store."""
     etag: str
 
@@ -300,12 +299,7 @@ class Bucket:
                 self._store, prefix or None, offset=after, chunk_size=1000
             ).collect()
         return [
-            ObjectInfo(
-                key=meta["path"],
-                size=meta["size"],
-                modified_us=int(meta["last_modified"].timestamp() * 1e6),
-                etag=meta["e_tag"] or "",
-            )
+            ObjectInfo(key=meta["path"], size=meta["size"], etag=meta["e_tag"] or "")
             for meta in found
             if after is None or meta["path"] > after  # not all stores know start-after
         ]

@@ -119,14 +119,14 @@ class NonBlockingHandler(logging.Handler):
                 return  # standard error is closed
 
 
-def set_up_logging(process: str, level: int = logging.INFO) -> NonBlockingHandler:
+def set_up_logging(process: str) -> NonBlockingHandler:
     """Send all log records to standard error; close the returned handler at the end."""
     handler = NonBlockingHandler(sys.stderr)
     handler.setFormatter(JsonFormatter(process) if _is_json() else LineFormatter(process))
     logging.captureWarnings(_is_json())
     root = logging.getLogger()
     root.handlers[:] = [handler]
-    root.setLevel(level)
+    root.setLevel(logging.INFO)
     return handler
 
 
