@@ -15,6 +15,7 @@ from pathlib import Path
 from pydantic import BaseModel, TypeAdapter
 
 from kilocam.accounts.user import User
+from kilocam.core.background import wait_for_event
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import task_failure
 from kilocam.core.files import write_atomic
@@ -166,9 +167,7 @@ class UserDirectory:
         if tenant not in self._rechecks:
             self._reads[tenant] = asyncio.Event()
             self._rechecks[tenant] = asyncio.create_task(self._recheck(tenant))
-        with suppress(TimeoutError):
-            async with asyncio.timeout(_RECHECK_S):
-                await self._reads[tenant].wait()
+        await wait_for_event(self._reads[tenant], _RECHECK_S)
 
     async def _recheck(self, tenant: str) -> None:
         try:

@@ -20,6 +20,7 @@ from nats.aio.client import Client
 from nats.aio.transport import TcpTransport
 
 from kilocam.bus.errors import BusConflict, BusError, BusUnavailable
+from kilocam.core.background import wait_for_event
 from kilocam.core.retry import backoff
 
 _CONNECT_S = 5
@@ -110,9 +111,7 @@ class BusConnection:
 
     async def wait(self, deadline_s: float | None) -> BusSession:
         """Wait for a connection; after the deadline raises the same errors as `session`."""
-        with suppress(TimeoutError):
-            async with asyncio.timeout(deadline_s):
-                await self._up.wait()
+        await wait_for_event(self._up, deadline_s)
         return self.session()
 
     async def run(self) -> None:
@@ -216,9 +215,7 @@ class BusConnection:
     async def _until_lost(self, session: BusSession) -> None:
         while not session.lost.is_set():
             _raise_if_cancelled()
-            with suppress(TimeoutError):
-                async with asyncio.timeout(_PING_EVERY_S):
-                    await session.lost.wait()
+            if await wait_for_event(session.lost, _PING_EVERY_S):
                 return
             try:
                 with map_nats_errors(self.target.redacted_url):

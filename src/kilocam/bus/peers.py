@@ -16,6 +16,7 @@ from nats.aio.msg import Msg
 from kilocam.bus.connection import BusConnection, BusSession, map_nats_errors
 from kilocam.bus.errors import BusError
 from kilocam.core import Clock, KilocamError
+from kilocam.core.background import wait_for_event
 
 _SENDER, _CHANGES = "Kilocam-Peer", "Kilocam-Changes"
 _HEARTBEAT, _GOODBYE = "heartbeat", "goodbye"
@@ -97,9 +98,7 @@ class PeerGroup:
         try:
             sent = await self._publish(self._prefix + topic, body, self._inbox + token)
             if sent and question.waiting_for:
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(_ANSWER_S):
-                        await question.complete.wait()
+                await wait_for_event(question.complete, _ANSWER_S)
             return question.answers
         finally:
             del self._questions[token]
@@ -131,9 +130,7 @@ class PeerGroup:
         self.missed.set()
         while not session.lost.is_set():
             await self.send(_HEARTBEAT, self.state)
-            with suppress(TimeoutError):
-                async with asyncio.timeout(_HEARTBEAT_S if self.joined.is_set() else 0.2):
-                    await session.lost.wait()
+            await wait_for_event(session.lost, _HEARTBEAT_S if self.joined.is_set() else 0.2)
             self.joined.set()
 
     async def _publish(self, subject: str, body: bytes, reply: str = "") -> bool:

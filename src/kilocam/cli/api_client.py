@@ -10,6 +10,7 @@ from urllib.parse import urlencode, urlsplit
 
 from kilocam.core import ConfigError, KilocamError, is_loopback
 from kilocam.core.data_dir import DataDir
+from kilocam.core.files import read_text_or_empty
 from kilocam.supervisor.status import running_supervisor
 
 _TIMEOUT_S = 30.0
@@ -52,7 +53,7 @@ class ApiClient:
             ConfigError: address or token are unknown.
         """
         here = DataDir(data)
-        own_address = _read(here.api_address).strip()
+        own_address = read_text_or_empty(here.api_address).strip()
         server = (server or own_address).strip()  # variables may end in a CR
         if not server and running_supervisor(here.run) is not None:
             raise ConfigError(
@@ -65,7 +66,7 @@ class ApiClient:
                 "one with --server and --token, or its data directory with --data"
             )
         if not token and _is_on_this_machine(server, own_address):
-            token = _read(here.admin_token)
+            token = read_text_or_empty(here.admin_token)
         token = (token or "").strip()
         if not token:
             raise ConfigError(
@@ -129,14 +130,6 @@ def _is_on_this_machine(server: str, own_address: str) -> bool:
     """Whether `server` may get the administrator's token of this machine's data directory."""
     host = urlsplit(server).hostname or ""
     return server.rstrip("/") == own_address.rstrip("/") or is_loopback(host)
-
-
-def _read(file: Path) -> str:
-    """The content of a file; empty if it cannot be read."""
-    try:
-        return file.read_text()
-    except OSError:
-        return ""
 
 
 def _detail(error: urllib.error.HTTPError) -> str:

@@ -33,6 +33,7 @@ from kilocam.cli.startup import check_cameras, choose_address, listen_address
 from kilocam.cli.sub_stream_offer import examine_sub_streams
 from kilocam.core import ConfigError, url_scheme
 from kilocam.core.data_dir import DataDir
+from kilocam.core.files import read_text_or_empty
 from kilocam.core.machine.kernel_clock import synchronised_time_us
 from kilocam.core.settings import LlmSettings, Settings
 from kilocam.core.types.accelerators import Accelerator, with_accelerator
@@ -203,10 +204,7 @@ def examine_port(listen: str, data: DataDir) -> CheckResult:
 
 def _address(data: DataDir) -> str:
     """The address of the API of this data directory; empty before its first start."""
-    try:
-        return data.api_address.read_text().strip()
-    except OSError:
-        return ""
+    return read_text_or_empty(data.api_address).strip()
 
 
 def examine_models(

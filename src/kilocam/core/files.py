@@ -1,4 +1,4 @@
-"""Replaces files in one step, so that a crash leaves the old content or the new one."""
+"""Reads small files, and replaces them so that a crash leaves the old content or the new one."""
 
 import os
 import threading
@@ -59,3 +59,11 @@ def sync_directory(directory: Path) -> None:
         os.fsync(descriptor)
     finally:
         os.close(descriptor)
+
+
+def read_text_or_empty(path: Path) -> str:
+    """The text of a file; empty if it cannot be read."""
+    try:
+        return path.read_text()
+    except (OSError, ValueError):
+        return ""

@@ -15,7 +15,6 @@ after reading another one always follows it.
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from itertools import groupby
 from operator import attrgetter
@@ -24,6 +23,7 @@ from typing import Any
 import asyncpg
 
 from kilocam.core import RetryDelay
+from kilocam.core.background import wait_for_event
 from kilocam.database.errors import DatabaseError
 from kilocam.database.named_queries import load_queries
 from kilocam.database.pool import Pool, PoolLimits, connect
@@ -182,8 +182,6 @@ class _Alarm:
         Raises:
             DatabaseError: the connection was lost.
         """
-        with suppress(TimeoutError):
-            async with asyncio.timeout(longest_s):
-                await self._notified.wait()
+        await wait_for_event(self._notified, longest_s)
         if self._connection is None or self._connection.is_closed():
             raise DatabaseError("the database closed the connection for outbox notifications")

@@ -5,6 +5,7 @@ import socket
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from kilocam.core.files import read_text_or_empty
 from kilocam.core.settings import Settings
 
 FOOTAGE_PORT = 8001
@@ -22,10 +23,7 @@ def machine_name(settings: Settings, stored: Path) -> str:
 
     The name is stored because the host name of a container changes with each start.
     """
-    try:
-        last = stored.read_text().strip()
-    except (OSError, ValueError):
-        last = ""
+    last = read_text_or_empty(stored).strip()
     host = "-".join(re.findall("[a-z0-9]+", socket.gethostname().partition(".")[0].lower()))
     return settings.machine.name or (last if is_machine_name(last) else host[:63] or "machine")
 

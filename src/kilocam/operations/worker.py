@@ -3,10 +3,11 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Coroutine
-from contextlib import nullcontext, suppress
+from contextlib import nullcontext
 from dataclasses import dataclass
 
 from kilocam.core import ConfigError, KilocamError
+from kilocam.core.background import cancel_tasks, wait_for_event
 from kilocam.core.retry import RetryDelay
 from kilocam.core.tracing import continued_span
 from kilocam.database import SYSTEM, Row
@@ -77,10 +78,7 @@ class OperationWorker:
         try:
             await asyncio.gather(*map(self._watch, self._wakes))
         finally:
-            tasks = list(self._tasks.values())
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            await cancel_tasks(list(self._tasks.values()))
 
     async def finish(self, tenant: str, id_: str) -> OperationRecord:
         """Wait for an operation's end, and work on it whenever it is due, without a queue.
@@ -115,9 +113,7 @@ class OperationWorker:
                     self._start(row["tenant"], row["kind"], row["id"], is_inherited=is_inherited)
             inherits = False
             waits_s = [row["due_s"] if row["due_s"] > 0 else 1.0 for row in rows]
-            with suppress(TimeoutError):
-                async with asyncio.timeout(min([IDLE_S, *waits_s])):
-                    await wake.wait()
+            await wait_for_event(wake, min([IDLE_S, *waits_s]))
 
     def _has_place(self, row: Row) -> bool:
         alike = sum(key[:2] == (row["tenant"], row["kind"]) for key in self._tasks)
@@ -194,7 +190,5 @@ async def _first_to_end(*work: Coroutine[object, object, None]) -> None:
     try:
         done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
     finally:
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await cancel_tasks(tasks)
     next(task for task in tasks if task in done).result()

@@ -19,6 +19,7 @@ from typing import Any, Self
 import pyarrow as pa
 from pyarrow import parquet
 
+from kilocam.core.files import sync_directory
 from kilocam.core.settings import StreamSettings
 from kilocam.core.types.event_attributes import ATTRIBUTES
 from kilocam.outputs.errors import OutputUnavailable
@@ -115,11 +116,7 @@ def _write_whole(table: pa.Table, file: Path) -> None:
         out.flush()
         os.fsync(out.fileno())
     temporary.replace(file)
-    folder = os.open(file.parent, os.O_RDONLY)
-    try:
-        os.fsync(folder)
-    finally:
-        os.close(folder)
+    sync_directory(file.parent)
 
 
 def _day(wall_us: int) -> datetime:

@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path
 
 from kilocam.core import ConfigError, RetryDelay, now_us
+from kilocam.core.background import wait_for_event
 from kilocam.core.metrics import Metrics
 from kilocam.core.retry import backoff
 from kilocam.core.status_file import StatusFile
@@ -87,9 +88,7 @@ async def _open_service(
             return StoreService(installation.settings.storage, machine, BootTimeClock())
         except OSError as error:
             child.report(f"{state_dir}: {error.strerror}; nothing is copied", ready=True)
-            with suppress(TimeoutError):
-                async with asyncio.timeout(retry.failed(error)):
-                    await child.stopping.wait()
+            await wait_for_event(child.stopping, retry.failed(error))
     return None
 
 

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from kilocam.core import KilocamError, now_us
+from kilocam.core.background import cancel_tasks, wait_for_event
 from kilocam.core.failures import FailureReport
 from kilocam.supervisor import exec_wrapper
 from kilocam.supervisor.child_spec import (
@@ -141,9 +142,7 @@ class SupervisedChild:
         self._ends.append((time.monotonic(), now_us()))
         self._enter(ChildState.BACKOFF)
         _log.warning("%s %s; starting it again in %.1f s", self.spec.name, reason, delay)
-        with suppress(TimeoutError):
-            async with asyncio.timeout(delay):
-                await self._stop.wait()
+        await wait_for_event(self._stop, delay)
         self._restarts += not self._stop.is_set()
 
     def _enter(self, state: ChildState) -> None:
@@ -276,9 +275,7 @@ class SupervisedChild:
                 raise KilocamError(f"its files were not ready after {deadline_s:g} s")
             return task.result() if task.done() else None
         finally:
-            task.cancel()
-            stop.cancel()
-            await asyncio.gather(task, stop, return_exceptions=True)
+            await cancel_tasks([task, stop])
 
     @staticmethod
     def _start_engine(spec: EngineChild, command: Command) -> ProcessGroup:

@@ -22,7 +22,7 @@ from typing import Any
 import uvloop
 
 from kilocam.core import ConfigError, KilocamError
-from kilocam.core.background import in_background
+from kilocam.core.background import cancel_tasks, in_background
 from kilocam.core.failures import task_failure
 from kilocam.core.imports import import_program
 from kilocam.core.metrics import Metrics, MetricsPage
@@ -139,9 +139,7 @@ class RoleProcess:
             for task in done - {stopping}:
                 task.result()
         finally:
-            for task in (*tasks, stopping):
-                task.cancel()
-            await asyncio.gather(*tasks, stopping, return_exceptions=True)
+            await cancel_tasks([*tasks, stopping])
 
     async def beat_forever(self) -> None:
         """Send a heartbeat every second; a process whose event loop hangs is restarted."""

@@ -12,6 +12,7 @@ from contextlib import nullcontext, suppress
 from pathlib import Path
 
 from kilocam.core import RetryDelay
+from kilocam.core.background import wait_for_event
 from kilocam.core.machine.demand import ProcessDemand
 from kilocam.supervisor.child import SupervisedChild
 from kilocam.supervisor.child_spec import Backoff, ChildScaling, ChildSpec, ChildStatus, RoleChild
@@ -85,9 +86,7 @@ class Supervisor:
         Returns False if the supervisor is asked to stop.
         """
         while not self._are_ready(names) and not self._stopping.is_set():
-            with suppress(TimeoutError):
-                async with asyncio.timeout(_POLL_S):
-                    await self._stopping.wait()
+            await wait_for_event(self._stopping, _POLL_S)
         return not self._stopping.is_set()
 
     def stop(self) -> None:

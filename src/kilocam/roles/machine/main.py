@@ -11,13 +11,12 @@ import socket
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import suppress
-from pathlib import Path
 
 from kilocam import __version__
 from kilocam.bus import Bus, BusError, StreamPosition
 from kilocam.core import RetryDelay
 from kilocam.core.failures import FailureReport
-from kilocam.core.files import write_atomic
+from kilocam.core.files import read_text_or_empty, write_atomic
 from kilocam.core.machine_list import KnownMachine
 from kilocam.fleet import AddressCipher
 from kilocam.installation.corrected_clock import ClockCorrection
@@ -90,7 +89,7 @@ class _Machine:
         self._roles = tuple(str(child.config["roles"]).split(","))
         self._registry = MachineRegistry(bus)
         self._lease_file = data.lease(child.name)
-        self._stored_instance = _read_text(self._lease_file)
+        self._stored_instance = read_text_or_empty(self._lease_file)
         self._lease = MachineLease(
             self._registry, self._name, BootTimeClock(), predecessor=self._stored_instance
         )
@@ -307,10 +306,3 @@ async def _answers(address: str) -> bool:
         return False
     writer.close()
     return True
-
-
-def _read_text(file: Path) -> str:
-    try:
-        return file.read_text()
-    except (OSError, ValueError):
-        return ""
