@@ -9,7 +9,7 @@ from typing import Any
 import click
 
 from kilocam.cli.api_client import ApiClient, one_line
-from kilocam.cli.options import data_option
+from kilocam.cli.options import data_option, json_option, server_option, tenant_option, token_option
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 
@@ -17,14 +17,10 @@ from kilocam.core.data_dir import DataDir
 @click.command(epilog="\b\nExample:\n  kilocam camera discover 192.168.1.0/24")
 @click.argument("network", required=False)
 @click.option("--site", default="", help="Let this site search its network.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
-@click.option(
-    "--server",
-    envvar="KILOCAM_SERVER",
-    help="Server, such as http://127.0.0.1:8000; or set KILOCAM_SERVER.",
-)
-@click.option("--token", envvar="KILOCAM_TOKEN", help="API token; or set KILOCAM_TOKEN.")
+@json_option
+@tenant_option
+@server_option
+@token_option
 @data_option("Data directory of a server on this machine.")
 def discover(
     network: str | None,

@@ -12,11 +12,28 @@ from kilocam.cli.api_client import ApiClient
 Command = TypeVar("Command", bound=Callable[..., Any])
 """The function of a command; `Any`: each has other options."""
 
+json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+tenant_option = click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+server_option = click.option(
+    "--server",
+    envvar="KILOCAM_SERVER",
+    help="Server, such as http://127.0.0.1:8000; or set KILOCAM_SERVER.",
+)
+token_option = click.option(
+    "--token", envvar="KILOCAM_TOKEN", help="API token; or set KILOCAM_TOKEN."
+)
+
+
+def default_option(
+    name: str, kind: Any, default: object, text: str
+) -> Callable[[Command], Command]:
+    """An option whose help shows its default; `kind` is any type that click takes."""
+    return click.option(name, type=kind, default=default, show_default=True, help=text)
+
 
 def data_option(text: str = "Data directory.") -> Callable[[Command], Command]:
     """`--data`, the data directory."""
-    path = click.Path(path_type=Path)
-    return click.option("--data", type=path, default=Path("data"), show_default=True, help=text)
+    return default_option("--data", click.Path(path_type=Path), Path("data"), text)
 
 
 def config_option(text: str = "Settings file (TOML).") -> Callable[[Command], Command]:
@@ -27,12 +44,8 @@ def config_option(text: str = "Settings file (TOML).") -> Callable[[Command], Co
 def client_options(command: Callable[..., None]) -> Callable[..., None]:
     """The options of a command that needs a running server; it gets them as `client`."""
 
-    @click.option(
-        "--server",
-        envvar="KILOCAM_SERVER",
-        help="Server, such as http://127.0.0.1:8000; or set KILOCAM_SERVER.",
-    )
-    @click.option("--token", envvar="KILOCAM_TOKEN", help="API token; or set KILOCAM_TOKEN.")
+    @server_option
+    @token_option
     @data_option("Data directory of a server on this machine.")
     @wraps(command)
     def run(*, server: str | None, token: str | None, data: Path, **others: object) -> None:

@@ -10,7 +10,7 @@ import click
 
 from kilocam.cli.api_client import ApiClient, ServerError, one_line
 from kilocam.cli.check_result import CheckResult
-from kilocam.cli.options import client_options
+from kilocam.cli.options import client_options, tenant_option
 from kilocam.core import ConfigError, url_scheme
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ _MAX_NAMED = 5
 @click.command(name="sub-stream", epilog="\b\nExample:\n  kilocam camera sub-stream --use")
 @click.argument("ids", metavar="[ID]...", nargs=-1)
 @click.option("--use", is_flag=True, help="Analyse the sub streams that are found.")
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@tenant_option
 @client_options
 def sub_stream(ids: tuple[str, ...], *, use: bool, tenant: str | None, client: ApiClient) -> None:
     """Find the sub streams of cameras, and check that they show the same scene.

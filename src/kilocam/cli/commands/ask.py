@@ -5,7 +5,7 @@ import json
 import click
 
 from kilocam.cli.api_client import ApiClient, one_line
-from kilocam.cli.options import client_options
+from kilocam.cli.options import client_options, json_option, tenant_option
 
 _WAIT_S = 90.0
 """The server needs a minute at most."""
@@ -13,9 +13,9 @@ _WAIT_S = 90.0
 
 @click.command(epilog='\b\nExample:\n  kilocam ask "how many cars were at the gate yesterday?"')
 @click.argument("question")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @click.option("--steps", is_flag=True, help="Show the steps that led to the answer.")
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@tenant_option
 @client_options
 def ask(
     question: str,

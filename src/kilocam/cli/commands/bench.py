@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 
 from kilocam.bench.record import measure_record
+from kilocam.cli.options import default_option, json_option
 from kilocam.core.types.accelerators import ACCELERATORS, Accelerator
 
 
@@ -18,24 +19,10 @@ def bench() -> None:
 
 
 @bench.command(epilog="\b\nExample:\n  kilocam bench record --cameras 100")
-@click.option(
-    "--cameras",
-    type=click.IntRange(1),
-    default=100,
-    show_default=True,
-    help="Number of simulated cameras.",
-)
-@click.option(
-    "--seconds",
-    type=click.FloatRange(1),
-    default=20,
-    show_default=True,
-    help="Length of each round.",
-)
-@click.option(
-    "--rounds", type=click.IntRange(1), default=3, show_default=True, help="Number of rounds."
-)
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@default_option("--cameras", click.IntRange(1), 100, "Number of simulated cameras.")
+@default_option("--seconds", click.FloatRange(1), 20, "Length of each round.")
+@default_option("--rounds", click.IntRange(1), 3, "Number of rounds.")
+@json_option
 def record(*, cameras: int, seconds: float, rounds: int, as_json: bool) -> None:
     """Measure recording, and compare it with one ffmpeg process for each camera.
 
@@ -45,13 +32,7 @@ def record(*, cameras: int, seconds: float, rounds: int, as_json: bool) -> None:
 
 
 @bench.command(epilog="\b\nExample:\n  kilocam bench analyse --quality")
-@click.option(
-    "--seconds",
-    type=click.FloatRange(1),
-    default=30,
-    show_default=True,
-    help="Length of the footage of each scene.",
-)
+@default_option("--seconds", click.FloatRange(1), 30, "Length of the footage of each scene.")
 @click.option("--quality", is_flag=True, help="Compare detections with labels instead.")
 @click.option(
     "--labels",
@@ -61,14 +42,8 @@ def record(*, cameras: int, seconds: float, rounds: int, as_json: bool) -> None:
 @click.option(
     "--detector", metavar="MODEL", help="Model that detects objects; default: that of the analyst."
 )
-@click.option(
-    "--accelerator",
-    type=click.Choice(ACCELERATORS),
-    default="cpu",
-    show_default=True,
-    help="Device that detects objects.",
-)
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@default_option("--accelerator", click.Choice(ACCELERATORS), "cpu", "Device that detects objects.")
+@json_option
 def analyse(
     *,
     seconds: float,
@@ -101,41 +76,15 @@ def analyse(
 
 
 @bench.command(epilog="\b\nExample:\n  kilocam bench search --events 1000000 --vectors 100000")
-@click.option(
-    "--events",
-    type=click.IntRange(1_000),
-    default=100_000,
-    show_default=True,
-    help="Number of events.",
-)
-@click.option(
-    "--vectors",
-    type=click.IntRange(0),
-    default=10_000,
-    show_default=True,
-    help="Number of embeddings.",
-)
-@click.option(
-    "--cameras",
-    type=click.IntRange(1),
-    default=1_000,
-    show_default=True,
-    help="Number of cameras.",
-)
-@click.option(
-    "--tenants", type=click.IntRange(1), default=20, show_default=True, help="Number of tenants."
-)
-@click.option(
-    "--questions",
-    type=click.IntRange(1),
-    default=400,
-    show_default=True,
-    help="Number of searches to measure.",
-)
+@default_option("--events", click.IntRange(1_000), 100_000, "Number of events.")
+@default_option("--vectors", click.IntRange(0), 10_000, "Number of embeddings.")
+@default_option("--cameras", click.IntRange(1), 1_000, "Number of cameras.")
+@default_option("--tenants", click.IntRange(1), 20, "Number of tenants.")
+@default_option("--questions", click.IntRange(1), 400, "Number of searches to measure.")
 @click.option(
     "--data", type=click.Path(path_type=Path), help="Folder that keeps the events for the next run."
 )
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 def search(
     *,
     events: int,
@@ -157,7 +106,7 @@ def search(
 
 @bench.command(epilog="\b\nExample:\n  kilocam bench sight pictures")
 @click.argument("folder", type=click.Path(exists=True, file_okay=False, path_type=Path))
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 def sight(*, folder: Path, as_json: bool) -> None:
     """Score the installed models on labelled pictures.
 
@@ -177,7 +126,7 @@ def sight(*, folder: Path, as_json: bool) -> None:
 @bench.command(epilog="\b\nExample:\n  kilocam bench visits films --only door,yard")
 @click.argument("folder", type=click.Path(file_okay=False, path_type=Path))
 @click.option("--only", metavar="FILMS", default="", help="Names of films, with commas.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 def visits(*, folder: Path, only: str, as_json: bool) -> None:
     """Play labelled films as cameras, and count the visits that get an event.
 

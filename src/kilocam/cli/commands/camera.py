@@ -13,7 +13,7 @@ from kilocam.cli.camera_options import CAMERA_OPTIONS
 from kilocam.cli.commands.camera_import import import_
 from kilocam.cli.discover_command import discover
 from kilocam.cli.login_prompt import brand_option, prompt_password, user_option
-from kilocam.cli.options import client_options
+from kilocam.cli.options import client_options, default_option, json_option, tenant_option
 from kilocam.cli.stream_table import stream_lines
 from kilocam.cli.sub_stream_offer import sub_stream
 from kilocam.cli.url_prompt import prompt_url
@@ -52,23 +52,21 @@ def _other_camera_options(command: Callable[..., None]) -> Callable[..., None]:
     "--detect-url", default="", help="Address of the sub stream, which is analysed in place of URL."
 )
 @CAMERA_OPTIONS["record"]
-@click.option(
+@default_option(
     "--transport",
-    type=click.Choice(["auto", "tcp", "udp", "http", "websocket"]),
-    default="auto",
-    show_default=True,
-    help="Transport of RTSP.",
+    click.Choice(["auto", "tcp", "udp", "http", "websocket"]),
+    "auto",
+    "Transport of RTSP.",
 )
 @_other_camera_options
 @click.option("--keep", help="How long footage is stored, such as 30d; default: storage.keep.")
-@click.option(
+@default_option(
     "--weight",
-    type=float,
-    default=1.0,
-    show_default=True,
-    help="How often to analyse the camera if the machine is overloaded: 2 is twice as often.",
+    float,
+    1.0,
+    "How often to analyse the camera if the machine is overloaded: 2 is twice as often.",
 )
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@tenant_option
 @client_options
 def add(
     url: str,
@@ -123,8 +121,8 @@ def _find_streams(client: ApiClient, body: dict[str, object], tenant: str | None
 
 
 @camera.command(name="list", epilog="\b\nExample:\n  kilocam camera list")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@json_option
+@tenant_option
 @client_options
 def list_(*, as_json: bool, tenant: str | None, client: ApiClient) -> None:
     """List all cameras with their state; without the database, those that are recorded."""
@@ -144,8 +142,8 @@ def list_(*, as_json: bool, tenant: str | None, client: ApiClient) -> None:
 
 @camera.command(epilog="\b\nExample:\n  kilocam camera show yard")
 @click.argument("id")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@json_option
+@tenant_option
 @client_options
 def show(
     id: str,  # noqa: A002
@@ -172,7 +170,7 @@ def show(
 
 @camera.command(epilog="\b\nExample:\n  kilocam camera remove yard")
 @click.argument("id")
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@tenant_option
 @client_options
 def remove(
     id: str,  # noqa: A002

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from kilocam.cli.api_client import ApiClient, ServerError, one_line
-from kilocam.cli.options import client_options
+from kilocam.cli.options import client_options, tenant_option
 from kilocam.core import ConfigError, format_duration, parse_duration, redact_camera_url
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ _PLATE_LISTS, _LIST_ID, _LIST_NAME = "/v1/plate-lists", "frigate", "Frigate"
     is_flag=True,
     help="Let the file delete footage of existing cameras by a shorter retention.",
 )
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@tenant_option
 @client_options
 def import_(
     file: Path, *, dry_run: bool, env_file: Path | None, shorten_retention: bool,

@@ -5,7 +5,7 @@ from pathlib import Path
 import click
 
 from kilocam.analysis.models.manifest import cache_directory
-from kilocam.cli.options import config_option, data_option
+from kilocam.cli.options import config_option, data_option, default_option
 from kilocam.cli.settings_check import check_settings
 from kilocam.cli.startup import ROLES, Startup, choose_address, listen_address
 from kilocam.core import ConfigError
@@ -17,13 +17,7 @@ from kilocam.supervisor.child_spec import ChildTimeouts, RoleChild
 
 
 @click.command(epilog="\b\nExample:\n  kilocam demo --cameras 8")
-@click.option(
-    "--cameras",
-    type=click.IntRange(1, 2000),
-    default=4,
-    show_default=True,
-    help="Number of simulated cameras.",
-)
+@default_option("--cameras", click.IntRange(1, 2000), 4, "Number of simulated cameras.")
 @config_option("Settings file (TOML); it must have no cameras.")
 @data_option("Data directory; created if it does not exist.")
 @click.option("--http", help="HOST:PORT of the web UI and the API; default: 127.0.0.1:8000.")

@@ -9,10 +9,8 @@ from urllib.parse import quote
 import click
 
 from kilocam.cli.api_client import ApiClient, ServerError, one_line
-from kilocam.cli.options import client_options
+from kilocam.cli.options import client_options, json_option
 from kilocam.core import parse_duration
-
-_json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 
 
 @click.group()
@@ -21,7 +19,7 @@ def machine() -> None:
 
 
 @machine.command(name="list", epilog="\b\nExample:\n  kilocam machine list")
-@_json_option
+@json_option
 @client_options
 def list_(*, as_json: bool, client: ApiClient) -> None:
     """List the machines with their state, cameras and problems."""
@@ -42,7 +40,7 @@ def list_(*, as_json: bool, client: ApiClient) -> None:
 @click.option(
     "--wait", default="60s", show_default=True, help="How long to wait for it; 0s: not at all."
 )
-@_json_option
+@json_option
 @client_options
 def drain(name: str, *, wait: str, as_json: bool, client: ApiClient) -> None:
     """Move the cameras of machine NAME to the others, without a gap.
@@ -76,7 +74,7 @@ def _unfinished(item: Any) -> str:
 
 @machine.command(epilog="\b\nExample:\n  kilocam machine resume second")
 @click.argument("name")
-@_json_option
+@json_option
 @client_options
 def resume(name: str, *, as_json: bool, client: ApiClient) -> None:
     """Give the drained machine NAME cameras again."""
@@ -87,7 +85,7 @@ def resume(name: str, *, as_json: bool, client: ApiClient) -> None:
 @machine.command(epilog="\b\nExample:\n  kilocam machine remove second")
 @click.argument("name")
 @click.option("--force", is_flag=True, help="Give up footage that only it has, without a question.")
-@_json_option
+@json_option
 @client_options
 def remove(name: str, *, force: bool, as_json: bool, client: ApiClient) -> None:
     """Forget the stopped machine NAME.

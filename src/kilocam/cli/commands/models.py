@@ -8,6 +8,7 @@ import click
 
 from kilocam.analysis.models.manifest import SPEECH_MODELS, cache_directory
 from kilocam.analysis.models.speech_models import SpeechModelChoice
+from kilocam.cli.options import json_option
 from kilocam.cli.progress_line import ProgressLine
 from kilocam.core.types.model_states import CatalogueStatus
 from kilocam.core.units import format_size
@@ -18,7 +19,6 @@ from kilocam.model_catalogue.status import catalogue_status, entry_status
 _name = click.argument(
     "name", type=click.Choice(list(CATALOGUE), case_sensitive=False), metavar="NAME"
 )
-_json = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 _cache = click.option(
     "--cache",
     type=click.Path(file_okay=False, path_type=Path),
@@ -33,7 +33,7 @@ def models() -> None:
 
 @models.command("list", epilog="\b\nExample:\n  kilocam models list")
 @_cache
-@_json
+@json_option
 def list_models(*, cache: Path | None, as_json: bool) -> None:
     """List the models, with state, size, licence and purpose."""
     statuses = catalogue_status(_directory(cache))
@@ -58,7 +58,7 @@ def list_models(*, cache: Path | None, as_json: bool) -> None:
     help="File or folder with the makers' files, in place of the download.",
 )
 @_cache
-@_json
+@json_option
 def add(*, name: str, source: Path | None, cache: Path | None, as_json: bool) -> None:
     """Download a model from its makers, convert it, and try it on a known sample.
 
@@ -79,7 +79,7 @@ def add(*, name: str, source: Path | None, cache: Path | None, as_json: bool) ->
 @models.command(epilog="\b\nExample:\n  kilocam models remove detr-resnet-50")
 @_name
 @_cache
-@_json
+@json_option
 def remove(*, name: str, cache: Path | None, as_json: bool) -> None:
     """Delete a model, or stop its installation and delete what was downloaded."""
     entry, directory = CATALOGUE[name], _directory(cache)

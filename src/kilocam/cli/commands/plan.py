@@ -7,7 +7,7 @@ from typing import TypeVar
 import click
 from typing_extensions import override
 
-from kilocam.cli.options import Command
+from kilocam.cli.options import Command, default_option, json_option
 from kilocam.cli.planning import quantities
 from kilocam.cli.planning.quantities import Quantity
 from kilocam.cli.planning.report import plan_json, plan_text
@@ -35,8 +35,7 @@ class _ParsedType(click.ParamType[_Value]):
 
 
 def _option(name: str, quantity: Quantity, default: str, text: str) -> Callable[[Command], Command]:
-    kind = _ParsedType(quantity.parse)
-    return click.option(name, type=kind, default=default, show_default=True, help=text)
+    return default_option(name, _ParsedType(quantity.parse), default, text)
 
 
 class _PlanCommand(click.Command):
@@ -65,12 +64,8 @@ class _PlanCommand(click.Command):
     help="Number of cameras.",
 )
 @_option("--bitrate", quantities.BIT_RATE, "2M", "Of one camera, such as 256k or 2.5 Mbit/s.")
-@click.option(
-    "--codec",
-    type=_ParsedType(quantities.parse_codec),
-    default="h264",
-    show_default=True,
-    help="Of the cameras: h264 or h265.",
+@default_option(
+    "--codec", _ParsedType(quantities.parse_codec), "h264", "Of the cameras: h264 or h265."
 )
 @click.option(
     "--size",
@@ -94,7 +89,7 @@ class _PlanCommand(click.Command):
 @_option("--database-size", quantities.TERABYTES, "2TB", "Data of one Postgres server, at most.")
 @_option("--disk-price", quantities.PRICE, "20", "Price of one TB of disk.")
 @_option("--store-price", quantities.PRICE, "7", "Price of one TB in an object store, a month.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 def plan(
     *,
     as_json: bool,

@@ -10,6 +10,7 @@ import click
 
 from kilocam.camera_setup.stream_finder import FoundCamera, StreamFinder, open_player
 from kilocam.cli.login_prompt import brand_option, prompt_password, user_option
+from kilocam.cli.options import default_option, json_option
 from kilocam.cli.url_prompt import prompt_url
 from kilocam.core import redact_camera_url
 from kilocam.core.types.camera_options import Transport
@@ -21,21 +22,9 @@ from kilocam.ingest import TrackReport, advise_on_track
 @click.argument("url")
 @user_option
 @brand_option
-@click.option(
-    "--seconds",
-    type=click.FloatRange(1),
-    default=6.0,
-    show_default=True,
-    help="How long to receive.",
-)
-@click.option(
-    "--transport",
-    type=click.Choice(get_args(Transport)),
-    default="auto",
-    show_default=True,
-    help="How the packets travel.",
-)
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@default_option("--seconds", click.FloatRange(1), 6.0, "How long to receive.")
+@default_option("--transport", click.Choice(get_args(Transport)), "auto", "How the packets travel.")
+@json_option
 def probe(
     url: str, *, user: str, brand: str, seconds: float, transport: Transport, as_json: bool
 ) -> None:

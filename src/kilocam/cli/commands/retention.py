@@ -6,7 +6,7 @@ from typing import Any
 import click
 
 from kilocam.cli.api_client import ApiClient, one_line
-from kilocam.cli.options import client_options
+from kilocam.cli.options import client_options, json_option, tenant_option
 
 _INHERITED = "default"
 _VALUES = ("keep", "keep_events", "keep_key_frames", "before_event", "after_event")
@@ -18,8 +18,8 @@ def retention() -> None:
 
 
 @retention.command(epilog="\b\nExample:\n  kilocam retention show")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@json_option
+@tenant_option
 @client_options
 def show(*, as_json: bool, tenant: str | None, client: ApiClient) -> None:
     """Show the retention rules, and how many days of footage fit."""
@@ -51,7 +51,7 @@ def show(*, as_json: bool, tenant: str | None, client: ApiClient) -> None:
 @click.option("--keep-key-frames", help="How long key frames are stored; 0s: no longer.")
 @click.option("--before-event", help="Footage before an event that stays with it, such as 10s.")
 @click.option("--after-event", help="Footage after an event that stays with it.")
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@tenant_option
 @client_options
 def set_(
     *,
@@ -76,7 +76,7 @@ def set_(
 @retention.command(epilog="\b\nExample:\n  kilocam retention clear --camera yard")
 @click.option("--camera", help="Id of the camera.")
 @click.option("--group", help="Name of the group.")
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@tenant_option
 @client_options
 def clear(*, camera: str | None, group: str | None, tenant: str | None, client: ApiClient) -> None:
     """Remove the rule of a camera or a group. Footage that only this rule kept is deleted."""

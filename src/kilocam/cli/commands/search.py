@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from kilocam.cli.api_client import ApiClient, one_line
-from kilocam.cli.options import client_options
+from kilocam.cli.options import client_options, default_option, json_option, tenant_option
 
 
 @click.command(epilog='\b\nExample:\n  kilocam search "person in red at gate yesterday evening"')
@@ -15,15 +15,9 @@ from kilocam.cli.options import client_options
 @click.option("--camera", "cameras", multiple=True, help="Only this camera; may be repeated.")
 @click.option("--from", "start", help="First moment, such as 2026-11-23T21:40:14Z.")
 @click.option("--to", "end", help="Last moment.")
-@click.option(
-    "--limit",
-    type=click.IntRange(1, 1000),
-    default=20,
-    show_default=True,
-    help="Number of events at most.",
-)
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@default_option("--limit", click.IntRange(1, 1000), 20, "Number of events at most.")
+@json_option
+@tenant_option
 @client_options
 def search(
     query: str,

@@ -7,6 +7,7 @@ from pathlib import Path
 import click
 import uvloop
 
+from kilocam.cli.options import default_option
 from kilocam.media import open_media
 from kilocam.simulate import PASSWORD_VARIABLE, Simulator, run_simulator, run_until_signal
 from kilocam.simulate.faults import Faults
@@ -25,13 +26,7 @@ _SHARE = click.FloatRange(0, 1, max_open=True)
     "--cameras", type=click.IntRange(1), help="Number of cameras; default: one for each file."
 )
 @click.option("--host", default="127.0.0.1", show_default=True, help="Address to listen on.")
-@click.option(
-    "--port",
-    type=click.IntRange(0, 65535),
-    default=8554,
-    show_default=True,
-    help="Port to listen on; 0: any free one.",
-)
+@default_option("--port", click.IntRange(0, 65535), 8554, "Port to listen on; 0: any free one.")
 @click.option("--user", help="Login that clients must use.")
 @click.option("--password", help=f"Password; safer in the variable {PASSWORD_VARIABLE}.")
 @click.option(
@@ -49,12 +44,11 @@ _SHARE = click.FloatRange(0, 1, max_open=True)
 )
 @click.option("--latm", is_flag=True, help="Like --unchanged, and send AAC in LATM.")
 @click.option("--onvif", is_flag=True, help="Give each camera a sub stream and an ONVIF service.")
-@click.option(
+@default_option(
     "--onvif-port",
-    type=click.IntRange(0, 60000),
-    default=8580,
-    show_default=True,
-    help="ONVIF port of the first camera; the others count up. 0: any free ones.",
+    click.IntRange(0, 60000),
+    8580,
+    "ONVIF port of the first camera; the others count up. 0: any free ones.",
 )
 @click.option(
     "--transport",

@@ -3,7 +3,7 @@
 import click
 
 from kilocam.cli.api_client import ApiClient, one_line
-from kilocam.cli.options import client_options
+from kilocam.cli.options import client_options, tenant_option
 
 ROLES = ["admin", "operator", "viewer", "service", "site"]
 
@@ -17,7 +17,7 @@ def token() -> None:
 @click.option("--role", type=click.Choice(ROLES), required=True, help="Permissions of the token.")
 @click.option("--name", default="", help="Name of the program, or of the site.")
 @click.option("--expires-in", help="Lifetime, such as 30d; default: it never expires.")
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@tenant_option
 @client_options
 def create(
     *,
@@ -34,7 +34,7 @@ def create(
 
 
 @token.command(name="list", epilog="\b\nExample:\n  kilocam token list")
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@tenant_option
 @client_options
 def list_(*, tenant: str | None, client: ApiClient) -> None:
     """List the tokens of a tenant with their ids, not the tokens themselves."""
@@ -45,7 +45,7 @@ def list_(*, tenant: str | None, client: ApiClient) -> None:
 
 @token.command(epilog="\b\nExample:\n  kilocam token revoke ID")
 @click.argument("id")
-@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@tenant_option
 @client_options
 def revoke(
     id: str,  # noqa: A002
