@@ -154,6 +154,8 @@ def _without_description(plan: QuestionPlan) -> tuple[QuestionPlan, str]:
     words = split_words(plan.description)
     nouns = [at for at, word in enumerate(words) if word not in lexicon.LINKS | COLOURS]
     last = max(find_subjects(words), default=len(words))
+    if plan.further.absence:  # no model could help with "no delivery truck"
+        nouns = [at for at in nouns if at >= last]
     if {"without", "or"} & {*words[last:]} or not all(lexicon.kind_of(words[at]) for at in nouns):
         raise UnusableAlert(text) if plan.further.absence else MissingModel(text, VISION_MODEL)
     others = [label for at in nouns if at > last for label in lexicon.labels_of(words[at])]
@@ -173,6 +175,7 @@ def _describe_limits(plan: QuestionPlan) -> str:
         signals and not _sound_words(plan)
         and translate("Only cameras that report {words} give this alert.", words=quote(signals[0])),
         plan.unseen and translate("One picture cannot show {words}.", words=quote(plan.unseen)),
+        plan.away and translate("It fires at home and away. Choose the mode in the alert."),
         left_out and translate("I left out {words}.", words=quote_all(left_out, "and")),
     )  # fmt: skip
     return join_parts(*(each for each in parts if isinstance(each, str)))

@@ -168,7 +168,7 @@ class QuestionPlan:
     fewest: bool = False
     """`BUSIEST` asks for the quietest, `COMPARE` whether there were fewer."""
     away: bool = False
-    """The time is that in which the user was away."""
+    """The time is that in which the user was away. For `ALERT`: it names a mode, home or away."""
     unusual: bool = False
     """`SUMMARY` asks only for the unusual."""
     asks_who: bool = False

@@ -190,7 +190,7 @@ class QuestionReader:
         return await self._load(Plan(intent=Intent.FIND, words=words, options=("is_foreign",)))
 
     def _since_last_visit(self, plan: QuestionPlan) -> QuestionPlan:
-        if not plan.away or plan.from_us is not None:
+        if not plan.away or plan.from_us is not None or plan.intent is Intent.ALERT:
             return plan
         from_us, now_us = self._question.last_visit_us, self._finder.now_us
         if from_us is None or from_us >= now_us:

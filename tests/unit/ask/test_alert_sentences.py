@@ -235,6 +235,8 @@ def test_viewer_does_not_learn_the_names_on_lists():
     [
         ("pickup at gate", "kilocam models add"), ("person with a backpack", "class alone"),
         ("the courier has not come by noon", "courier"), ("a car is parked at gate", "parked"),
+        ("someone comes when I am away", "mode"), ("a dog comes while we're at home", "mode"),
+        ("no delivery truck has arrived by noon", "class alone"),
         ("a woman says help", "woman"), ("smoke", "Only a sign"), ("package", "Only cameras"),
     ],
 )  # fmt: skip
@@ -292,3 +294,18 @@ def test_number_of_the_companions_is_not_that_of_the_subject():
         {PERSON, "with_classes=dog"},
         True,
     )
+
+
+@pytest.mark.parametrize(
+    ("text", "fields"),
+    [
+        ("nobody has come to the dock by 9", f"{PERSON} zones=dock by=09:00"),
+        ("someone hangs around the dock for over a minute", f"{PERSON} zones=dock min_seconds=60"),
+        ("a bag is left behind", "classes=bag rules=bag"),
+    ],
+)
+def test_name_of_a_zone_comes_before_other_words_for_a_camera(text, fields):
+    data = Shop([CameraZone("gate", "bag", (), kind="left_object")])
+    data.stored_rules.append(CameraRule(camera="gate", name="dock", kind="zone"))
+    reading = read(text, data)
+    assert (spell(reading.condition), reading.note) == (set(fields.split()), "")

@@ -26,7 +26,10 @@ _ANY_CAMERA = re.compile(
     r"cam(?:era)?\b"
 )
 """The word after this is what the camera did, not its name."""
-_INTO_ZONE = re.compile(r"(?:\b(?:enter(?:s|ed|ing)?|onto|across|near|or|and) |^)(?=the )")
+_INTO_ZONE = re.compile(
+    r"(?:\b(?:enter(?:s|ed|ing)?|onto|across|near|or|and) |^|(?<=\baround )|(?<=\bto )|(?<=\bby ))"
+    r"(?=the )"
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

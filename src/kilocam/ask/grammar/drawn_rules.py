@@ -146,6 +146,8 @@ def _mark_names(text: str, kind: str, context: QuestionContext) -> tuple[str, li
     is_explicit = re.search(r"\b(?:rules?|lines?)\b", text)
     named: list[CameraZone] = []
     plain = f" {_spell(text)} "
+    if kind and not is_explicit:  # "a bag is left" does not name a rule "bag"
+        plain = f" {_spell(re.sub(_KINDS[kind], ' ', text))} "
     present = {name for name, _ in spelt if name.replace(" ", "") in plain.replace(" ", "")}
     for name in sorted(present, key=len, reverse=True):
         if not name or any(f" {name} " in f" {e} " and f" {e} " in plain for e in places - {name}):

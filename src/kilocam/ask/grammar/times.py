@@ -94,6 +94,7 @@ _AWAY = re.compile(
     r"|last (?:checked|looked|visited|logged in))\b"
     r"|\bsince (?:my|our|the) last (?:visit|login)\b|\b(?:in|during) (?:my|our) absence\b"
 )
+_AT_HOME = re.compile(r"\b(?:while|when|if) (?:i|we) (?:am|are) (?:at )?home\b")
 _NOW = re.compile(r"\b(?:right now|now|currently|at th(?:e|is) moment|at present|rn)\b")
 _TODAY = re.compile(r"\b(?:yet|already|so far|all day)\b")
 _DAYS = re.compile(
@@ -136,7 +137,8 @@ def read_times(
         text, hours = _read_hours(_ALWAYS.sub(" ", text))
         if _parse_span(text, now_us, zone)[1] is not None:
             raise refusal(NO_DATE)
-        return text, replace(plan, hours=hours)
+        text, is_home = _AT_HOME.subn(" ", text)
+        return text, replace(plan, hours=hours, away=bool(is_away or is_home))
     if not re.search(_PART, text):
         text = _AFTERNOON.sub(r"\1 pm", text)
     text, plan = _read_period(_name_month(text, now_us, zone), plan, now_us, zone)
