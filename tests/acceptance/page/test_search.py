@@ -241,7 +241,7 @@ def test_description_is_asked_again_until_all_events_are_checked(
     phone.get_by_role("searchbox").fill("forklift")
     expect(phone.get_by_role("link", name="Add a model to search by description")).to_be_visible()
     phone.route("**/v1/search", answer)
-    phone.get_by_role("searchbox").fill("Krankenwagen")
+    phone.get_by_role("searchbox").fill("Gabelstapler")
     expect(phone.get_by_text("No good match.")).to_be_visible()
     assert waits == [0, 3]
     expect(phone.get_by_test_id("event")).to_be_hidden()
