@@ -19,7 +19,7 @@ async def read_at_gate(_caller, question, _times):
     return await AskService().read_alert(question, lambda *_: _Gate(1))
 
 
-async def save_sentence(searches, tenant, name, text):
+async def save_sentence(searches, tenant, name, text, **options):
     """Save it as `POST /v1/searches` does."""
-    operations = SavedSearchOperations(searches, None, read_at_gate)
+    operations = SavedSearchOperations(searches, None, read_at_gate, **options)
     return await operations.save(SimpleNamespace(tenant=tenant), SaveSearch(name=name, query=text))

@@ -90,14 +90,17 @@ def are_words_meant(query: SearchQuery, plan: QuestionPlan | None, error: Except
 
 
 def condition_of_words(query: SearchQuery, text: str) -> AlertReading:
-    """Return the condition of a search that has words, but no object: "parcel at gate"."""
+    """Return the condition of a search for words: "parcel at gate"."""
     plan = QuestionPlan(
         intent=Intent.ALERT, labels=query.labels, cameras=query.cameras, zones=query.zones,
         words=query.words, remainder=tuple(search_words(query, text).split()),
         phrases=tuple(" ".join(each.runs) for each in query.phrases),
     )  # fmt: skip
     note = _describe_limits(plan)
-    if not (note or plan.labels or plan.phrases or _plate(plan) or {*plan.words} <= EVENT_WORDS):
+    is_text = plan.phrases or not lexicon.TEXT_AND_AUDIO_CLASSES.isdisjoint(plan.labels)
+    if plan.labels and COLOURS.issuperset(plan.words):
+        note = translate("Each of these colours counts for each of these objects.")
+    elif not (note or is_text or _plate(plan) or {*plan.words} <= EVENT_WORDS):
         note = translate(
             "I cannot recognise {words} in pictures. Only a sign, speech, a sound or a caption "
             "with these words gives an alert.", words=quote_all(plan.words),

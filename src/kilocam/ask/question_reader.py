@@ -7,6 +7,8 @@ from dataclasses import replace
 from datetime import datetime
 from functools import partial
 
+from kilocam.alerts.request_words import alert_condition
+from kilocam.events.search.vocabulary import COLOURS
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.grammar.absences import without_negation
 from kilocam.ask.grammar.alerts import is_alert_request
@@ -106,8 +108,25 @@ class QuestionReader:
 
     def read_words(self) -> SearchQuery | None:
         """Return the text as a search for words, unless it names an object, a time or a request."""
-        text, finder = self._question.text, self._finder
-        if self.is_request or without_negation(self._sentence.english.lower()) is not None:
+        query = None if self.is_request else self._parse_search(self._question.text)
+        is_words = query and query.words and TEXT_AND_AUDIO_CLASSES.issuperset(query.labels)
+        return query if is_words else None
+
+    def read_released_search(self, *, lacks_model: bool) -> SearchQuery | None:
+        """Return a refused alert as a search, if release 0.3.0 saved it and it can find events."""
+        question = self._question
+        query = self._parse_search(alert_condition(question.text)[0])
+        if not (question.is_search and query and query.words):
+            return None
+        if COLOURS.issuperset(query.words):
+            return query
+        is_words = not self.is_request and TEXT_AND_AUDIO_CLASSES.issuperset(query.labels)
+        return query if lacks_model and (is_words or question.has_captions) else None
+
+    def _parse_search(self, text: str) -> SearchQuery | None:
+        """None if it has a time, a negation or an exception, which a search would lose."""
+        finder = self._finder
+        if without_negation(self._sentence.english.lower()) is not None:
             return None
         try:
             query = parse_query(
@@ -116,12 +135,7 @@ class QuestionReader:
         except InvalidEventRequest:
             return None
         query = without_fillers(query)
-        is_plain = query.from_us is None and not query.exclusion_word
-        return (
-            query
-            if is_plain and query.words and TEXT_AND_AUDIO_CLASSES.issuperset(query.labels)
-            else None
-        )
+        return query if query.from_us is None and not query.exclusion_word else None
 
     async def ask_model(self) -> QuestionPlan | None:
         """Return the plan of the language model, which is asked only once; None if it has none."""

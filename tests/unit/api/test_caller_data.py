@@ -30,6 +30,8 @@ def bound(sources=None, limit=None, max_reads=80):
         caller=Caller(tenant="default", principal=who),
         translator=ProblemTranslator(PROBLEMS),
         limit=limit or RateLimit(),
+        zones=AsyncMock(),
+        preview=None,
     )
 
 

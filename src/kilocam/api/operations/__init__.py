@@ -1,1 +1,1 @@
-"""The catalogue's entries, one folder for each subject; each turns a call into one of a room below."""
+"""The catalogue's entries, by subject; each turns a call into one of a room below."""

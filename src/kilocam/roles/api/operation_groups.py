@@ -198,6 +198,7 @@ async def event_operations(
             regions=stores.regions,
             targets=ConditionTargets(notifications, fleet.rules, cameras, stores.regions),
             conditions=conditions,
+            has_captions=settings.llm.describes,
         ),
         AlertPlanOperations(
             notifications,

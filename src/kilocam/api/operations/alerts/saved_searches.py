@@ -140,11 +140,12 @@ class SavedSearchOperations:
         self, searches: SavedSearchStore, cameras: CameraLookup, read_alert: ReadAlert, *,
         remove_rules: Callable[[str, str], Awaitable[None]] | None = None,
         regions: Regions | None = None, targets: ConditionTargets | None = None,
-        conditions: RegionConditions | None = None,
+        conditions: RegionConditions | None = None, has_captions: bool = False,
     ) -> None:  # fmt: skip
         """`remove_rules` removes the notification rules that belong to a tenant's search."""
         self._remove_rules = remove_rules
         self._read_alert = read_alert
+        self._has_captions = has_captions
         self._searches = searches
         self._cameras = cameras
         self._targets = targets
@@ -201,7 +202,8 @@ class SavedSearchOperations:
         return (await self._searches.add(caller.tenant, search))[0]
 
     async def _save_query(self, caller: Caller, given: SaveSearch) -> SavedSearch:
-        reading = await self._read_alert(caller, Question(text=given.query), given)
+        question = Question(text=given.query, is_search=True, has_captions=self._has_captions)
+        reading = await self._read_alert(caller, question, given)
         condition = reading.condition
         if condition.absence or not set(condition.problems) <= set(FAULT_LABELS):
             raise InvalidEventRequest(
