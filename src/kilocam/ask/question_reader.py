@@ -8,7 +8,6 @@ from datetime import datetime
 from functools import partial
 
 from kilocam.alerts.request_words import alert_condition
-from kilocam.events.search.vocabulary import COLOURS
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.grammar.absences import without_negation
 from kilocam.ask.grammar.alerts import is_alert_request
@@ -36,6 +35,7 @@ from kilocam.events.search.query_parser import (
     parse_query,
     without_fillers,
 )
+from kilocam.events.search.vocabulary import COLOURS
 from kilocam.fleet.rules import CameraZone
 from kilocam.llm import LlmError
 

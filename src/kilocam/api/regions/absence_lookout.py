@@ -61,7 +61,8 @@ class RegionLookout:
         """See `Lookout`."""
         regions = await self._regions.concerned(server_caller(tenant), cameras)
         question = _question(condition, cameras, from_us, to_us)
-        answers = await asyncio.gather(*(self._ask(self._fits, e, question) for e in regions))
+        asked = [self._ask(self._fits, each, question) for each in regions]
+        answers = await asyncio.gather(*asked)
         pages = [
             replace(page, fits=[each for each in page.fits if each.event.camera in site.cameras])
             for site, page in zip(regions, answers, strict=True)
