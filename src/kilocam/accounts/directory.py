@@ -87,6 +87,11 @@ class UserDirectory:
         """Names and groups of the cameras that have any."""
         return self._tenants.get(tenant, _EMPTY).cameras
 
+    def groups(self, tenant: str, camera: str) -> tuple[str, ...]:
+        """The groups of a camera."""
+        details = self.cameras(tenant).get(camera)
+        return details.groups if details else ()
+
     def zone(self, tenant: str) -> tzinfo:
         """The time zone of a tenant."""
         return self._tenants.get(tenant, _EMPTY).time_zone.zone_or(self.default_zone)

@@ -134,7 +134,7 @@ async def _keep_in_time(scope: MatchScope, matches: Sequence[Match]) -> list[Mat
     kept = []
     for match in matches:
         condition, event = match.condition, match.event
-        zone = scope.zone_of(condition)
+        zone = condition.zone_or(scope.zone)
         stay = StayCondition(
             zones=condition.zones, min_seconds=condition.min_seconds, timezone=zone,
             hours=None if condition.rules else condition.hours, since_us=match.watch.since_us,

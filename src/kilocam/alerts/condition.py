@@ -1,6 +1,7 @@
 """What an alert waits for. Notification rules and saved searches are conditions with a name."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
+from datetime import tzinfo
 from typing import Annotated, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints
@@ -136,6 +137,19 @@ class Condition(BaseModel):
     def is_plate_or_text(self) -> bool:
         """Whether a sign or a caption may show the plate instead of a vehicle."""
         return bool(self.plate and (self.words or self.phrases or TEXT in self.classes))
+
+    def zone_or(self, tenant_zone: tzinfo) -> tzinfo:
+        """The time zone of `hours`."""
+        return find_timezone(self.timezone) if self.timezone else tenant_zone
+
+    def is_in_hours(self, at_us: int, tenant_zone: tzinfo) -> bool:
+        """Whether a moment lies within `hours`."""
+        return self.hours.include(at_us, self.zone_or(tenant_zone))
+
+    def covers(self, camera: str, groups: Collection[str]) -> bool:
+        """Whether `cameras` and `groups` allow a camera that is in these groups."""
+        is_named = camera in self.cameras or any(each in self.groups for each in groups)
+        return is_named or not (self.cameras or self.groups)
 
     def accepts_plate(self, event: Event) -> bool:
         """Whether `plates` fits an event that has its `known_plates`."""

@@ -9,7 +9,6 @@ from typing import Generic, TypeVar
 
 from kilocam.alerts.condition import Condition
 from kilocam.core import Span
-from kilocam.core.units import find_timezone
 from kilocam.database import Transaction
 from kilocam.events import Event, stored_labels
 from kilocam.events.plates.disclosure import LoadPlates
@@ -104,10 +103,6 @@ class MatchScope:
     plates: LoadPlates
     from_us: int
     """The caller drops earlier matches, so checks need not read further back."""
-
-    def zone_of(self, condition: Condition) -> tzinfo:
-        """The time zone of a condition's hours."""
-        return find_timezone(condition.timezone) if condition.timezone else self.zone
 
 
 @dataclass(frozen=True, slots=True)

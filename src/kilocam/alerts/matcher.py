@@ -4,21 +4,19 @@ It has no cursor and stores nothing. `description` is left to the caller, who ha
 """
 
 import asyncio
-import logging
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import UTC, tzinfo
 
 from kilocam.alerts import checks
-from kilocam.alerts.company import COMPANY
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.match import Match, MatchScope, Watch, Watches
 from kilocam.alerts.rule_hits import RULE_HITS
-from kilocam.alerts.watch_cache import report_condition
-from kilocam.core import KilocamError
+from kilocam.alerts.simultaneous_objects import SIMULTANEOUS_OBJECTS
+from kilocam.alerts.watch_cache import report_failed_check
 from kilocam.core.cache import Cache
-from kilocam.core.units import MINUTE_US, find_timezone
+from kilocam.core.units import MINUTE_US
 from kilocam.database import DatabaseUnavailable, StatementTimeout, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events import Event
@@ -37,7 +35,7 @@ CHECKS = (
     checks.CYCLISTS,
     checks.PARKED,
     RULE_HITS,
-    COMPANY,
+    SIMULTANEOUS_OBJECTS,
     # Checks that give a match another time come before this one.
     checks.TIMES,
 )
@@ -45,7 +43,6 @@ CHECKS = (
 _OUTAGES = (DatabaseUnavailable, FleetUnavailable)
 _MAX_SLOW_CONDITIONS = 2
 """If more time out, the database is at fault. The caller tries again, and loses nothing."""
-_log = logging.getLogger(__name__)
 
 
 class Matcher:
@@ -117,10 +114,8 @@ class Matcher:
 
     async def zone_of(self, tenant: str, condition: Condition) -> tzinfo:
         """The time zone of a condition's hours."""
-        if condition.timezone:
-            return find_timezone(condition.timezone)
         async with event_transaction(self._database, tenant) as transaction:
-            return await self._zone(transaction, tenant)
+            return condition.zone_or(await self._zone(transaction, tenant))
 
     async def _zone(self, transaction: Transaction, tenant: str) -> tzinfo:
         chosen = await list_documents(transaction, tenant, ChosenTimeZone)
@@ -143,10 +138,7 @@ class Matcher:
             if sum(isinstance(e, StatementTimeout) for e in errors.values()) > _MAX_SLOW_CONDITIONS:
                 raise result
         for watch, error in errors.items():
-            name = watch.title or watch.name
-            _log.error("tenant %s: alert %r failed", scope.tenant, name, exc_info=error)
-            cause = str(error) if isinstance(error, KilocamError) else "the log has the traceback"
-            report_condition(scope.tenant, name, f"it misses events, as its check failed: {cause}")
+            report_failed_check(scope.tenant, watch.title or watch.name, "it misses events", error)
             self._failed.put(watch, True, lifetime_us=MINUTE_US)
         return kept
 

@@ -1,15 +1,13 @@
 """Gives stored events to the matcher, to tell what a condition would have found."""
 
-from collections.abc import AsyncIterator, Iterator, Sequence
+from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass
-from datetime import tzinfo
-from itertools import groupby
 
-from kilocam.alerts.condition import ALL_HOURS, Condition
+from kilocam.alerts.active_times import active_parts
+from kilocam.alerts.condition import Condition
 from kilocam.alerts.match import Match, Watch
 from kilocam.alerts.matcher import Matcher
-from kilocam.core.types.active_hours import ActiveHours
-from kilocam.core.units import MINUTE_US
+from kilocam.core import Span
 from kilocam.events import EventFilter, EventQueries, RuleHitStore
 
 _PAGE = 500
@@ -46,7 +44,9 @@ class PastMatcher:
         """
         zone = await self.matcher.zone_of(tenant, condition)
         words = "" if condition.plate else " ".join(e for e in condition.words if " or " not in e)
-        for start_us, end_us in _active_times(condition.hours, from_us, to_us, zone):
+        whole = Span(start_us=from_us, end_us=max(from_us, to_us))
+        for part in reversed(active_parts(condition.hours, whole, zone)):
+            start_us, end_us = part.start_us, part.end_us
             watch = Watch(name="preview", condition=condition, since_us=start_us)
             wanted = EventFilter(
                 cameras=tuple(cameras or (() if condition.groups else condition.cameras)),
@@ -76,17 +76,3 @@ class PastMatcher:
                 cost=len(page.items) + _TRACK_COST * len(earlier),
                 since_us=max(span.start, last_us) if has_more else span.start,
             )
-
-
-def _active_times(
-    hours: ActiveHours, from_us: int, to_us: int, zone: tzinfo
-) -> Iterator[tuple[int, int]]:
-    """The parts of a time that lie within the hours, newest first."""
-    if hours == ALL_HOURS:
-        yield from_us, to_us
-        return
-    minutes = range((to_us - 1) // MINUTE_US * MINUTE_US, from_us - MINUTE_US, -MINUTE_US)
-    for is_active, group in groupby(minutes, lambda at_us: hours.include(at_us, zone)):
-        if is_active:
-            times = list(group)
-            yield max(from_us, times[-1]), min(to_us, times[0] + MINUTE_US)

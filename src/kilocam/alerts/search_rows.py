@@ -5,7 +5,7 @@ from typing import Literal
 
 from pydantic import TypeAdapter
 
-from kilocam.alerts.condition import CONDITION_VERSION, Condition
+from kilocam.alerts.condition import CONDITION_VERSION
 from kilocam.alerts.match import Watch
 from kilocam.alerts.released_searches import (
     ReleasedSearch,
@@ -14,7 +14,7 @@ from kilocam.alerts.released_searches import (
     to_released,
 )
 from kilocam.alerts.types import SavedSearch
-from kilocam.alerts.watch_cache import Json, known_fields
+from kilocam.alerts.watch_cache import Json, parse_condition
 from kilocam.events.errors import InvalidEventRequest
 
 Origin = Literal["local", "central", "rule"]
@@ -59,7 +59,7 @@ def parse_search(row: Json) -> SearchWatch:
     """Read a row of the query `saved`."""
     name = row["name"].removeprefix(_PREFIXES[row["origin"]])
     if stored := row["condition"]:
-        condition = Condition.model_validate(known_fields(stored, Condition.model_fields))
+        condition = parse_condition(stored)
     else:
         condition = from_released(_RELEASED.validate_python({**row, **row["released"]})).condition
     search = SavedSearch(

@@ -2,6 +2,7 @@
 
 import re
 
+from kilocam.alerts.condition import ANY_PLATE
 from kilocam.core.types.plates import looks_like_plate, near_keys, normalise_plate, plate_key
 from kilocam.events.search.plate_mentions import names_plates
 from kilocam.events.search.query_parser import (
@@ -12,7 +13,6 @@ from kilocam.events.search.vocabulary import COLOURS
 
 _COLOUR = rf"\b(?:gray|{'|'.join(sorted(COLOURS))})\b"
 _EITHER_COLOUR = rf"{_COLOUR}.* or .*{_COLOUR}"
-_ANY_PLATE = "*"
 
 
 def find_plate(query: SearchQuery) -> str:
@@ -28,7 +28,7 @@ def find_plate_keys(query: SearchQuery, condition: str) -> list[str]:
     if key := plate_key(find_plate(query)):
         return [key, *sorted(near_keys(key))]
     is_any = names_plates(condition) and not query.phrases and COLOURS.issuperset(query.words)
-    return [_ANY_PLATE] if is_any else []
+    return [ANY_PLATE] if is_any else []
 
 
 def search_words(query: SearchQuery, text: str) -> str:

@@ -15,12 +15,15 @@ from unnest($4::text[]::uuid[], $5::text[], $6::text[], $7::timestamptz[], $8::t
 ) h;
 
 -- name: events_between
--- The events of some cameras that overlap a time of each. Those longer than a day have their own index.
-select found.*
-from unnest($2::text[], $3::timestamptz[], $4::timestamptz[]) wanted (name, first, last), lateral (
+-- The events that overlap some times, each of one camera. Those longer than a day have their own index.
+select found.* from (
+  select name, min(first) as first, max(last) as last, range_agg(tstzrange(first, last, '[]')) as times
+  from unnest($2::text[], $3::timestamptz[], $4::timestamptz[]) each (name, first, last) group by name
+) wanted, lateral (
   select {{event_columns}} from event
   where tenant = $1 and camera = wanted.name and ends >= wanted.first
     and start between wanted.first - interval '24 hours' and wanted.last
+    and tstzrange(start, ends, '[]') && wanted.times
   union all
   select {{event_columns}} from event
   where tenant = $1 and camera = wanted.name and ends >= wanted.first

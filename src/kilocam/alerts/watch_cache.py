@@ -1,13 +1,14 @@
 """Keeps the stored conditions of each tenant in memory, and reads them again when one changes."""
 
 import json
+import logging
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
-from kilocam.alerts.condition import CONDITION_VERSION
+from kilocam.alerts.condition import CONDITION_VERSION, Condition
 from kilocam.alerts.match import Watch, Watches
-from kilocam.core import ConfigError
+from kilocam.core import ConfigError, KilocamError
 from kilocam.core.cache import Cache
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.units import find_timezone
@@ -19,6 +20,7 @@ _REPORT_S = 120
 _Watch = TypeVar("_Watch", bound=Watch)
 Json = Mapping[str, Any]
 """`Any`: stored JSON."""
+_log = logging.getLogger(__name__)
 
 
 def report_condition(tenant: str, name: str, problem: str) -> None:
@@ -26,6 +28,13 @@ def report_condition(tenant: str, name: str, problem: str) -> None:
     subject = f"checking the alert {name}"
     failure = LastingFailure(TASK_FAILING, "outputs", subject, tenant=tenant, after_s=0)
     failure.report(problem, valid_s=_REPORT_S)
+
+
+def report_failed_check(tenant: str, name: str, effect: str, error: Exception) -> None:
+    """The same for an error, which also goes to the log."""
+    _log.error("tenant %s: alert %r failed", tenant, name, exc_info=error)
+    cause = str(error) if isinstance(error, KilocamError) else "the log has the traceback"
+    report_condition(tenant, name, f"{effect}, as its check failed: {cause}")
 
 
 def known_fields(stored: Json, fields: Collection[str]) -> dict[str, Any]:
@@ -41,6 +50,11 @@ def known_fields(stored: Json, fields: Collection[str]) -> dict[str, Any]:
         raise ConfigError(f"this release does not know its {', '.join(unknown)}: upgrade Kilocam")
     find_timezone(stored.get("timezone", ""))
     return {name: value for name, value in stored.items() if name in fields}
+
+
+def parse_condition(stored: Json) -> Condition:
+    """Raises `ConfigError` or `ValueError` instead of giving a part of it."""
+    return Condition.model_validate(known_fields(stored, Condition.model_fields))
 
 
 @dataclass(frozen=True, slots=True)

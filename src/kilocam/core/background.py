@@ -1,8 +1,14 @@
 """Work that runs beside a block of code."""
 
 import asyncio
-from collections.abc import AsyncIterator, Collection, Coroutine
+import threading
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coroutine
+from concurrent.futures import Future
 from contextlib import asynccontextmanager, suppress
+from typing import TypeVar, TypeVarTuple
+
+_Args = TypeVarTuple("_Args")
+_T = TypeVar("_T")
 
 
 @asynccontextmanager
@@ -31,3 +37,33 @@ async def wait_for_event(event: asyncio.Event, timeout_s: float | None) -> bool:
             return await event.wait()
     except TimeoutError:
         return False
+
+
+def share_calls(read: Callable[[*_Args], Awaitable[_T]]) -> Callable[[*_Args], Awaitable[_T]]:
+    """`read`, run once for simultaneous calls with equal arguments."""
+    running: dict[tuple[*_Args], asyncio.Future[_T]] = {}
+
+    async def call(*args: *_Args) -> _T:
+        if args not in running:
+            running[args] = asyncio.ensure_future(read(*args))
+            running[args].add_done_callback(lambda _: running.pop(args))
+        return await asyncio.shield(running[args])
+
+    return call
+
+
+def start_in_thread(work: Callable[[], _T], name: str) -> "Future[_T]":
+    """Start a call. A hanging thread does not keep the process from ending."""
+    future: Future[_T] = Future()
+    future.set_running_or_notify_cancel()  # a waiter that gives up cannot cancel it
+    threading.Thread(target=_work, args=(future, work), name=name, daemon=True).start()
+    return future
+
+
+def _work(future: "Future[_T]", work: Callable[[], _T]) -> None:
+    try:
+        result = work()
+    except Exception as error:  # noqa: BLE001 - `Future.result` raises it
+        future.set_exception(error)
+    else:
+        future.set_result(result)

@@ -2,7 +2,7 @@
 
 Owns: notification rules, each user's inbox and reviewed events, web push, Apprise.
 Never does: tell a user more than the user may see in the page.
-Start reading at: `rules.py`, then `service.py`.
+Start reading at: `rules.py`, `stored_rules.py`, then `service.py`.
 """
 
 from kilocam.notifications.apprise_services import check_service_url

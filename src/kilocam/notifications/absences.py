@@ -4,22 +4,30 @@ It stores nothing. An absence is known by its start, so the inbox counts it once
 restart or with several API servers. The memory only saves reading the same events again.
 """
 
+import asyncio
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import tzinfo
 from itertools import count
 from weakref import WeakKeyDictionary
 
-from kilocam.alerts.absence.lookout import MAX_UNSEEN_US, Fit, Lookout
+from kilocam.alerts.absence.evidence import MAX_UNSEEN_US, AbsenceEvidence, Fit
 from kilocam.alerts.absence.quiet_times import Timetable
-from kilocam.alerts.watch_cache import report_condition
-from kilocam.core import KilocamError, Span, format_time
-from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US, find_timezone
+from kilocam.alerts.watch_cache import report_failed_check
+from kilocam.core import Span, format_time
+from kilocam.core.background import cancel_tasks
+from kilocam.core.retry import backoff
+from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
 from kilocam.fleet import Principal
+from kilocam.notifications.muted_cameras import load_muted_cameras
 from kilocam.notifications.rules import NotificationRule, Occurrence
 from kilocam.notifications.service import MAX_AGE_US, NotificationService
 from kilocam.notifications.stored_rules import RuleWatch
 
+CHECK_S = 2
+"""The pause between two looks at the clock."""
+_TURN_S = 0.2
 _DELAY_US = MAX_UNSEEN_US + 5 * SECOND_US
 """A camera that is not blind up to then has had its last moment before the deadline analysed."""
 _PATIENCE_US = MINUTE_US
@@ -35,7 +43,7 @@ class _Progress:
 
     from_us: int = 0
     """The last fit, or the last deadline that is done with."""
-    told_us: int = 0
+    notified_us: int = 0
     """The end of the last absence that was delivered."""
 
 
@@ -43,8 +51,9 @@ class _Progress:
 class _Timer:
     """When a rule needs to be looked at again."""
 
+    tenant_zone: tzinfo
     next_us: int = 0
-    timetable: Timetable | None = None
+    failures: int = 0
     progress: dict[_Cameras, _Progress] = field(default_factory=lambda: defaultdict(_Progress))
 
 
@@ -63,25 +72,32 @@ class AbsenceWatcher:
     """`cameras_of` gives the cameras at which an event could fit a rule of a user."""
 
     def __init__(
-        self, service: NotificationService, lookout: Lookout,
+        self, service: NotificationService, evidence: AbsenceEvidence,
         cameras_of: Callable[[Principal, NotificationRule], Awaitable[Sequence[str]]],
     ) -> None:  # fmt: skip
         self._service = service
-        self._lookout = lookout
+        self._evidence = evidence
         self._cameras_of = cameras_of
         self._timers = WeakKeyDictionary[RuleWatch, _Timer]()
 
     async def check(self, tenant: str) -> None:
-        """Notify of the absences that are due. A rule that fails holds up no other."""
-        for watch in (await self._service.rules(tenant)).all:
-            rule = watch.condition
-            if rule.absence and (user := self._service.users.principal(tenant, rule.user)):
-                timer = self._timers.setdefault(watch, _Timer())
-                try:
-                    await self._check_rule(user, rule, timer)
-                except KilocamError as error:
-                    timer.next_us = self._service.clock.wall_us()
-                    report_condition(tenant, rule.name, f"it is late, as its check failed: {error}")
+        """Notify of the absences that are due, or become due, until all checks have ended.
+
+        Rules take turns, to spare the database. A slow one goes on beside the next.
+        """
+        running: dict[RuleWatch, asyncio.Task[None]] = {}
+        try:
+            while True:
+                for watch in await self._due_rules(tenant):
+                    if watch not in running:
+                        running[watch] = asyncio.create_task(self._check_rule(tenant, watch))
+                        await asyncio.wait([running[watch]], timeout=_TURN_S)
+                if all(each.done() for each in running.values()):
+                    return
+                await asyncio.wait(running.values(), timeout=CHECK_S)
+                running = {watch: e for watch, e in running.items() if not e.done()}
+        finally:
+            await cancel_tasks(running.values())
 
     async def count_messages(
         self, user: Principal, rule: NotificationRule
@@ -95,25 +111,38 @@ class AbsenceWatcher:
         total = sum(each.end_us > since_us for quiet, _, _ in results for each in quiet)
         return total, since_us if since_us > week.start_us else None
 
-    async def _check_rule(self, user: Principal, rule: NotificationRule, timer: _Timer) -> None:
-        until_us = self._service.clock.wall_us() - _DELAY_US
-        timetable = self._timetable(user, rule)
-        if until_us < timer.next_us and timetable == timer.timetable:
+    async def _due_rules(self, tenant: str) -> list[RuleWatch]:
+        rules = [e for e in (await self._service.rules.load(tenant)).all if e.condition.absence]
+        zone, until_us = self._service.users.zone(tenant), self._until_us()
+        for watch in rules:
+            if watch not in self._timers or self._timers[watch].tenant_zone != zone:
+                self._timers[watch] = _Timer(zone)
+        return [each for each in rules if self._timers[each].next_us <= until_us]
+
+    def _until_us(self) -> int:
+        return self._service.clock.wall_us() - _DELAY_US
+
+    async def _check_rule(self, tenant: str, watch: RuleWatch) -> None:
+        rule, timer, until_us = watch.condition, self._timers[watch], self._until_us()
+        if (user := self._service.users.principal(tenant, rule.user)) is None:
             return
-        if timetable != timer.timetable:  # the tenant's time zone has changed
-            timer.timetable = timetable
-            timer.progress.clear()
-        times = [
-            await self._check_subject(each, timer.progress[each.cameras], until_us)
-            for each in await self._subjects(user, rule)
-        ]
-        timer.next_us = min(times, default=until_us + MINUTE_US)
+        try:
+            times = [
+                await self._check_subject(each, timer.progress[each.cameras], until_us)
+                for each in await self._subjects(user, rule)
+            ]
+        except Exception as error:  # noqa: BLE001 - the edge of a task
+            timer.failures += 1
+            timer.next_us = self._until_us() + round(backoff(timer.failures, 10, 60) * SECOND_US)
+            report_failed_check(tenant, rule.name, "it is late", error)
+        else:
+            timer.failures, timer.next_us = 0, min(times, default=until_us + MINUTE_US)
 
     async def _check_subject(self, subject: _Subject, progress: _Progress, until_us: int) -> int:
         """Return when the next absence can be due."""
         timetable, oldest_us = subject.timetable, until_us - MAX_AGE_US
         from_us = max(progress.from_us, subject.rule.active_from_us)
-        # A pause that is cut off here is too old to be told.
+        # A pause that is cut off here is too old for a message.
         searched = Span(start_us=max(from_us, oldest_us - timetable.pause_us), end_us=until_us)
         if searched.start_us >= until_us:  # the rule is paused
             return searched.start_us + 1
@@ -121,27 +150,28 @@ class AbsenceWatcher:
         if known != searched:
             quiet = [each for each in quiet if each.start_us > known.start_us]
         for each in quiet:
-            if each.end_us > max(progress.told_us, oldest_us):
-                if not await self._tell(subject, each):
+            if each.end_us > max(progress.notified_us, oldest_us):
+                if not await self._notify(subject, each):
                     return until_us
-                progress.told_us = each.end_us
+                progress.notified_us = each.end_us
         if timetable.pause_us:
             progress.from_us = max((e.end_us for e in busy if e.end_us < until_us), default=from_us)
         else:
             progress.from_us = until_us
         return timetable.next_due_us(busy, known)
 
-    async def _tell(self, subject: _Subject, quiet: Span) -> bool:
+    async def _notify(self, subject: _Subject, quiet: Span) -> bool:
         """Deliver an absence; return False to be asked again."""
         user, rule, cameras = subject.user, subject.rule, subject.cameras
-        blind = await self._lookout.blind_cameras(
+        blind = await self._evidence.blind_cameras(
             user.tenant, rule.plain_condition(), cameras, quiet.start_us, quiet.end_us + _DELAY_US
         )
         if blind and self._service.clock.wall_us() < quiet.end_us + _PATIENCE_US:
             return False
         if (await self._load_busy(subject, quiet, needs_all=False))[0]:  # it was analysed meanwhile
             return False
-        named = blind or cameras
+        muted = await load_muted_cameras(self._service.documents, user.tenant)
+        named = sorted(blind or cameras, key=muted.__contains__)  # the first must not drop it
         detail = {
             "absence": "blind" if blind else "nothing", "since": format_time(quiet.start_us),
             "other_cameras": str(len(named) - 1),
@@ -176,7 +206,7 @@ class AbsenceWatcher:
         tenant, condition = subject.user.tenant, subject.rule.plain_condition()
         to_us = period.end_us
         for pages in count(1):
-            page = await self._lookout.fits(
+            page = await self._evidence.fits(
                 tenant, condition, subject.cameras, period.start_us, to_us
             )
             busy += [
@@ -203,8 +233,5 @@ class AbsenceWatcher:
     async def _subjects(self, user: Principal, rule: NotificationRule) -> list[_Subject]:
         cameras = tuple(sorted(await self._cameras_of(user, rule)))
         parts = [(each,) for each in cameras] if rule.per_camera else [cameras]
-        return [_Subject(user, rule, self._timetable(user, rule), each) for each in parts if each]
-
-    def _timetable(self, user: Principal, rule: NotificationRule) -> Timetable:
-        zone = self._service.users.zone(user.tenant)
-        return Timetable(rule, find_timezone(rule.timezone) if rule.timezone else zone)
+        timetable = Timetable(rule, rule.zone_or(self._service.users.zone(user.tenant)))
+        return [_Subject(user, rule, timetable, each) for each in parts if each]

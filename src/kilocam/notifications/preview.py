@@ -7,7 +7,7 @@ from datetime import tzinfo
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import SavedSearch
-from kilocam.core.units import DAY_US, find_timezone
+from kilocam.core.units import DAY_US
 from kilocam.fleet import Principal
 from kilocam.notifications.inbox import MAX_GROUP_US
 from kilocam.notifications.rules import (
@@ -72,10 +72,9 @@ class RuleTrial:
         else:
             found, since_us = await self._try_condition(search.condition, span, 0)
             found = [replace(each, kind="search", search=search.name) for each in found]
-        zone = find_timezone(rule.timezone) if rule.timezone else self.zone
         since_us = max(since_us or 0, span.start)
         return (
-            [e for e in found if rule.wants_alert(e) and rule.hours.include(e.at_us, zone)],
+            [e for e in found if rule.wants_alert(e) and rule.is_in_hours(e.at_us, self.zone)],
             since_us if since_us > week.start else None,
         )
 

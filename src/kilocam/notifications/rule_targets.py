@@ -69,10 +69,7 @@ class RuleTargets:
         return None
 
     def _watches(self, rule: Condition, user: Principal, camera: str) -> bool:
-        named = camera in rule.cameras or any(
-            group in rule.groups for group in self.cameras.get(camera, ())
-        )
-        return user.sees(camera) and (named or not (rule.cameras or rule.groups))
+        return user.sees(camera) and rule.covers(camera, self.cameras.get(camera, ()))
 
 
 def find_zone_obstacle(

@@ -1,6 +1,6 @@
 """Notification rules: which occurrences a user wants to know of, and when."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Annotated, Literal, Self
 
@@ -10,10 +10,13 @@ from kilocam.alerts.condition import CONDITION_VERSION, Condition, check_conditi
 from kilocam.alerts.match import Match
 from kilocam.alerts.types import Alert
 from kilocam.core import now_us
+from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.problem_kinds import PROBLEM_KINDS
 from kilocam.core.types.api_model import ApiModel, Ids
+from kilocam.core.types.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.reported_events import FaultLabel
+from kilocam.core.types.reported_events import FAULT_LABELS, FaultLabel
+from kilocam.core.units import MINUTE_US
 from kilocam.events import Event
 from kilocam.fleet import DisplayName, Document, InvalidField, OptionalName
 
@@ -66,6 +69,17 @@ def alert_occurrence(alert: Alert) -> Occurrence:
         at_us=event.start_us if event.is_fault else event.end_us, detail=alert.detail,
         not_checked=alert.not_checked, checked_box=alert.checked_box,
     )  # fmt: skip
+
+
+def fault_occurrences(events: Sequence[Event]) -> list[Occurrence]:
+    """Faults for `health` rules. These know of offline cameras from Health."""
+    return [
+        Occurrence(kind=kind, camera=event.camera, at_us=event.start_us, event=event)
+        for event in events
+        if event.is_fault
+        for kind in FAULT_LABELS
+        if kind == event.label != "offline"
+    ]
 
 
 class RuleConditions(Condition):
@@ -157,6 +171,11 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
         """The id of its owner."""
         return self.owner.removeprefix("user/")
 
+    @property
+    def needs_picture_checks(self) -> bool:
+        """A pause ends them until its last minute, so that they run again when it is over."""
+        return bool(self.description) and self.active_from_us < now_us() + MINUTE_US
+
     def with_language(self, code: str) -> Self:
         """The rule with its messages in this language."""
         if code in ("en", "de"):
@@ -169,3 +188,18 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
         is_earlier = bool(self.rules or self.absence) and at_us < presence.since_us
         fits_mode = self.mode == "always" or (self.mode == presence.mode and not is_earlier)
         return fits_mode and at_us >= self.active_from_us
+
+
+def may_know(rule: Condition, event: Event, shown: Event | None) -> bool:
+    """A match must not tell a user a plate or a caption that is hidden in the user's view."""
+    if shown is None or not rule.accepts_plate(shown):
+        return False
+    if all(set(each.split(" or ")) & set(shown.colours) for each in rule.words):
+        return True
+    searched = ("description", *(ATTRIBUTES.keys() - UNSEARCHED_ATTRIBUTES))
+    return all(getattr(event, each) == getattr(shown, each) for each in searched)
+
+
+def delivery_failure(tenant: str, rule: NotificationRule) -> LastingFailure:
+    """Shows in Health that the messages of a rule do not arrive."""
+    return LastingFailure(TASK_FAILING, "outputs", f"alert {rule.name}", tenant=tenant)

@@ -10,7 +10,7 @@ from functools import partial
 from kilocam.accounts import UserDirectory
 from kilocam.core import KilocamError
 from kilocam.core.background import cancel_tasks
-from kilocam.core.failures import TASK_FAILING, LastingFailure
+from kilocam.core.failures import TASK_FAILING
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.retry import backoff
 from kilocam.core.types.plates import PLATE_LABELS
@@ -24,13 +24,13 @@ from kilocam.notifications.delivery.queue import DeliveryQueue
 from kilocam.notifications.delivery.receivers import Receiver, ReceiverLines
 from kilocam.notifications.inbox import Inbox, Notification
 from kilocam.notifications.message import NotificationMessage, compose_message
-from kilocam.notifications.rules import NotificationRule
+from kilocam.notifications.rules import NotificationRule, delivery_failure
 from kilocam.notifications.web_push import GONE, PushDevice, PushSender
 
 _MAX_ATTEMPTS = 12
 """They take about an hour."""
 _FAILURE_VALID_S = 3600.0
-"""A rule may have nothing more to send, or be removed."""
+"""A rule may have nothing more to send, or be removed through another server."""
 _log = logging.getLogger(__name__)
 
 
@@ -128,9 +128,13 @@ class NotificationSender:
             sent = await self._send(user, rule, due, devices, queue.note_progress)
         except Exception as error:  # noqa: BLE001 - the edge of a task
             sent = replace(queue.sending.get(due.id, due), problem=_describe_unexpected(error))
+        has_failed = sent.problem not in ("", GONE)
         if not due.kind.startswith(TASK_FAILING):  # or a dead receiver would report itself for ever
-            _report_to_health(user.tenant, rule, sent.problem)
-        again = sent.problem not in ("", GONE) and sent.attempts < _MAX_ATTEMPTS
+            if has_failed:
+                delivery_failure(user.tenant, rule).report(sent.problem, valid_s=_FAILURE_VALID_S)
+            else:
+                delivery_failure(user.tenant, rule).clear()
+        again = has_failed and sent.attempts < _MAX_ATTEMPTS
         waits_s = [backoff(sent.attempts, 10, 900), *map(self.push.wait_s, devices)]
         queue.settle(sent, max(waits_s) if again else None)
 
@@ -246,11 +250,3 @@ def _describe_unexpected(error: Exception) -> str:
         return str(error)
     _log.error("sending a notification failed", exc_info=error)
     return f"{type(error).__name__}; the log has the traceback"
-
-
-def _report_to_health(tenant: str, rule: NotificationRule, problem: str) -> None:
-    failure = LastingFailure(TASK_FAILING, "outputs", f"alert {rule.name}", tenant=tenant)
-    if problem in ("", GONE):
-        failure.clear()
-    else:
-        failure.report(problem, valid_s=_FAILURE_VALID_S)

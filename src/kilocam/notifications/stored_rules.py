@@ -1,9 +1,11 @@
-"""The notification rules of each tenant in memory, and the searches that check their pictures."""
+"""Stores notification rules, with the searches that belong to them, and keeps them in memory."""
 
 import asyncio
 from collections import defaultdict
+from contextlib import suppress
 from dataclasses import dataclass
 
+from kilocam.alerts.condition import Condition
 from kilocam.alerts.match import Watch, Watches
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import SavedSearch
@@ -11,8 +13,17 @@ from kilocam.alerts.watch_cache import Json, WatchCache, known_fields
 from kilocam.core.cache import Cache
 from kilocam.database import TenantDatabase
 from kilocam.database.named_queries import load_queries
-from kilocam.fleet import tenant_transaction
-from kilocam.notifications.rules import NotificationRule
+from kilocam.events import EventQueries, EventsNotFound
+from kilocam.fleet import (
+    Document,
+    DocumentStore,
+    InvalidFleetRequest,
+    Principal,
+    hash_secret,
+    tenant_transaction,
+)
+from kilocam.notifications.inbox import Inbox
+from kilocam.notifications.rules import NotificationRule, delivery_failure
 
 _SQL = load_queries("kilocam.notifications")
 
@@ -24,14 +35,32 @@ class RuleWatch(Watch):
     condition: NotificationRule
 
 
+class RuleCursor(Document):
+    """Up to where the rules of a tenant have been applied."""
+
+    KIND = "notification cursor"
+
+    id: str = "cursor"
+    events: str
+    alerts: int
+    checked: int = 0
+    """The last alert of the searches that check pictures for rules."""
+
+
 class StoredRules:
     """A rule with a description is matched through a saved search that no user sees."""
 
-    def __init__(self, database: TenantDatabase, searches: SavedSearchStore) -> None:
+    def __init__(
+        self, database: TenantDatabase, searches: SavedSearchStore, events: EventQueries
+    ) -> None:
         self._database = database
-        self._searches = searches.of_rules
+        self._documents = DocumentStore(database)
+        self._inbox = Inbox(database)
+        self._searches = searches
+        self._events = events
         self._cache = WatchCache(_SQL["rules_version"], _SQL["rules"], _parse_rule)
-        self._followed = Cache[str, Watches[RuleWatch]](10_000)
+        self._checked = Cache[str, list[RuleWatch]](10_000)
+        """By tenant: the rules that have such a search now."""
         self._locks = defaultdict[str, asyncio.Lock](asyncio.Lock)
 
     async def load(self, tenant: str) -> Watches[RuleWatch]:
@@ -39,14 +68,100 @@ class StoredRules:
         async with self._locks[tenant]:  # an older list must not undo the searches of a newer one
             async with tenant_transaction(self._database, tenant) as transaction:
                 rules = await self._cache.load(transaction, tenant)
-            if self._followed.get(tenant) is not rules:
-                await self._searches.replace_all(tenant, [
+            wanted = [each for each in rules.all if each.condition.needs_picture_checks]
+            if self._checked.get(tenant) != wanted:
+                await self._searches.of_rules.replace_all(tenant, [
                     SavedSearch(name=e.name, query="", condition=e.condition.plain_condition())
-                    for e in rules.all
-                    if e.condition.description
+                    for e in wanted
                 ])  # fmt: skip
-                self._followed.put(tenant, rules)
+                self._checked.put(tenant, wanted)
         return rules
+
+    async def add_alert_rule(
+        self, user: Principal, search: str, language: str, condition: Condition | None = None
+    ) -> str:
+        """Give a user a rule that belongs to a saved search, unless it exists; return its id.
+
+        With a `condition` that no search can have, the rule has it itself, under that name.
+        """
+        rule = NotificationRule(
+            id=_alert_rule_id(user.subject, search), owner=user.subject, name=search,
+            trigger="search", search=search,
+        ).with_language(language)  # fmt: skip
+        before = await self._documents.get_or(user.tenant, rule)
+        if condition is not None:
+            if before is not rule and any(getattr(before, n) != v for n, v in condition):
+                raise InvalidFleetRequest(
+                    f"you have an alert {search!r} already: take another name"
+                )
+            trigger = "health" if condition.problems else "event"
+            rule = before.replace(**dict(condition), trigger=trigger, search="")
+        elif before.search == search and owns_search(before):
+            rule = before
+        await self.put(user.tenant, rule)
+        return rule.id
+
+    async def remove_alert_rules(self, tenant: str, search: str) -> None:
+        """Remove the rules that `add_alert_rule` has made for a saved search."""
+        for each in (await self.load(tenant)).all:
+            if each.condition.search == search and owns_search(each.condition):
+                await self._drop(tenant, each.condition)
+
+    async def put(self, tenant: str, rule: NotificationRule) -> None:
+        """Store a rule; the first one of a tenant begins with the next event."""
+        rules = await self.load(tenant)
+        if not rules.all:
+            _, alerts = await self._searches.alerts(tenant, limit=1)
+            events = str(await self._events.latest_cursor(tenant))
+            await self._documents.put(tenant, RuleCursor(events=events, alerts=alerts))
+        await self._documents.put(tenant, rule)
+        await self.load(tenant)  # its picture checks begin or end now
+        if before := rules.by_name.get(rule.id):
+            await self._drop_own_search(tenant, before.condition, is_removed=False)
+
+    async def remove(self, tenant: str, rule: NotificationRule) -> None:
+        """End all work of a rule. Its search goes first, so that a crash leaves none unseen."""
+        await self._drop_own_search(tenant, rule, is_removed=True)
+        await self._drop(tenant, rule)
+        await self.load(tenant)
+
+    async def _drop(self, tenant: str, rule: NotificationRule) -> None:
+        await self._documents.remove(tenant, NotificationRule, rule.id)
+        await self._inbox.cancel(tenant, rule.id)
+        delivery_failure(tenant, rule).clear()
+
+    async def _drop_own_search(
+        self, tenant: str, rule: NotificationRule, *, is_removed: bool
+    ) -> None:
+        """Remove the search that was made together with a rule, unless a rule still needs it."""
+        if not owns_search(rule):
+            return
+        rules = [each.condition for each in (await self.load(tenant)).all]
+        users = {
+            each.id for each in rules if (each.trigger, each.search) == ("search", rule.search)
+        }
+        if not users - ({rule.id} if is_removed else set()):
+            with suppress(EventsNotFound):
+                await self._searches.delete(tenant, rule.search)
+
+    async def add_fault_rule(self, tenant: str, user: str, language: str) -> None:
+        """Give a new administrator a rule for all faults, unless the user has a rule for faults."""
+        owner = f"user/{user}"
+        rules = await self._documents.list(tenant, NotificationRule)
+        id_ = f"faults-{user}"
+        if not any(r.id == id_ or (r.owner, r.trigger) == (owner, "health") for r in rules):
+            rule = NotificationRule(id=id_, owner=owner, name="A camera fails", trigger="health")
+            with suppress(InvalidFleetRequest):  # the tenant has too many rules
+                await self.put(tenant, rule.with_language(language))
+
+
+def owns_search(rule: NotificationRule) -> bool:
+    """Whether `add_alert_rule` has made it for its search, so that the two end together."""
+    return rule.trigger == "search" and rule.id == _alert_rule_id(rule.owner, rule.search)
+
+
+def _alert_rule_id(owner: str, search: str) -> str:
+    return f"alert-{hash_secret(f'{owner}/{search}')[:24]}"
 
 
 def _parse_rule(stored: Json) -> RuleWatch:

@@ -12,6 +12,7 @@ from functools import partial
 from pathlib import Path
 
 from kilocam.core import CameraKey, Gap, GapCause, Span
+from kilocam.core.background import start_in_thread
 from kilocam.core.cache import Cache
 from kilocam.core.settings import StorageSettings
 from kilocam.object_store.bucket import Bucket
@@ -21,7 +22,6 @@ from kilocam.object_store.catalogue.reader import CatalogueReader
 from kilocam.object_store.errors import ObjectMissing, ObjectStoreError
 from kilocam.object_store.parts import read_ranges
 from kilocam.record import CameraEntries, FormatError, IndexEntry, SourceEntries
-from kilocam.record.disk_timeout import start_in_thread
 from kilocam.record.format import RecordKind, unpack_header
 from kilocam.record.index import FOOTER_LENGTH, IndexHead, unpack_entries
 

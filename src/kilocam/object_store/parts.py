@@ -12,9 +12,9 @@ from collections.abc import Sequence
 from concurrent.futures import wait
 from typing import TypeVar
 
+from kilocam.core.background import start_in_thread
 from kilocam.object_store.bucket import Bucket
 from kilocam.object_store.errors import ObjectMissing
-from kilocam.record.disk_timeout import start_in_thread
 
 T = TypeVar("T")
 PART_BYTES = 16 << 20

@@ -1,9 +1,10 @@
 """Runs disk calls that may hang in their own threads, so that callers can give up on them."""
 
-import threading
 from collections.abc import Callable
 from concurrent.futures import Future, wait
 from typing import Any, TypeVar
+
+from kilocam.core.background import start_in_thread
 
 T = TypeVar("T")
 
@@ -13,23 +14,6 @@ class DiskTimeout(OSError):
 
     def __init__(self) -> None:
         super().__init__("the disk hangs")
-
-
-def start_in_thread(work: Callable[[], T], name: str) -> "Future[T]":
-    """Start a call. A hanging thread does not keep the process from ending."""
-    future: Future[T] = Future()
-    future.set_running_or_notify_cancel()  # a waiter that gives up cannot cancel it
-    threading.Thread(target=_work, args=(future, work), name=name, daemon=True).start()
-    return future
-
-
-def _work(future: "Future[T]", work: Callable[[], T]) -> None:
-    try:
-        result = work()
-    except Exception as error:  # noqa: BLE001 - `Future.result` raises it
-        future.set_exception(error)
-    else:
-        future.set_result(result)
 
 
 class TimeoutExecutor:

@@ -21,9 +21,10 @@ from pathlib import Path
 from typing import TypeVar
 
 from kilocam.core import ConfigError
+from kilocam.core.background import start_in_thread
 from kilocam.core.types.sub_streams import ANALYSIS_KEEP_US
 from kilocam.record.disk_identity import DiskIdentities
-from kilocam.record.disk_timeout import TimeoutExecutor, start_in_thread
+from kilocam.record.disk_timeout import TimeoutExecutor
 from kilocam.record.errors import DiskMissing
 
 T = TypeVar("T")

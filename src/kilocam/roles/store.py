@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 
 from kilocam.core import ConfigError, RetryDelay, now_us
-from kilocam.core.background import wait_for_event
+from kilocam.core.background import start_in_thread, wait_for_event
 from kilocam.core.metrics import Metrics
 from kilocam.core.retry import backoff
 from kilocam.core.status_file import StatusFile
@@ -22,7 +22,6 @@ from kilocam.installation.assignment_file import read_assignment
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.object_store import StoreMachine, StoreService, Thinning
 from kilocam.record import BootTimeClock, RetentionPolicy
-from kilocam.record.disk_timeout import start_in_thread
 from kilocam.record.maintain.rewrite import rewrite_file
 from kilocam.retention.event_times import DatabaseEventTimes
 from kilocam.retention.rule_file import RetentionRuleFile

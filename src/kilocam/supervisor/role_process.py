@@ -19,13 +19,12 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
-import uvloop
-
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.background import cancel_tasks, in_background
 from kilocam.core.failures import task_failure
 from kilocam.core.imports import import_program
 from kilocam.core.metrics import Metrics, MetricsPage
+from kilocam.supervisor.event_loop import RoleLoop
 from kilocam.supervisor.exec_wrapper import die_with_parent
 from kilocam.supervisor.logging_setup import set_up_logging
 from kilocam.supervisor.status import own_failures
@@ -192,7 +191,7 @@ async def run_with_heartbeat(
 def run_role(child: RoleProcess, entry: Callable[[RoleProcess], Awaitable[None]]) -> int:
     """Run a role to its end; returns the exit status: 0 done, 1 failed, 2 wrong settings."""
     try:
-        with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
+        with asyncio.Runner(loop_factory=RoleLoop) as runner:
             runner.run(run_with_heartbeat(child, entry))
     except KilocamError as error:
         _log.error("%s", error)

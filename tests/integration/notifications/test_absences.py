@@ -1,5 +1,6 @@
 """Alerts for times in which nothing happens. The stored windows span eight minutes from `T0`."""
 
+import asyncio
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
@@ -12,13 +13,14 @@ from tests.fakes.whole_api import GATE, T0, YARD, S, ok
 from tests.integration.notifications.scenes import HALL, draw, film, track
 from tests.integration.notifications.test_service import put_rule
 
-from kilocam.alerts.absence.lookout import LocalLookout
+from kilocam.alerts.absence.evidence import LocalEvidence
 from kilocam.analysis import SkipReason
 from kilocam.api.operations.alerts.condition_targets import ConditionTargets
 from kilocam.core import format_time
 from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.events import BackfillRequestStore, CameraFaultStore, DisabledClassLog, WindowWriter
 from kilocam.notifications.absences import AbsenceWatcher
+from kilocam.notifications.muted_cameras import set_muted
 
 pytestmark = pytest.mark.asyncio
 _MINUTE = (T0 // (60 * S) + 1) * 60 * S
@@ -39,11 +41,11 @@ class Dock:
     def restart(self):
         stores = self.api.stores
         service = replace(self.api.application.notifications, clock=self.clock)
-        lookout = LocalLookout(
+        evidence = LocalEvidence(
             stores.database, service.past, BackfillRequestStore(stores.database, 1)
         )
         targets = ConditionTargets(service, stores.fleet.rules, stores.cameras, stores.regions)
-        self.watcher = AbsenceWatcher(service, lookout, targets.watched_cameras)
+        self.watcher = AbsenceWatcher(service, evidence, targets.watched_cameras)
 
     async def watch(self, name, absence, client=None, **rule):
         rule = {"classes": ["person"], "cameras": ["gate"], "timezone": "UTC", "quiet_s": 0, **rule}
@@ -131,6 +133,54 @@ async def test_cameras_count_together_or_each_alone(dock):
     for key in (GATE, YARD):
         await dock.skip(key=key)
     assert await dock.told(_DEADLINE_S + 25) == [("each", "nothing", "yard")]
+
+
+async def test_muted_camera_does_not_silence_the_others(dock):
+    await dock.watch("dock", BY, cameras=["gate", "yard"])
+    await set_muted(dock.api.stores.fleet.documents, "default", "gate", muted=True)
+    for key in (GATE, YARD):
+        await dock.skip(key=key)
+    assert await dock.told(_DEADLINE_S + 25) == [("dock", "nothing", "yard")]
+
+
+async def test_slow_rule_holds_up_no_other(dock, monkeypatch):
+    fits, answer = LocalEvidence.fits, asyncio.Event()
+
+    async def slow_for_cats(self, tenant, condition, *others):
+        if condition.classes == ("cat",):
+            await answer.wait()
+        return await fits(self, tenant, condition, *others)
+
+    monkeypatch.setattr(LocalEvidence, "fits", slow_for_cats)
+    for label in ("cat", "dog"):
+        await dock.watch(label, BY, classes=[label])
+    await dock.skip()
+    checking = asyncio.create_task(dock.told(_DEADLINE_S + 25))
+    async with asyncio.timeout(40):
+        while not ok(await dock.ann.get("/v1/notifications"))["items"]:
+            await asyncio.sleep(0.01)
+    answer.set()
+    assert [name for name, _, _ in await checking] == ["cat", "dog"]
+
+
+async def test_failing_rule_stops_no_other_and_is_tried_less_often(dock, monkeypatch):
+    fits, attempts = LocalEvidence.fits, []
+
+    async def fail_for_cats(self, tenant, condition, *others):
+        if condition.classes == ("cat",):
+            attempts.append(dock.clock.now)
+            raise ZeroDivisionError
+        return await fits(self, tenant, condition, *others)
+
+    monkeypatch.setattr(LocalEvidence, "fits", fail_for_cats)
+    for label in ("cat", "dog"):
+        await dock.watch(label, BY, classes=[label])
+    await dock.skip()
+    for after_s in range(25, 145, 4):
+        assert await dock.told(_DEADLINE_S + after_s) == [("dog", "nothing", "gate")]
+    assert 3 <= len(attempts) <= 6
+    monkeypatch.setattr(LocalEvidence, "fits", fits)
+    assert len(await dock.told(_DEADLINE_S + 210)) == 2
 
 
 async def test_plate_behind_a_mask_does_not_show_by_a_missing_message(dock):

@@ -1,6 +1,7 @@
 """Every field of a condition works in rules, saved searches and previews, and ends with them."""
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 from tests.fakes.push_receiver import push_receiver
@@ -21,8 +22,13 @@ from tests.integration.notifications.test_service import inbox, put_rule
 
 from kilocam.accounts import user_id
 from kilocam.alerts import matcher
+from kilocam.alerts.condition import Condition
 from kilocam.alerts.match import Check
-from kilocam.core.failures import current_failures
+from kilocam.core import format_time, now_us
+from kilocam.core.failures import TASK_FAILING, LastingFailure, current_failures
+from kilocam.core.units import HOUR_US
+from kilocam.notifications.rules import may_know
+from kilocam.notifications.stored_rules import _alert_rule_id
 
 __all__ = ["model"]
 pytestmark = pytest.mark.asyncio
@@ -116,6 +122,13 @@ async def test_rule_tells_no_plate_and_no_caption_behind_a_mask(api):
     assert [await preview(ben, **each) for each in rules.values()] == [0, 0, 1]
 
 
+async def test_colour_in_words_counts_although_the_caption_is_hidden(api):
+    event = await api.stores.events.event("default", await see(api, 1, colours=("red",)))
+    captioned = replace(event, description="a ladder")
+    assert may_know(Condition(words=("blue or red",)), captioned, event)
+    assert not may_know(Condition(words=("red", "ladder")), captioned, event)
+
+
 async def test_description_of_a_rule_is_checked_until_the_rule_or_its_user_goes(api, model):
     ann, ben = await api.user("Ann", role="operator"), await api.user("Ben", role="viewer")
     helmet, now = {"classes": ["person"], "description": "a helmet", "quiet_s": 0}, soon()
@@ -141,6 +154,43 @@ async def test_description_of_a_rule_is_checked_until_the_rule_or_its_user_goes(
     ok(await api.admin().delete(f"/v1/users/{user_id('Ann')}"))
     await api.application.notifications.check_events("default")
     assert await sql(api, "select from saved_search") == []
+
+
+async def test_paused_rule_checks_no_pictures_until_its_pause_ends(api, model, monkeypatch):
+    ann = await api.user("Ann", role="operator")
+    helmet, end_us = {"classes": ["person"], "description": "a helmet"}, now_us() + HOUR_US
+    ok(await put_rule(ann, "helmet", **helmet))
+    ok(await put_rule(ann, "helmet", **helmet, paused_until=format_time(end_us)))
+    await see(api, soon())
+    assert await inbox(api, ann) == await sql(api, "select from alert_check") == []
+    monkeypatch.setattr("kilocam.notifications.rules.now_us", lambda: end_us)
+    await api.application.notifications.check_events("default")
+    await see(api, soon() + 1)
+    await api.stores.searches.catch_up("default")
+    assert len(await sql(api, "select from alert_check")) == 1
+
+
+async def test_viewer_cannot_remove_a_search_by_a_rule_that_owns_it(api):
+    ann, ben = await api.user("Ann", role="admin"), await api.user("Ben", role="viewer")
+    ok(await save(ann, "dogs", classes=["dog"]))
+    id_ = _alert_rule_id(f"user/{user_id('Ben')}", "dogs")
+    owning = {"trigger": "search", "search": "dogs"}
+    assert (await put_rule(ben, id_, **owning)).status_code == 403
+    ok(await put_rule(ben, id_))
+    assert (await put_rule(ben, id_, **owning)).status_code == 403
+    ok(await put_rule(ann, id_, user=user_id("Ben"), **owning))
+    ok(await put_rule(ben, id_, quiet_s=5, **owning))
+
+
+async def test_removed_rule_leaves_health(api):
+    ann = await api.user("Ann", role="admin")
+    ok(await put_rule(ann, "dead"))
+    LastingFailure(TASK_FAILING, "outputs", "alert dead", tenant="default", after_s=0).report(
+        "no answer", valid_s=3600
+    )
+    assert failure_of("alert dead") == "no answer"
+    ok(await ann.delete("/v1/notification-rules/dead"))
+    assert failure_of("alert dead") == ""
 
 
 async def test_alert_in_words_loses_its_search_with_its_last_receiver(api, model):
@@ -237,7 +287,7 @@ async def test_changed_event_wakes_the_rules_and_a_repeated_step_adds_nothing(ap
     monkeypatch.setattr("kilocam.notifications.service._APPLY_S", 3600)
     ann, service = await api.user("Ann", role="viewer"), api.application.notifications
     ok(await put_rule(ann, "door", quiet_s=0))
-    rules = await service.rules("default")
+    rules = await service.rules.load("default")
     [cursor] = await sql(api, "select data::text from document where id = 'cursor'")
 
     async def has_notified():
@@ -251,4 +301,4 @@ async def test_changed_event_wakes_the_rules_and_a_repeated_step_adds_nothing(ap
     before = await inbox(api, ann, "event_id", "count")
     await sql(api, f"update document set data = '{cursor['data']}' where id = 'cursor'")  # a crash
     assert await inbox(api, ann, "event_id", "count") == before
-    assert await service.rules("default") is rules
+    assert await service.rules.load("default") is rules

@@ -10,6 +10,7 @@ from tests.fakes.whole_api import T0, YARD, S, ok
 from tests.integration.notifications.scenes import HALL, LINE, draw, film, track
 from tests.integration.notifications.test_service import inbox, put_rule
 
+from kilocam.alerts import simultaneous_objects
 from kilocam.analysis import TimedBox
 from kilocam.core import format_time
 from kilocam.events import WindowWriter
@@ -149,3 +150,16 @@ async def test_least_number_counts_those_that_fit_at_once(api):
     assert await names(api, ann) == ["three"]
     await film(api, *(track("person", 200, [x] * 7) for x in (0.3, 0.4, 0.6)))
     assert await names(api, ann) == ["hall", "long", "three", "three"]
+
+
+async def test_preview_reads_only_the_neighbours_of_its_matches(api, monkeypatch):
+    ann = await api.user("Ann", role="admin")
+    read, convert = [], simultaneous_objects.event_from_row
+    monkeypatch.setattr(
+        simultaneous_objects, "event_from_row", lambda row: read.append(row) or convert(row)
+    )
+    dogs = (track("dog", first, [0.2, 0.3]) for first in (0, 200))
+    await film(api, *dogs, *(track("person", first, [0.6, 0.7]) for first in (0, 100)))
+    rule = {"name": "walk", "classes": ["dog"], "with_classes": ["person"], "quiet_s": 0}
+    assert ok(await ann.post("/v1/notification-previews", json={"rule": rule}))["messages"] == 1
+    assert len(read) == 3

@@ -49,7 +49,7 @@ class Servers:
         for _ in range(count):
             service = self.api.application.notifications
             problems = ProblemNotifier(
-                stores.database, stores.users, service.stored_rules, service.sender.wake
+                stores.database, stores.users, service.rules, service.sender.wake
             )
             problems.read_report = self.read_report
             self.servers.append(replace(service, clock=self.clock, problems=problems))

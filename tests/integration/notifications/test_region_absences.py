@@ -10,9 +10,9 @@ from tests.fakes.whole_api import ok
 from tests.integration.notifications.scenes import film, track
 from tests.integration.notifications.test_absences import BY, Dock
 
-from kilocam.alerts.absence.lookout import LocalLookout
+from kilocam.alerts.absence.evidence import LocalEvidence
 from kilocam.api.operations.alerts.condition_targets import ConditionTargets
-from kilocam.api.regions.absence_lookout import RegionLookout
+from kilocam.api.regions.absence_evidence import RegionEvidence
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.events import BackfillRequestStore, SiteEvent, SiteEventStore
 from kilocam.notifications.absences import AbsenceWatcher
@@ -26,12 +26,12 @@ class CentralDock(Dock):
     def restart(self):
         stores = self.api.stores
         service = replace(self.api.application.notifications, clock=self.clock)
-        local = LocalLookout(
+        local = LocalEvidence(
             stores.database, service.past, BackfillRequestStore(stores.database, 1)
         )
-        lookout = RegionLookout(local, stores.events, stores.cameras, stores.regions)
+        evidence = RegionEvidence(local, stores.events, stores.cameras, stores.regions)
         targets = ConditionTargets(service, stores.fleet.rules, stores.cameras, stores.regions)
-        self.watcher = AbsenceWatcher(service, lookout, targets.watched_cameras)
+        self.watcher = AbsenceWatcher(service, evidence, targets.watched_cameras)
 
 
 @pytest_asyncio.fixture

@@ -1,10 +1,10 @@
 """A message has the language of its rule."""
 
 from datetime import UTC
-from types import SimpleNamespace
 
 import pytest
 
+from kilocam.notifications import Notification
 from kilocam.notifications.message import compose_message
 
 
@@ -13,8 +13,9 @@ from kilocam.notifications.message import compose_message
     [("de", "Hund · nicht geprüft"), ("es", "Perro · sin comprobar"), ("xx", "Dog · not checked")],
 )
 def test_class_and_mark_are_translated(language, begins):
-    notification = SimpleNamespace(
+    notification = Notification(
         id=1,
+        rule="r",
         kind="search",
         label="dog",
         camera="gate",

@@ -2,11 +2,13 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime, time, timedelta, tzinfo
+from datetime import tzinfo
 
+from kilocam.alerts.active_times import active_parts, daily_periods
 from kilocam.alerts.condition import Condition
 from kilocam.core import Span
 from kilocam.core.spans import merge_spans
+from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.units import DAY_US, SECOND_US
 
 
@@ -28,14 +30,11 @@ class Timetable:
         absence, hours = self.condition.absence, self.condition.hours
         if absence and absence.by:
             # The days are those of the deadline, also if the period begins on the evening before.
-            days = [(day - (absence.by <= absence.since)) % 7 for day in hours.days]
-            periods = _daily(absence.since, absence.by, days, self.zone, searched)
+            days = tuple((day - (absence.by <= absence.since)) % 7 for day in hours.days)
+            daily = ActiveHours(start=absence.since, end=absence.by, days=days)
+            periods = daily_periods(daily, searched, self.zone)
             return [each for each in periods if searched.start_us < each.end_us <= searched.end_us]
-        parts = (
-            (max(each.start_us, searched.start_us), min(each.end_us, searched.end_us))
-            for each in merge_spans(_daily(hours.start, hours.end, hours.days, self.zone, searched))
-        )
-        return [Span(start_us=start, end_us=end) for start, end in parts if start < end]
+        return active_parts(hours, searched, self.zone)
 
     def quiet_times(self, busy: Iterable[Span], searched: Span) -> list[Span]:
         """The absences that are complete in `searched`; each ends when its alert is due.
@@ -57,21 +56,6 @@ class Timetable:
         limit_us = searched.end_us + (self.pause_us or DAY_US)
         coming = self.quiet_times(busy, replace(searched, end_us=limit_us))
         return min((e.end_us for e in coming if e.end_us > searched.end_us), default=limit_us)
-
-
-def _daily(start: str, end: str, days: Sequence[int], zone: tzinfo, around: Span) -> Iterator[Span]:
-    first, last = (
-        datetime.fromtimestamp(each // SECOND_US, zone).date()
-        for each in (around.start_us, around.end_us)
-    )
-    for number in range(-1, (last - first).days + 1):
-        day = first + timedelta(days=number)
-        start_us, end_us = (
-            round(datetime.combine(on, time.fromisoformat(clock), zone).timestamp()) * SECOND_US
-            for on, clock in ((day, start), (day + timedelta(days=end <= start), end))
-        )
-        if day.weekday() in days and start_us < end_us:  # summer time can skip a short period
-            yield Span(start_us=start_us, end_us=end_us)
 
 
 def _pauses(period: Span, busy: Sequence[Span]) -> Iterator[Span]:

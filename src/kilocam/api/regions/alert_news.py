@@ -15,8 +15,7 @@ from kilocam.core import now_us
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import ChangeCursor, Event
 from kilocam.notifications import NotificationService, Occurrence
-from kilocam.notifications.rules import match_occurrence
-from kilocam.notifications.service import fault_occurrences, may_know
+from kilocam.notifications.rules import fault_occurrences, match_occurrence, may_know
 
 BATCH = 500
 
@@ -75,7 +74,7 @@ class NewsReader:
     async def _match(
         self, caller: Caller, watches: Watches[Watch], events: Sequence[Event]
     ) -> list[SharedMatch]:
-        matcher = self._service.matcher
+        matcher = self._service.searches.matcher
         matches = await matcher.match(caller.tenant, watches, events, from_us=now_us() - DAY_US)
         found = {(e.event.id, e.event.plate_match): e.event for e in matches}
         visible = await self._cameras.redact_events(caller, [*found.values()])

@@ -106,7 +106,7 @@ def make_plan(
     for rule in rules:
         if rule.trigger != "event" or not (condition := view.resolve(rule)):
             continue
-        if rule.absence:  # `absence_lookout.py` asks for it
+        if rule.absence:  # `absence_evidence.py` asks for it
             if not vocabulary.has(condition):
                 plan.unchecked[RULE_PREFIX + rule.id] = rule.name
         elif _is_matched_on_request(plan, condition):

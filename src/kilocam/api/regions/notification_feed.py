@@ -118,7 +118,7 @@ class RegionFollower:
 
     async def _deliver(self, site: LinkedSite, news: News) -> None:
         service, tenant = self._service, site.tenant
-        rules = (await service.rules(tenant)).by_name
+        rules = (await service.rules.load(tenant)).by_name
         matches = [
             (rules[id_].condition, each.occurrence)
             for each in news.matches

@@ -12,7 +12,7 @@ from kilocam.alerts.condition import CONDITION_VERSION, Condition
 from kilocam.alerts.match import Watch, Watches
 from kilocam.alerts.saved_searches import MAX_SAVED_SEARCHES
 from kilocam.alerts.types import SavedSearch
-from kilocam.alerts.watch_cache import known_fields, report_condition
+from kilocam.alerts.watch_cache import parse_condition, report_condition
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.problems import Problem
@@ -76,11 +76,6 @@ class _Received:
     refused: Sequence[str] = ()
 
 
-def parse_condition(sent: Json) -> Condition:
-    """At a region; raises `ConfigError` or `ValueError` instead of applying a part of it."""
-    return Condition.model_validate(known_fields(sent, Condition.model_fields))
-
-
 class RegionConditions:
     """Conditions only read events, so `edge.allow = "view"` is enough for them."""
 
@@ -100,18 +95,18 @@ class RegionConditions:
         self._received: dict[str, _Received] = {}
         self._storing = asyncio.Lock()
 
-    def view(self, site: LinkedSite) -> RegionView:
+    def _view(self, site: LinkedSite) -> RegionView:
         """The present groups and time zone for a region's cameras."""
         users = self._service.users
-        details = users.cameras(site.tenant)
-        groups = {id_: details[id_].groups if id_ in details else () for id_ in site.cameras}
+        groups = {id_: users.groups(site.tenant, id_) for id_ in site.cameras}
         return RegionView(groups, str(users.zone(site.tenant)))
 
     async def plan(self, caller: Caller, site: LinkedSite) -> RegionPlan:
         """What a region should check now; raises `Problem` if it is silent."""
-        key, view = (site.tenant, site.name), self.view(site)
+        key, view = (site.tenant, site.name), self._view(site)
         vocabulary = self._vocabularies.get(key) or await self._ask_vocabulary(caller, site)
-        rules = [each.condition for each in (await self._service.rules(site.tenant)).all]
+        stored = (each.condition for each in (await self._service.rules.load(site.tenant)).all)
+        rules = [each for each in stored if not each.description or each.needs_picture_checks]
         searches = await self._service.searches.list_searches(site.tenant)
         sources = vocabulary, view, rules, searches
         if (known := self._plans.get(key)) is None or known[0] != sources:

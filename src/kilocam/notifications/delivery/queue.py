@@ -2,9 +2,9 @@
 
 import asyncio
 import time
-from contextlib import suppress
 from dataclasses import fields
 
+from kilocam.core.background import wait_for_event
 from kilocam.database import TenantDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet import tenant_transaction
@@ -77,9 +77,7 @@ class DeliveryQueue:
 
     async def wait(self) -> None:
         """Return when there may be something to store or to claim."""
-        with suppress(TimeoutError):
-            async with asyncio.timeout(_POLL_S):
-                await self.news.wait()
+        await wait_for_event(self.news, _POLL_S)
 
     def _save(self, sent: Notification, wait_s: float | None) -> None:
         result = {"id": sent.id, "reached": list(sent.reached), "problem": sent.problem}

@@ -1,17 +1,14 @@
-"""Gives each receiver a line of its own, and lets the messages of one event share their reads."""
+"""Gives each receiver a line of its own."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
-from typing import TypeVar, TypeVarTuple
 from weakref import WeakValueDictionary
 
 from kilocam.notifications.message import NotificationMessage
 
 _MAX_WAIT_S = 30.0
 """For a turn. This limits the length of a line; the message then waits in the database."""
-_Args = TypeVarTuple("_Args")
-_T = TypeVar("_T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,16 +41,3 @@ class ReceiverLines:
             return await receiver.send(message)
         finally:
             line.release()
-
-
-def share_calls(read: Callable[[*_Args], Awaitable[_T]]) -> Callable[[*_Args], Awaitable[_T]]:
-    """`read`, run once for simultaneous calls with equal arguments."""
-    running: dict[tuple[*_Args], asyncio.Future[_T]] = {}
-
-    async def call(*args: *_Args) -> _T:
-        if args not in running:
-            running[args] = asyncio.ensure_future(read(*args))
-            running[args].add_done_callback(lambda _: running.pop(args))
-        return await asyncio.shield(running[args])
-
-    return call

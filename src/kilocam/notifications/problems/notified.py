@@ -82,9 +82,9 @@ class NotifiedProblems:
                     finding=replace(each, detail="", cameras=None), at_us=each.since_us or 0,
                     returns=before.returns + 1 if before else 0,
                 )  # fmt: skip
-        await self.tell(rule, begun, soon)
+        await self.notify(rule, begun, soon)
 
-    async def tell(
+    async def notify(
         self,
         rule: NotificationRule,
         news: dict[str, NotifiedProblem],
@@ -111,7 +111,7 @@ class NotifiedProblems:
         found, is_over, at_us = notified.finding, notified.is_over, notified.at_us
         event = "" if is_over else found.event
         await self._transaction.execute(
-            _SQL["tell"], self._tenant, rule.id, notification_kind(found.kind, is_over=is_over),
+            _SQL["notify"], self._tenant, rule.id, notification_kind(found.kind, is_over=is_over),
             notification_kind(found.kind, is_over=not is_over), rule.per_camera, found.camera,
             count, at_us, at_us - rule.quiet_s * SECOND_US if rule.quiet_s else None,
             rule.owner, rule.name, found.kind if event else found.subject, event,

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from kilocam.accounts import UserDirectory
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.types.reported_status import OFFLINE_AFTER_US
-from kilocam.core.units import MINUTE_US, SECOND_US, find_timezone
+from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.database import TenantDatabase
 from kilocam.fleet import DocumentStore, FleetUnavailable, Principal, tenant_transaction
 from kilocam.notifications.problems.findings import HealthFinding, HealthReport
@@ -26,7 +26,7 @@ _MAX_GONE_US = 30 * MINUTE_US
 
 
 @dataclass(slots=True)
-class _Watch:
+class _TenantState:
     """What this server has seen of a tenant. Another one that takes over only waits anew."""
 
     since_us: int = 0
@@ -52,24 +52,24 @@ class ProblemNotifier:
         self._documents = DocumentStore(database)
         self._users = users
         self._on_news = on_news
-        self._watches = defaultdict[str, _Watch](_Watch)
+        self._states = defaultdict[str, _TenantState](_TenantState)
         self.read_report: Callable[[str], Awaitable[HealthReport]]
 
     async def check(
         self, tenant: str, now_us: int, is_checker: Callable[[str], Awaitable[bool]]
     ) -> None:
         """Tell what has begun and ended; call it every few seconds on each API server."""
-        watch = self._watches[tenant]
-        watch.since_us = watch.since_us or now_us
-        first_us, last_us = watch.outage_us
+        state = self._states[tenant]
+        state.since_us = state.since_us or now_us
+        first_us, last_us = state.outage_us
         is_recent = now_us - last_us <= _PATIENCE_US
         try:
             rules = await self._health_rules(tenant)
         except FleetUnavailable:
-            watch.outage_us = first_us if is_recent else now_us, now_us
+            state.outage_us = first_us if is_recent else now_us, now_us
             raise
         if not await is_checker(tenant):
-            watch.gone_us = {}
+            state.gone_us = {}
             return
         findings = [*(await self.read_report(tenant)).findings] if rules else []
         if is_recent and last_us - first_us >= _PATIENCE_US:  # only now can it be stored
@@ -83,12 +83,12 @@ class ProblemNotifier:
                 user = self._users.principal(tenant, rule.user)
                 if not user or not self._is_active(tenant, rule, presence, now_us):
                     continue
-                await self._tell_starts(notified, rule, report.shown_to(user), user, now_us)
+                await self._notify_starts(notified, rule, report.shown_to(user), user, now_us)
                 for key, each in notified.by_rule[rule.id].items():
                     if not each.is_over and not report.may_last(each.finding):
-                        gone_us[rule.id, key] = watch.gone_us.get((rule.id, key), now_us)
-                await self._tell_ends(notified, rule, gone_us, user, now_us)
-        watch.gone_us = gone_us
+                        gone_us[rule.id, key] = state.gone_us.get((rule.id, key), now_us)
+                await self._notify_ends(notified, rule, gone_us, user, now_us)
+        state.gone_us = gone_us
         if notified.has_news:
             self._on_news(tenant)
 
@@ -117,11 +117,11 @@ class ProblemNotifier:
                     await notified.begin(rule, self._wanted(rule, user, active))
         self._on_news(tenant)
 
-    async def _tell_starts(
+    async def _notify_starts(
         self, notified: NotifiedProblems, rule: NotificationRule, shown: Sequence[HealthFinding],
         user: Principal, now_us: int,
     ) -> None:  # fmt: skip
-        watched_us = self._watches[user.tenant].since_us
+        watched_us = self._states[user.tenant].since_us
         lasting, soon = list[HealthFinding](), list[HealthFinding]()
         for each in self._wanted(rule, user, shown):
             if each.is_problem and not notified.is_open(rule, each):
@@ -129,7 +129,7 @@ class ProblemNotifier:
                 (lasting if has_lasted else soon).append(replace(each, since_us=now_us))
         await notified.begin(rule, lasting, soon)
 
-    async def _tell_ends(
+    async def _notify_ends(
         self, notified: NotifiedProblems, rule: NotificationRule,
         gone_us: dict[tuple[str, str], int], user: Principal, now_us: int,
     ) -> None:  # fmt: skip
@@ -143,7 +143,7 @@ class ProblemNotifier:
             await notified.remember(rule, ended)
             shown = HealthReport([each.finding for each in ended.values()]).shown_to(user)
             keys = {key_of(each) for each in self._wanted(rule, user, shown)}
-            await notified.tell(rule, {key: e for key, e in ended.items() if key in keys}, soon)
+            await notified.notify(rule, {key: e for key, e in ended.items() if key in keys}, soon)
 
     async def _health_rules(self, tenant: str) -> list[NotificationRule]:
         rules = (each.condition for each in (await self._rules.load(tenant)).all)
@@ -152,8 +152,7 @@ class ProblemNotifier:
     def _is_active(
         self, tenant: str, rule: NotificationRule, presence: Presence, at_us: int
     ) -> bool:
-        zone = find_timezone(rule.timezone) if rule.timezone else self._users.zone(tenant)
-        return rule.is_active(at_us, presence) and rule.hours.include(at_us, zone)
+        return rule.is_active(at_us, presence) and rule.is_in_hours(at_us, self._users.zone(tenant))
 
     def _wanted(
         self, rule: NotificationRule, user: Principal, findings: Sequence[HealthFinding]
@@ -161,19 +160,12 @@ class ProblemNotifier:
         """A rule for some cameras gets a problem without one only if it names its kind."""
         faults = {*rule.faults, *(each for each in rule.classes if each in FAULT_LABELS)}
         kinds = {*rule.problems, *(kind for e in faults for kind in KINDS_OF_FAULTS.get(e, (e,)))}
-        cameras = self._users.cameras(user.tenant)
-
-        def is_at_its_place(each: HealthFinding) -> bool:
-            groups = cameras[each.camera].groups if each.camera in cameras else ()
-            is_named = each.camera in rule.cameras or any(g in groups for g in rule.groups)
-            is_named = is_named or (not each.camera and each.kind in rule.problems)
-            return is_named or not (rule.cameras or rule.groups)
-
         return [
             each
             for each in findings
             if (not kinds or each.kind in kinds) and (not each.camera or user.sees(each.camera))
-            if is_at_its_place(each)
+            if rule.covers(each.camera, self._users.groups(user.tenant, each.camera))
+            or (not each.camera and each.kind in rule.problems)
         ]
 
 

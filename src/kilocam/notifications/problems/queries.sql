@@ -23,7 +23,7 @@ delete from notified where tenant = $1 and is_fault and (
   rule <> all($2::text[]) or (problem->'is_over')::boolean and (problem->'at_us')::bigint < $3
 );
 
--- name: tell
+-- name: notify
 -- Count problems in a recent notification of their kind, or else add one. A notification of the
 -- opposite kind ends a group, so that the last message of a problem is always true.
 with joined as (

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 
+from kilocam.core.background import start_in_thread
 from kilocam.core.cache import Cache
 from kilocam.object_store.bucket import Bucket
 from kilocam.object_store.catalogue.format import (
@@ -13,7 +14,6 @@ from kilocam.object_store.catalogue.format import (
     unpack_head,
 )
 from kilocam.object_store.errors import CatalogueError, ObjectMissing, ObjectStoreError
-from kilocam.record.disk_timeout import start_in_thread
 
 _CACHE_BYTES = 96 << 20
 _PARALLEL = 16

@@ -12,11 +12,11 @@ from pathlib import Path
 from blake3 import blake3
 
 from kilocam.core import now_us
+from kilocam.core.background import start_in_thread
 from kilocam.core.files import write_atomic
 from kilocam.object_store.bucket import Bucket
 from kilocam.object_store.catalogue.format import ROOTS, Root, pack_root, unpack_root
 from kilocam.object_store.errors import CatalogueError, ObjectMissing, ObjectStoreError
-from kilocam.record.disk_timeout import start_in_thread
 
 MAX_AGE_S = 5.0
 """A reader waits for newer roots than this. Local files stay for longer after their copy."""

@@ -2,8 +2,9 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 
-from kilocam.alerts.absence.lookout import LocalLookout
+from kilocam.alerts.absence.evidence import LocalEvidence
 from kilocam.alerts.past import PastMatcher
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
@@ -12,10 +13,11 @@ from kilocam.api.operations.alerts.inbox import InboxOperations
 from kilocam.api.operations.alerts.notification_rules import NotificationRuleOperations
 from kilocam.api.operations.alerts.rule_actions import RuleActions
 from kilocam.api.problems import ProblemTranslator
-from kilocam.api.regions.absence_lookout import RegionLookout
+from kilocam.api.regions.absence_evidence import RegionEvidence
 from kilocam.api.regions.notification_feed import RegionFollower
 from kilocam.api.regions.notified_events import NotifiedEvents
 from kilocam.api.regions.sent_conditions import RegionConditions
+from kilocam.core.background import share_calls
 from kilocam.core.types.geometry import Box
 from kilocam.database.exclusive_work import ExclusiveLock
 from kilocam.events import (
@@ -37,8 +39,8 @@ from kilocam.notifications import (
     NotificationService,
     PushSender,
 )
+from kilocam.notifications.absences import CHECK_S
 from kilocam.notifications.apprise_services import ServiceSender
-from kilocam.notifications.delivery.receivers import share_calls
 from kilocam.notifications.problems.notifier import ProblemNotifier
 from kilocam.notifications.stored_rules import StoredRules
 from kilocam.roles.api.camera_health import CameraHealthMonitor
@@ -71,7 +73,9 @@ def build_notifying(
         event=share_calls(notified.event),
     )  # fmt: skip
     notifications = _notification_service(installation, stores, networks, notified, actions)
-    stores.users.on_administrator = notifications.add_fault_rule
+    stores.users.on_administrator = partial(
+        notifications.rules.add_fault_rule, language=notifications.language
+    )
     faults = CameraFaultStore(stores.database)
     conditions = RegionConditions(notifications, stores.cameras, stores.regions)
     follower = RegionFollower(notifications, faults, stores.cameras, stores.regions, conditions)
@@ -81,13 +85,13 @@ def build_notifying(
         region_faults=follower.faults,
     )  # fmt: skip
     backfills = BackfillRequestStore(stores.database, installation.limits.shares.divide(1).backfill)
-    local = LocalLookout(stores.database, notifications.past, backfills)
-    lookout = RegionLookout(local, stores.events, stores.cameras, stores.regions)
+    local = LocalEvidence(stores.database, notifications.past, backfills)
+    evidence = RegionEvidence(local, stores.events, stores.cameras, stores.regions)
     rules = NotificationRuleOperations(
         notifications, stores.fleet.rules, stores.cameras, stores.regions, actions=actions,
-        conditions=conditions, lookout=lookout,
+        conditions=conditions, evidence=evidence,
     )  # fmt: skip
-    notifications.further_steps["looking for absences"] = rules.absences.check, 2
+    notifications.further_steps["looking for absences"] = rules.absences.check, CHECK_S
     operations: Sequence[OperationGroup] = (rules, InboxOperations(notifications.sender, notified))
     return Notifying(notifications, follower, conditions, health, operations)
 
@@ -119,10 +123,10 @@ def _notification_service(
     )  # fmt: skip
     lock = ExclusiveLock(installation.database_url, installation.database_secrets, "health checks")
     hits = RuleHitStore(stores.database, load_camera_rules)
-    rules = StoredRules(stores.database, stores.searches)
+    rules = StoredRules(stores.database, stores.searches, stores.events)
     return NotificationService(
         documents=documents, users=stores.users, events=stores.events, searches=stores.searches,
-        feed=stores.feed, stored_rules=rules,
+        feed=stores.feed, rules=rules,
         past=PastMatcher(stores.searches.matcher, stores.events, hits),
         problems=ProblemNotifier(stores.database, stores.users, rules, sender.wake),
         inbox=inbox, sender=sender, visible=visible, shows_picture=shows_picture,

@@ -194,7 +194,7 @@ async def event_operations(
             stores.searches,
             cameras,
             asking.read_alert,
-            remove_rules=notifications.remove_alert_rules,
+            remove_rules=notifications.rules.remove_alert_rules,
             regions=stores.regions,
             targets=ConditionTargets(notifications, fleet.rules, cameras, stores.regions),
             conditions=conditions,

@@ -15,7 +15,7 @@ from contextlib import suppress
 from functools import partial
 
 from kilocam.core import CameraKey, KilocamError, RetryDelay, now_us
-from kilocam.core.background import in_background
+from kilocam.core.background import in_background, start_in_thread
 from kilocam.core.child_process import start_process
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.metrics import ReadLabelled
@@ -26,7 +26,6 @@ from kilocam.installation.assignment_file import AssignedCamera
 from kilocam.installation.installation import Installation
 from kilocam.record import LogWriter, StorageUsage
 from kilocam.record.disk_identity import hidden_footage_problem
-from kilocam.record.disk_timeout import start_in_thread
 from kilocam.retention.report_builder import StorageReporter, ThinningStatus, read_thinning_status
 from kilocam.retention.rule_file import MachineRules, RetentionRuleFile
 from kilocam.retention.storage_reports import StorageReport

@@ -62,6 +62,7 @@ class AlertPlanOperations:
     ) -> None:  # fmt: skip
         self._service = service
         self._searches = service.searches
+        self._rules = service.rules
         self._zones = AllZones(camera_rules, regions)
         self._conditions = conditions
         self._vision = regions.share("has_vision_model", Nothing, bool, self._has_vision)
@@ -98,12 +99,12 @@ class AlertPlanOperations:
         if condition.absence or condition.problems:
             if user is None:
                 raise InvalidEventRequest(note)
-            id_ = await self._service.add_alert_rule(user, given.name, language, condition)
+            id_ = await self._rules.add_alert_rule(user, given.name, language, condition)
             return CreatedAlert(**dict(saved_out(replace(search, created_us=now_us()))), rule=id_)
         note = f"{search.note} {note}".strip()
         search, is_new = await self._searches.add(tenant, search)
         try:
-            rule = await self._service.add_alert_rule(user, search.name, language) if user else None
+            rule = await self._rules.add_alert_rule(user, search.name, language) if user else None
         except InvalidFleetRequest:  # the tenant has too many rules
             if is_new:
                 await self._searches.delete(tenant, search.name)

@@ -33,11 +33,10 @@ class ConditionTargets:
     async def load(self, caller: Caller, conditions: Sequence[Condition] = ()) -> RuleTargets:
         """What exists; drawn rules are only read if one of the conditions names any."""
         cameras, zones = await self._zones.load(caller)
-        details = self._service.users.cameras(caller.tenant)
         searches = await self._service.searches.list_searches(caller.tenant)
         has_drawn = any(each.rules for each in (*conditions, *(e.condition for e in searches)))
         return RuleTargets(
-            cameras={id_: details[id_].groups if id_ in details else () for id_ in cameras},
+            cameras={id_: self._service.users.groups(caller.tenant, id_) for id_ in cameras},
             zones=zones, searches={each.name: each for each in searches},
             drawn_rules=await self._zones.drawn_rules(caller) if has_drawn else (),
         )  # fmt: skip

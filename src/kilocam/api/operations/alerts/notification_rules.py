@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 
 from pydantic import AfterValidator, Field
 
-from kilocam.alerts.absence.lookout import Lookout
+from kilocam.alerts.absence.evidence import AbsenceEvidence
 from kilocam.alerts.condition import Condition
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
@@ -35,6 +35,7 @@ from kilocam.notifications import (
 from kilocam.notifications.absences import AbsenceWatcher
 from kilocam.notifications.rule_targets import Obstacle, RuleTargets
 from kilocam.notifications.rules import PresetTurn, RuleLanguage
+from kilocam.notifications.stored_rules import owns_search
 
 
 def _check_language(code: str) -> str:
@@ -161,14 +162,14 @@ class NotificationRuleOperations:
         *,
         actions: RuleActions,
         conditions: RegionConditions,
-        lookout: Lookout,
+        evidence: AbsenceEvidence,
     ) -> None:
         self._conditions = conditions
         self._actions = actions
         self._previews = RulePreviews(service, cameras, regions)
         self._cameras = cameras
         self._targets = ConditionTargets(service, camera_rules, cameras, regions)
-        self.absences = AbsenceWatcher(service, lookout, self._targets.watched_cameras)
+        self.absences = AbsenceWatcher(service, evidence, self._targets.watched_cameras)
         self._service = service
         self._documents = service.documents
 
@@ -268,6 +269,8 @@ class NotificationRuleOperations:
             owner=user.subject,
             active_from_us=given.paused_until or min(before.active_from_us, now_us()),
         )
+        if owns_search(rule) and (before is new or not owns_search(before)):
+            caller.need(Role.OPERATOR, "a rule with this id, which owns its saved search,")
         # A rule whose zone was removed can still be paused or renamed.
         if before is new or _place(before) != _place(rule):
             check_places(caller, rule, targets, self._owner(caller, rule))
@@ -278,7 +281,7 @@ class NotificationRuleOperations:
                 services=[self._service.sender.seal_service(caller.tenant, url) for url in urls],
             )
         rule = await self._actions.change(user, rule, given, is_new_user=rule.owner != before.owner)
-        await self._service.put_rule(caller.tenant, rule)
+        await self._service.rules.put(caller.tenant, rule)
         fired = await self._service.inbox.last_fired(caller.tenant, [rule.id])
         plans = await self._conditions.plans(caller)
         return self._out(caller, rule, targets, fired.get(rule.id), plans)
@@ -306,7 +309,7 @@ class NotificationRuleOperations:
     async def remove(self, caller: Caller, given: OneNotificationRule) -> RuleConditions:
         """Remove a rule and its work; the inbox stays. The result is for the audit log."""
         rule = await self._get(caller, given.id)
-        await self._service.remove_rule(caller.tenant, rule)
+        await self._service.rules.remove(caller.tenant, rule)
         return RuleConditions(name=rule.name)
 
     async def send_test(self, caller: Caller, given: OneNotificationRule) -> DeliveryOut:

@@ -43,7 +43,7 @@ class FitPage:
     """Events that began before it may be missing; ask again up to this time."""
 
 
-class Lookout(Protocol):
+class AbsenceEvidence(Protocol):
     """Reads some cameras of a tenant, wherever their events are. Hours do not restrict."""
 
     async def fits(
@@ -60,8 +60,8 @@ class Lookout(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class LocalLookout:
-    """The `Lookout` for the events of this Kilocam."""
+class LocalEvidence:
+    """The `AbsenceEvidence` for the events of this Kilocam."""
 
     database: TenantDatabase
     past: PastMatcher
@@ -70,7 +70,7 @@ class LocalLookout:
     async def fits(
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> FitPage:
-        """See `Lookout`."""
+        """See `AbsenceEvidence`."""
         condition = condition.model_copy(update={"absence": None, "hours": ALL_HOURS})
         matches: list[Match] = []
         since_us, cost = from_us, 0
@@ -86,7 +86,7 @@ class LocalLookout:
     async def blind_cameras(
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> list[str]:
-        """See `Lookout`."""
+        """See `AbsenceEvidence`."""
         blind: set[str] = set()
         for camera in cameras:  # one query for each: a day of a camera has 43,000 windows
             async with event_transaction(self.database, tenant) as transaction:

@@ -1,5 +1,6 @@
 """The check for `min_count` and `with_classes`: what else the camera sees at the same time."""
 
+import asyncio
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
@@ -20,38 +21,38 @@ _STILL_US = 35 * SECOND_US
 """A still object is reported every 30 s, so it may be there for so long after its event's end."""
 
 
-async def _keep_in_company(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
+async def _keep_with_neighbours(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
     neighbours = await _load_neighbours(scope, matches)
     counted = {each.event.camera for each in matches if each.condition.zones}
     starts = {e.id: e.start_us for camera in counted for e in neighbours[camera]}
     visits = await load_zone_visits(scope.transaction, scope.tenant, starts)
     kept = []
     for match in matches:
-        times = _times_in_company(match, neighbours[match.event.camera], visits)
+        times = _fitting_times(match, neighbours[match.event.camera], visits)
         # The moment nearest to the match; a hit keeps its own.
         moments = [min(max(match.at_us, each.start_us), each.end_us - 1) for each in times]
         at_us = min(moments, key=lambda each: abs(each - match.at_us), default=None)
         if at_us is not None and (at_us == match.at_us or not match.condition.rules):
             kept.append(replace(match, at_us=at_us, times=times))
+        await asyncio.sleep(0)  # a busy camera gives each match thousands of neighbours
     return kept
 
 
 async def _load_neighbours(scope: MatchScope, matches: Sequence[Match]) -> dict[str, list[Event]]:
-    ranges: dict[str, tuple[int, int]] = {}
-    for event in (each.event for each in matches):
-        from_us, to_us = ranges.get(event.camera, (event.end_us, 0))
-        start_us = max(event.start_us, scope.from_us) - _STILL_US
-        ranges[event.camera] = min(from_us, start_us), max(to_us, event.end_us)
+    times = {
+        (e.camera, min(max(e.start_us, scope.from_us), e.end_us) - _STILL_US, e.end_us)
+        for e in (each.event for each in matches)
+    }
     neighbours = defaultdict(list)
     for row in await scope.transaction.fetch(
-        _SQL["events_between"], scope.tenant, list(ranges), *zip(*ranges.values(), strict=True)
+        _SQL["events_between"], scope.tenant, *zip(*times, strict=True)
     ):
         neighbours[row["camera"]].append(event_from_row(row))
     return neighbours
 
 
-def _times_in_company(match: Match, neighbours: Sequence[Event], visits: ZoneVisits) -> list[Span]:
-    """The times, each of `min_seconds` at least, in which its object had the wanted company."""
+def _fitting_times(match: Match, neighbours: Sequence[Event], visits: ZoneVisits) -> list[Span]:
+    """The times, each of `min_seconds` at least, in which its object had the wanted neighbours."""
     condition, own = match.condition, match.event
     others = [
         each
@@ -102,4 +103,6 @@ def _overlaps(spans: Iterable[Span], count: int) -> list[Span]:
     return merge_spans(found)
 
 
-COMPANY = Check(lambda each: each.min_count > 1 or each.with_classes, _keep_in_company)
+SIMULTANEOUS_OBJECTS = Check(
+    lambda each: each.min_count > 1 or each.with_classes, _keep_with_neighbours
+)

@@ -5,21 +5,21 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import TypeVar
 
-from kilocam.alerts.absence.lookout import FitPage, Lookout
+from kilocam.alerts.absence.evidence import AbsenceEvidence, FitPage
 from kilocam.alerts.condition import Condition
+from kilocam.alerts.watch_cache import parse_condition
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller
 from kilocam.api.problems import Problem
 from kilocam.api.regions.condition_plans import Json, any_list, condition_json
 from kilocam.api.regions.notification_feed import server_caller
-from kilocam.api.regions.sent_conditions import parse_condition
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import RegionCall, Regions
 from kilocam.core import ConfigError
 from kilocam.core.cache import Cache
 from kilocam.core.units import SECOND_US
 from kilocam.events import EventQueries, EventsNotFound
-from kilocam.notifications.service import may_know
+from kilocam.notifications.rules import may_know
 
 _SILENT_US = 10 * SECOND_US
 """After a failure. So no absence rests on a missing answer, and one wait serves for all rules."""
@@ -39,11 +39,11 @@ class _Blind:
     cameras: Sequence[str]
 
 
-class RegionLookout:
-    """The `Lookout` for all cameras. Only a site knows what it has analysed, and when."""
+class RegionEvidence:
+    """The `AbsenceEvidence` for all cameras. Only a site knows what it has analysed, and when."""
 
     def __init__(
-        self, local: Lookout, events: EventQueries, cameras: CameraLookup, regions: Regions
+        self, local: AbsenceEvidence, events: EventQueries, cameras: CameraLookup, regions: Regions
     ) -> None:
         self._local = local
         self._events = events
@@ -58,7 +58,7 @@ class RegionLookout:
     async def fits(
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> FitPage:
-        """See `Lookout`."""
+        """See `AbsenceEvidence`."""
         regions = await self._regions.concerned(server_caller(tenant), cameras)
         question = _question(condition, cameras, from_us, to_us)
         asked = [self._ask(self._fits, each, question) for each in regions]
@@ -76,7 +76,7 @@ class RegionLookout:
     async def blind_cameras(
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> list[str]:
-        """See `Lookout`."""
+        """See `AbsenceEvidence`."""
         sites = [e for e in await self._regions.links.sites(tenant) if e.cameras & {*cameras}]
 
         async def ask(site: LinkedSite) -> frozenset[str]:
