@@ -61,8 +61,11 @@ class RegionEvidence:
         """See `AbsenceEvidence`."""
         regions = await self._regions.concerned(server_caller(tenant), cameras)
         question = _question(condition, cameras, from_us, to_us)
-        asked = [self._ask(self._fits, each, question) for each in regions]
-        answers = await asyncio.gather(*asked)
+
+        async def ask(site: LinkedSite) -> FitPage | None:
+            return await self._ask(self._fits, site, question)
+
+        answers = await asyncio.gather(*map(ask, regions))
         pages = [
             replace(page, fits=[each for each in page.fits if each.event.camera in site.cameras])
             for site, page in zip(regions, answers, strict=True)
