@@ -8,7 +8,7 @@ from pydantic import AfterValidator, Field
 from kilocam.alerts.checker import EventJudge
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.types import SavedSearch
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.api.operations.alerts.saved_searches import (
     ReadAlert,
     SavedOut,
@@ -53,7 +53,7 @@ class CreatedAlert(SavedOut):
     ]
 
 
-class AlertPlanOperations:
+class AlertPlanOperations(OperationSet):
     """The operation `create_alert`."""
 
     def __init__(
@@ -69,14 +69,10 @@ class AlertPlanOperations:
         self._read_alert = read_alert
         self._judge = judge
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name="create_alert", summary="Confirm an alert that ask has proposed, and be notified.",
-            method="POST", path="/v1/alerts", needs=Role.OPERATOR, status=201, tool=True,
-            writes=True, takes=CreateAlert, gives=CreatedAlert, call=self.create,
-        ))  # fmt: skip
-
+    @operation(
+        name="create_alert", summary="Confirm an alert that ask has proposed, and be notified.",
+        method="POST", path="/v1/alerts", needs=Role.OPERATOR, status=201, tool=True, writes=True,
+    )  # fmt: skip
     async def create(self, caller: Caller, given: CreateAlert) -> CreatedAlert:
         """Save the search, then its rule; a repeated call adds what is missing."""
         tenant, user_id = caller.tenant, given.user or caller.principal.user

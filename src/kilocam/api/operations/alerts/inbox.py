@@ -7,7 +7,14 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
+from kilocam.api.catalogue import (
+    Caller,
+    Nothing,
+    OperationSet,
+    Reach,
+    RegionalAnswer,
+    operation,
+)
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.accounts.account import Secret
 from kilocam.api.operations.events.events import Limit, split_names
@@ -109,7 +116,7 @@ class ReviewedOut(ApiModel):
     events: list[str]
 
 
-class InboxOperations:
+class InboxOperations(OperationSet):
     """The operations; each concerns only the caller's own data."""
 
     def __init__(self, sender: NotificationSender, events: NotifiedEvents | None = None) -> None:
@@ -117,40 +124,10 @@ class InboxOperations:
         self._sender = sender
         self._inbox = sender.inbox
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="list_notifications", summary="List your notifications.",
-            method="GET", path="/v1/notifications", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=ListNotifications, gives=NotificationList, call=self.list,
-        ))  # fmt: skip
-        add(Operation(
-            name="acknowledge_notifications", summary="Mark notifications as seen.",
-            method="POST", path="/v1/notifications/acknowledge", needs=Role.VIEWER, status=204,
-            takes=Acknowledge, gives=Nothing, call=self.acknowledge, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_push_key", summary="Get the key for web push.",
-            method="GET", path="/v1/push", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=Nothing, gives=PushKeyOut, call=self.push_key,
-        ))  # fmt: skip
-        add(Operation(
-            name="add_push_device", summary="Get your notifications on a device by web push.",
-            method="POST", path="/v1/push", needs=Role.VIEWER, reach=Reach.PERMITTED, status=204,
-            takes=AddPushDevice, gives=Nothing, call=self.add_device,
-        ))  # fmt: skip
-        add(Operation(
-            name="mark_reviewed", summary="Mark events as reviewed, for yourself.",
-            method="POST", path="/v1/reviewed", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=MarkReviewed, gives=Nothing, call=self.mark_reviewed, status=204,
-        ))  # fmt: skip
-        add(Operation(
-            name="list_reviewed", summary="Find out which of some events you have reviewed.",
-            method="GET", path="/v1/reviewed", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=ListReviewed, gives=ReviewedOut, call=self.reviewed,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_notifications", summary="List your notifications.",
+        method="GET", path="/v1/notifications", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def list(self, caller: Caller, given: ListNotifications) -> NotificationList:
         """A page of notifications."""
         before = int(given.cursor) if given.cursor else None
@@ -171,15 +148,28 @@ class InboxOperations:
             items=items, next_cursor=str(items[-1].id) if len(found) > len(items) else None
         )
 
+    @operation(
+        name="acknowledge_notifications", summary="Mark notifications as seen.",
+        method="POST", path="/v1/notifications/acknowledge", needs=Role.VIEWER,
+        reach=Reach.PERMITTED, status=204,
+    )  # fmt: skip
     async def acknowledge(self, caller: Caller, given: Acknowledge) -> Nothing:
         """Mark notifications."""
         await self._inbox.acknowledge(caller.tenant, caller.actor, given.ids)
         return Nothing()
 
+    @operation(
+        name="get_push_key", summary="Get the key for web push.",
+        method="GET", path="/v1/push", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def push_key(self, _caller: Caller, _given: Nothing) -> PushKeyOut:
         """The public key."""
         return PushKeyOut(key=self._sender.push.public_key)
 
+    @operation(
+        name="add_push_device", summary="Get your notifications on a device by web push.",
+        method="POST", path="/v1/push", needs=Role.VIEWER, reach=Reach.PERMITTED, status=204,
+    )  # fmt: skip
     async def add_device(self, caller: Caller, given: AddPushDevice) -> Nothing:
         """Store a subscription; it belongs to the last user who sent it."""
         user = caller.principal
@@ -194,6 +184,10 @@ class InboxOperations:
         await self._sender.documents.put(caller.tenant, device)
         return Nothing()
 
+    @operation(
+        name="mark_reviewed", summary="Mark events as reviewed, for yourself.",
+        method="POST", path="/v1/reviewed", needs=Role.VIEWER, reach=Reach.PERMITTED, status=204,
+    )  # fmt: skip
     async def mark_reviewed(self, caller: Caller, given: MarkReviewed) -> Nothing:
         """Set or remove marks."""
         events = [str(each) for each in given.events]
@@ -202,6 +196,10 @@ class InboxOperations:
         )
         return Nothing()
 
+    @operation(
+        name="list_reviewed", summary="Find out which of some events you have reviewed.",
+        method="GET", path="/v1/reviewed", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def reviewed(self, caller: Caller, given: ListReviewed) -> ReviewedOut:
         """The marked events."""
         events = split_names(given.events)

@@ -4,7 +4,13 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import (
+    Caller,
+    Nothing,
+    OperationSet,
+    Reach,
+    operation,
+)
 from kilocam.api.operations.cameras.cameras import OneCamera
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Fleet, Role
@@ -18,30 +24,16 @@ class MutedCameraList(ApiModel):
     next_cursor: None = None
 
 
-class MutedCameraOperations:
+class MutedCameraOperations(OperationSet):
     """The operations. Like the mode, a change needs an operator of the whole tenant."""
 
     def __init__(self, fleet: Fleet) -> None:
         self._fleet = fleet
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="list_muted_cameras", summary="List the cameras whose notifications are off.",
-            method="GET", path="/v1/muted-cameras", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=Nothing, gives=MutedCameraList, call=self.list_all,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="mute_camera", summary="Switch a camera's notifications off, for all users.",
-            method="PUT", path="/v1/muted-cameras/{id}", needs=Role.OPERATOR, status=204,
-            takes=OneCamera, gives=Nothing, call=self.mute,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="unmute_camera", summary="Switch a camera's notifications on again.",
-            method="DELETE", path="/v1/muted-cameras/{id}", needs=Role.OPERATOR, status=204,
-            takes=OneCamera, gives=Nothing, call=self.unmute,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_muted_cameras", summary="List the cameras whose notifications are off.",
+        method="GET", path="/v1/muted-cameras", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def list_all(self, caller: Caller, _given: Nothing) -> MutedCameraList:
         """Those that exist, and that the caller sees."""
         muted = await load_muted_cameras(self._fleet.documents, caller.tenant)
@@ -50,10 +42,18 @@ class MutedCameraOperations:
             items=[e.id for e in cameras if e.id in muted and caller.principal.sees(e.id)]
         )
 
+    @operation(
+        name="mute_camera", summary="Switch a camera's notifications off, for all users.",
+        method="PUT", path="/v1/muted-cameras/{id}", needs=Role.OPERATOR, status=204,
+    )  # fmt: skip
     async def mute(self, caller: Caller, given: OneCamera) -> Nothing:
         """Switch notifications off."""
         return await self._switch(caller.tenant, given.id, muted=True)
 
+    @operation(
+        name="unmute_camera", summary="Switch a camera's notifications on again.",
+        method="DELETE", path="/v1/muted-cameras/{id}", needs=Role.OPERATOR, status=204,
+    )  # fmt: skip
     async def unmute(self, caller: Caller, given: OneCamera) -> Nothing:
         """Switch notifications on."""
         return await self._switch(caller.tenant, given.id, muted=False)

@@ -10,7 +10,14 @@ from pydantic import AfterValidator, Field
 from kilocam.alerts.absence.evidence import AbsenceEvidence
 from kilocam.alerts.condition import Condition
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
+from kilocam.api.catalogue import (
+    Caller,
+    Nothing,
+    OperationSet,
+    Reach,
+    RegionalAnswer,
+    operation,
+)
 from kilocam.api.operations.alerts.condition_targets import ConditionTargets, check_places
 from kilocam.api.operations.alerts.rule_actions import ActionChanges, RuleActions
 from kilocam.api.operations.cameras.layouts import ChosenId
@@ -150,7 +157,7 @@ class DeliveryOut(ApiModel):
     problem: str
 
 
-class NotificationRuleOperations:
+class NotificationRuleOperations(OperationSet):
     """The operations on notification rules."""
 
     def __init__(
@@ -173,46 +180,10 @@ class NotificationRuleOperations:
         self._service = service
         self._documents = service.documents
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add, one = catalogue.add, "/v1/notification-rules/{id}"
-        add(Operation(
-            name="list_notification_rules", summary="List notification rules, and get the mode.",
-            method="GET", path="/v1/notification-rules", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=Nothing, gives=NotificationRuleList, call=self.list,
-        ))  # fmt: skip
-        add(Operation(
-            name="put_notification_rule", summary="Save or pause a notification rule.",
-            method="PUT", path=one, needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=PutNotificationRule, gives=NotificationRuleOut, call=self.put,
-        ))  # fmt: skip
-        add(Operation(
-            name="remove_notification_rule", summary="Remove a notification rule.",
-            method="DELETE", path=one, needs=Role.VIEWER, reach=Reach.PERMITTED, status=204,
-            takes=OneNotificationRule, gives=RuleConditions, call=self.remove,
-        ))  # fmt: skip
-        add(Operation(
-            name="send_test_notification", summary="Test the receivers and actions of a rule.",
-            method="POST", path=f"{one}/test", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=OneNotificationRule, gives=DeliveryOut, call=self.send_test,
-        ))  # fmt: skip
-        add(Operation(
-            name="preview_notification_rule", summary="Count a rule's messages for the last week.",
-            method="POST", path="/v1/notification-previews", needs=Role.VIEWER, repeats=True,
-            takes=PreviewNotificationRule, gives=RulePreviewOut, call=self.preview,
-            reach=Reach.PERMITTED,
-        ))  # fmt: skip
-        add(Operation(
-            name="list_zones", summary="List the zones that notification rules can name.",
-            method="GET", path="/v1/zones", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=Nothing, gives=ZoneList, call=self.zones,
-        ))  # fmt: skip
-        add(Operation(
-            name="set_mode", summary="Switch between home and away.",
-            method="PUT", path="/v1/mode", needs=Role.OPERATOR,
-            takes=PresenceMode, gives=PresenceMode, call=self.set_mode,
-        ))  # fmt: skip
-
+    @operation(
+        name="list_notification_rules", summary="List notification rules, and get the mode.",
+        method="GET", path="/v1/notification-rules", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def list(self, caller: Caller, _given: Nothing) -> NotificationRuleList:
         """The rules that the caller may change."""
         rules = await self._documents.list(caller.tenant, NotificationRule)
@@ -226,31 +197,10 @@ class NotificationRuleOperations:
             mode=(await self._documents.get_or(caller.tenant, Presence())).mode,
         )
 
-    async def zones(self, caller: Caller, _given: Nothing) -> ZoneList:
-        """The zones of the caller's cameras."""
-        targets = await self._targets.load(caller)
-        naming: defaultdict[CameraZone, list[NotificationRule]] = defaultdict(list)
-        for rule in await self._documents.list(caller.tenant, NotificationRule):
-            if rule.zones and rule.trigger != "health":
-                for zone in targets.zones_of(rule, self._owner(caller, rule)):
-                    if zone.name in rule.zones:
-                        naming[zone].append(rule)
-        items = []
-        for zone in targets.zones:
-            if caller.principal.sees(zone.camera):
-                names = sorted(rule.name for rule in naming[zone] if _may_change(caller, rule))
-                others = len(naming[zone]) - len(names)
-                items.append(
-                    ZoneOut(
-                        camera=zone.camera,
-                        name=zone.name,
-                        title=zone.title or zone.name,
-                        rules=names,
-                        other_rules=others,
-                    )
-                )
-        return ZoneList(items=items)
-
+    @operation(
+        name="put_notification_rule", summary="Save or pause a notification rule.",
+        method="PUT", path="/v1/notification-rules/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def put(self, caller: Caller, given: PutNotificationRule) -> NotificationRuleOut:
         """Add or replace a rule."""
         conditions = {name: getattr(given, name) for name in RuleConditions.model_fields}
@@ -286,6 +236,38 @@ class NotificationRuleOperations:
         plans = await self._conditions.plans(caller)
         return self._out(caller, rule, targets, fired.get(rule.id), plans)
 
+    @operation(
+        name="remove_notification_rule", summary="Remove a notification rule.",
+        method="DELETE", path="/v1/notification-rules/{id}", needs=Role.VIEWER,
+        reach=Reach.PERMITTED, status=204,
+    )  # fmt: skip
+    async def remove(self, caller: Caller, given: OneNotificationRule) -> RuleConditions:
+        """Remove a rule and its work; the inbox stays. The result is for the audit log."""
+        rule = await self._get(caller, given.id)
+        await self._service.rules.remove(caller.tenant, rule)
+        return RuleConditions(name=rule.name)
+
+    @operation(
+        name="send_test_notification", summary="Test the receivers and actions of a rule.",
+        method="POST", path="/v1/notification-rules/{id}/test", needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )  # fmt: skip
+    async def send_test(self, caller: Caller, given: OneNotificationRule) -> DeliveryOut:
+        """Send a message now, once."""
+        rule = await self._get(caller, given.id)
+        test = Notification(
+            id=0, rule=rule.id, rule_name=rule.name, kind="test", camera="", label="", event="",
+            at_us=now_us(),
+        )  # fmt: skip
+        user = self._service.receiver(caller.tenant, rule.user)
+        sent = await self._service.sender.send(user, rule, test)
+        return DeliveryOut(reached=len(sent.reached), problem=sent.problem)
+
+    @operation(
+        name="preview_notification_rule", summary="Count a rule's messages for the last week.",
+        method="POST", path="/v1/notification-previews", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        repeats=True,
+    )  # fmt: skip
     async def preview(self, caller: Caller, given: PreviewNotificationRule) -> RulePreviewOut:
         """Apply a rule to stored events, as the caller sees them."""
         rule = NotificationRule(owner=caller.actor, **dict(given.rule))
@@ -306,23 +288,39 @@ class NotificationRuleOperations:
             count, since_us = await self._previews.count(caller, rule, named, drawn_us)
         return RulePreviewOut(messages=count, since=format_time(since_us) if since_us else None)
 
-    async def remove(self, caller: Caller, given: OneNotificationRule) -> RuleConditions:
-        """Remove a rule and its work; the inbox stays. The result is for the audit log."""
-        rule = await self._get(caller, given.id)
-        await self._service.rules.remove(caller.tenant, rule)
-        return RuleConditions(name=rule.name)
+    @operation(
+        name="list_zones", summary="List the zones that notification rules can name.",
+        method="GET", path="/v1/zones", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
+    async def zones(self, caller: Caller, _given: Nothing) -> ZoneList:
+        """The zones of the caller's cameras."""
+        targets = await self._targets.load(caller)
+        naming: defaultdict[CameraZone, list[NotificationRule]] = defaultdict(list)
+        for rule in await self._documents.list(caller.tenant, NotificationRule):
+            if rule.zones and rule.trigger != "health":
+                for zone in targets.zones_of(rule, self._owner(caller, rule)):
+                    if zone.name in rule.zones:
+                        naming[zone].append(rule)
+        items = []
+        for zone in targets.zones:
+            if caller.principal.sees(zone.camera):
+                names = sorted(rule.name for rule in naming[zone] if _may_change(caller, rule))
+                others = len(naming[zone]) - len(names)
+                items.append(
+                    ZoneOut(
+                        camera=zone.camera,
+                        name=zone.name,
+                        title=zone.title or zone.name,
+                        rules=names,
+                        other_rules=others,
+                    )
+                )
+        return ZoneList(items=items)
 
-    async def send_test(self, caller: Caller, given: OneNotificationRule) -> DeliveryOut:
-        """Send a message now, once."""
-        rule = await self._get(caller, given.id)
-        test = Notification(
-            id=0, rule=rule.id, rule_name=rule.name, kind="test", camera="", label="", event="",
-            at_us=now_us(),
-        )  # fmt: skip
-        user = self._service.receiver(caller.tenant, rule.user)
-        sent = await self._service.sender.send(user, rule, test)
-        return DeliveryOut(reached=len(sent.reached), problem=sent.problem)
-
+    @operation(
+        name="set_mode", summary="Switch between home and away.",
+        method="PUT", path="/v1/mode", needs=Role.OPERATOR,
+    )  # fmt: skip
     async def set_mode(self, caller: Caller, given: PresenceMode) -> PresenceMode:
         """Set the mode for all users of the tenant."""
         if (await self._documents.get_or(caller.tenant, Presence())).mode != given.mode:

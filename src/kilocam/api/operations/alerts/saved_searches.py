@@ -11,7 +11,14 @@ from kilocam.alerts.released_searches import released_labels, released_words
 from kilocam.alerts.saved_searches import SavedSearchStore, describe_taken_name
 from kilocam.alerts.types import Alert, SavedSearch
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
+from kilocam.api.catalogue import (
+    Caller,
+    Nothing,
+    OperationSet,
+    Reach,
+    RegionalAnswer,
+    operation,
+)
 from kilocam.api.operations.alerts.condition_targets import ConditionTargets, check_places
 from kilocam.api.operations.events.events import Limit
 from kilocam.api.operations.typed_times import TypedTimes
@@ -133,7 +140,7 @@ class AlertList(RegionalAnswer):
     ]
 
 
-class SavedSearchOperations:
+class SavedSearchOperations(OperationSet):
     """The operations on saved searches."""
 
     def __init__(
@@ -153,30 +160,10 @@ class SavedSearchOperations:
         self._conditions = conditions
         self._reader = AlertReader(searches, cameras, regions)
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        add = catalogue.add
-        add(Operation(
-            name="save_search", summary="Save a search; each new event that matches is an alert.",
-            method="POST", path="/v1/searches", needs=Role.OPERATOR, status=201,
-            takes=SaveSearch, gives=SavedOut, call=self.save,
-        ))  # fmt: skip
-        add(Operation(
-            name="list_searches", summary="List saved searches.",
-            method="GET", path="/v1/searches", needs=Role.VIEWER, tool=True,
-            takes=Nothing, gives=SavedList, call=self.list, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-        add(Operation(
-            name="remove_search", summary="Remove a saved search and its alerts.",
-            method="DELETE", path="/v1/searches/{name:text}", needs=Role.OPERATOR, status=204,
-            takes=OneSearch, gives=Nothing, call=self.remove,
-        ))  # fmt: skip
-        add(Operation(
-            name="list_alerts", summary="List the alerts of saved searches.",
-            method="GET", path="/v1/alerts", needs=Role.VIEWER, tool=True,
-            takes=ListAlerts, gives=AlertList, call=self.alerts, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-
+    @operation(
+        name="save_search", summary="Save a search; each new event that matches is an alert.",
+        method="POST", path="/v1/searches", needs=Role.OPERATOR, status=201,
+    )  # fmt: skip
     async def save(self, caller: Caller, given: SaveSearch) -> SavedOut:
         """Save a search."""
         if given.condition is not None:
@@ -225,6 +212,10 @@ class SavedSearchOperations:
             raise InvalidEventRequest(describe_taken_name(given.name))
         return saved
 
+    @operation(
+        name="list_searches", summary="List saved searches.",
+        method="GET", path="/v1/searches", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
+    )  # fmt: skip
     async def list(self, caller: Caller, given: Nothing) -> SavedList:
         """The saved searches, except those that name cameras that the caller may not see."""
         del given
@@ -232,6 +223,10 @@ class SavedSearchOperations:
         visible = await self._cameras.visible_searches(caller, searches)
         return SavedList(items=[saved_out(each) for each in visible])
 
+    @operation(
+        name="remove_search", summary="Remove a saved search and its alerts.",
+        method="DELETE", path="/v1/searches/{name:text}", needs=Role.OPERATOR, status=204,
+    )  # fmt: skip
     async def remove(self, caller: Caller, given: OneSearch) -> Nothing:
         """Remove a saved search; its rules go first, so that a crash leaves none without it."""
         if self._remove_rules is not None:
@@ -241,6 +236,10 @@ class SavedSearchOperations:
             await self._conditions.publish(caller)
         return Nothing()
 
+    @operation(
+        name="list_alerts", summary="List the alerts of saved searches.",
+        method="GET", path="/v1/alerts", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
+    )  # fmt: skip
     async def alerts(self, caller: Caller, given: ListAlerts) -> AlertList:
         """A page of alerts."""
         # The newest alerts may be those of cameras that the caller does not see.

@@ -12,11 +12,11 @@ from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import (
     BinaryAnswer,
     Caller,
-    Catalogue,
     Nothing,
-    Operation,
+    OperationSet,
     Reach,
     RegionalAnswer,
+    operation,
 )
 from kilocam.api.operations.cameras.cameras import CameraStatusSource, OneCamera
 from kilocam.api.operations.health.shared_results import SharedResults
@@ -64,7 +64,7 @@ class ActiveCameraList(RegionalAnswer):
     next_cursor: None = None
 
 
-class WallOperations:
+class WallOperations(OperationSet):
     """`load_active` gives a tenant's cameras in which an object has moved since a moment."""
 
     def __init__(
@@ -88,19 +88,11 @@ class WallOperations:
             "list_active_cameras", Nothing, list[ActiveCamera], self._active_here
         )
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="get_still", summary="Get the last key frame of a camera, also of an offline one.",
-            method="GET", path="/v1/cameras/{id}/still.jpg", needs=Role.VIEWER, reach=Reach.CAMERA,
-            takes=StillIn, gives=BinaryAnswer, call=self.still, media_type="image/jpeg",
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="list_active_cameras", summary="List the cameras in which an object moves now.",
-            method="GET", path="/v1/active-cameras", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=Nothing, gives=ActiveCameraList, call=self.active,
-        ))  # fmt: skip
-
+    @operation(
+        name="get_still", summary="Get the last key frame of a camera, also of an offline one.",
+        method="GET", path="/v1/cameras/{id}/still.jpg", needs=Role.VIEWER, reach=Reach.CAMERA,
+        media_type="image/jpeg",
+    )  # fmt: skip
     async def still(self, caller: Caller, given: StillIn) -> BinaryAnswer:
         """A picture that all callers with the same masks share; works without the database."""
         key, view = await self._cameras.view(caller, given.id)
@@ -138,6 +130,10 @@ class WallOperations:
             status = (await self._statuses.figures()).get(key)
         return status.since_us if status and offline_reason(status.state) else None
 
+    @operation(
+        name="list_active_cameras", summary="List the cameras in which an object moves now.",
+        method="GET", path="/v1/active-cameras", needs=Role.VIEWER, reach=Reach.PERMITTED,
+    )  # fmt: skip
     async def active(self, caller: Caller, _given: Nothing) -> ActiveCameraList:
         """Those of the caller's cameras."""
         split = await split_cameras(self._regions, caller)
