@@ -25,10 +25,9 @@ import numpy as np
 from kilocam.analysis.detection.detector import Pixels
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask, WindowAnalyser
 from kilocam.analysis.models.manifest import Model
-from kilocam.analysis.workers import ipc
+from kilocam.analysis.workers import ipc, worker
 from kilocam.core import Detection
 from kilocam.core.types.analysis_results import StageCount
-from kilocam.enrichments import worker
 
 NAME = "stand-in"
 SETTINGS = f'[analysis]\ndetector = "{NAME}"\nlikeness = ""\neffort = "low"\n'

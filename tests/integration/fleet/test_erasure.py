@@ -133,7 +133,8 @@ async def test_only_the_name_and_camera_ids_stay_of_a_tenant(env: FleetFixture) 
         with pytest.raises(InvalidFleetRequest, match="erased"):
             await fleet.add_camera("other", DOOR, actor="test")
     declared = CameraSettings(id="door", url=DOOR.url, tenant="other")
-    assert (await env.control.apply_declared([declared])).added == 0
+    await env.control.apply_declared([declared])
+    assert [camera.tenant for camera in (await env.control.assignments()).cameras] == ["acme"]
 
 
 async def test_default_declared_and_unknown_tenants_are_refused(env: FleetFixture) -> None:

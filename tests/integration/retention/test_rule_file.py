@@ -18,6 +18,7 @@ from bench.harness.sample_windows import (
     make_skipped_window,
 )
 from tests.fakes.whole_api import GATE, YARD, WholeApi, ok, open_api, refused_field
+from tests.integration.notifications.test_problems import Servers
 
 from kilocam.analysis import SkipReason
 from kilocam.core import CameraKey, Span, now_us
@@ -29,7 +30,6 @@ from kilocam.events import WindowWriter
 from kilocam.fleet import FleetControl
 from kilocam.fleet.reports import ReportReader
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
-from kilocam.notifications.rules import RuleConditions
 from kilocam.retention.event_expiry import EventRetention
 from kilocam.retention.event_times import DatabaseEventTimes
 from kilocam.retention.rule_file import RetentionRuleCopy, load_rules, rules_file
@@ -258,8 +258,9 @@ async def test_reports_of_other_machines_warn_and_keep_events(parts: Parts, tmp_
     (api.installation.data.run / "recorder-0.storage.json").write_text(report.model_dump_json())
     shown = ok(await api.admin().get("/v1/retention"))
     assert (shown["days_that_fit"], shown["warnings"]) == (2, ["machine b: too little"])
-    health = api.application.notifications.health
-    await health.check("default", T0)
-    _, lasting = await health.check("default", T0 + 30 * S)
-    rule = RuleConditions(name="disks", trigger="health", faults=("disk",))
-    assert [each.kind for each in lasting if rule.matches(each, ())] == ["retention"]
+    ann, servers = await api.user("Ann", role="viewer"), Servers(api)
+    rule = {"name": "disks", "trigger": "health", "faults": ["disk"]}
+    ok(await ann.put("/v1/notification-rules/disks", json=rule))
+    servers.use_real_checks()
+    await servers.run(40)
+    assert [e["kind"] for e in ok(await ann.get("/v1/notifications"))["items"]] == ["retention"]
