@@ -98,6 +98,8 @@ def test_words_and_a_box_in_the_zoomed_picture_find_events(page, system, start_u
     expect(page.get_by_role("link", name="Follow").first).to_have_attribute(
         "href", re.compile("#/follow/.{36}")
     )
+    # A paused video has its picture before the page has noted the moment of it.
+    eventually(page, lambda: grab(page, "past").now_us > start_us - S)
     before = grab(page, "past")
     stage, area = page.get_by_test_id("stage"), page.get_by_test_id("area")
     with page.expect_request(lambda sent: "m3u8" in sent.url and "quality" not in sent.url):
