@@ -16,7 +16,7 @@ _HITS = {
 }
 """By the kind of rule, or by the direction at a line."""
 _ABSENCES = {
-    "nothing": translatable("Nothing happened since {time}"),
+    "nothing": translatable("Nothing of this kind happened since {time}"),
     "blind": translatable("Could not see all that happened since {time}"),
 }
 

@@ -150,7 +150,7 @@ class StoredRules:
         rules = await self._documents.list(tenant, NotificationRule)
         id_ = f"faults-{user}"
         if not any(r.id == id_ or (r.owner, r.trigger) == (owner, "health") for r in rules):
-            rule = NotificationRule(id=id_, owner=owner, name="A camera fails", trigger="health")
+            rule = NotificationRule(id=id_, owner=owner, name="Something fails", trigger="health")
             with suppress(InvalidFleetRequest):  # the tenant has too many rules
                 await self.put(tenant, rule.with_language(language))
 

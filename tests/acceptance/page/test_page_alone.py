@@ -337,7 +337,7 @@ def test_messages_of_hits_absences_and_problems_say_what_happened(opened: Open) 
     crossing = {"rule": "door", "kind": "line", "direction": "right_to_left"}
     messages: dict[str, dict[str, Any]] = {
         "Person · Went out at Shop door · Loading bay": {"label": "person", "detail": crossing},
-        "Nothing happened since": {"detail": {"absence": "nothing", "since": at}},
+        "Nothing of this kind happened since": {"detail": {"absence": "nothing", "since": at}},
         "Could not see": {"detail": {"absence": "blind", "since": at}},
         "Resolved: An output fails · kafka": {
             "problem_kind": "output_failing", "is_over": True, "label": "kafka", "camera": "",

@@ -81,10 +81,10 @@ async def test_new_administrator_hears_of_faults_until_the_rule_is_removed(api):
     for _ in range(2):
         await service.check_health("default")
         clock.advance(40 * S)
-    assert await inbox(api, ann, "rule_name", "kind") == [("A camera fails", "offline")]
+    assert await inbox(api, ann, "rule_name", "kind") == [("Something fails", "offline")]
     assert await listed(ben, "trigger") == {}
 
     ok(await ann.delete(f"/v1/notification-rules/faults-{user_id('Ann')}"))
     for name in ("Ann", "Ben"):
         ok(await api.admin().patch(f"/v1/users/{user_id(name)}", json={"role": "admin"}))
-    assert await listed(ann, "user") == {"A camera fails": user_id("Ben")}
+    assert await listed(ann, "user") == {"Something fails": user_id("Ben")}

@@ -8,7 +8,7 @@ import { EmptyState } from "../ui/EmptyState";
 import { EventPicture } from "../events/EventPicture";
 import { KINDS, Kind } from "../rules/kinds";
 import { titleOf } from "../health/problemText";
-import { formatWhen } from "../format";
+import { formatDay, formatMinute, formatWhen } from "../format";
 import { IconButton } from "../ui/IconButton";
 import { Loaded, useLoad } from "../ui/useLoad";
 import { NotChecked } from "../events/PictureMatches";
@@ -25,9 +25,10 @@ const FIRST_COUNT = 6; // on a phone the alerts come after the messages
 /** What happened, without the camera. `rule` is the title of the drawn rule that was hit. */
 function describe({ label, problem_kind, is_over, camera, detail = {} }: NotificationOut, rule: string): string[] {
   if (problem_kind) return [is_over ? t("Resolved: {0}", titleOf(problem_kind)) : titleOf(problem_kind), camera ? "" : label];
-  const since = detail.since && formatWhen(Date.parse(detail.since));
+  const from = Date.parse(detail.since ?? "");
+  const since = detail.since && (formatDay(from) === formatDay(Date.now()) ? formatMinute(from) : formatWhen(from));
   if (detail.absence === "blind") return [t("Could not see all that happened since {0}", since)];
-  if (detail.absence) return [t("Nothing happened since {0}", since)];
+  if (detail.absence) return [t("Nothing of this kind happened since {0}", since)];
   const what = label === "event" ? t("Event") : className(label); // its region is silent, or has deleted it
   if (detail.direction) return [what, detail.direction === "left_to_right" ? t("Went in at {0}", rule) : t("Went out at {0}", rule)];
   const kind = KINDS[detail.kind as Kind]?.name;
