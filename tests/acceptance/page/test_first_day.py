@@ -196,7 +196,7 @@ def watch_two_cameras(owner):
     owner.sees("Person · Front door")
     rules = owner.page.get_by_test_id("notification-rule")
     expect(rules).to_contain_text(
-        ["Any problem", re.compile("People at Front door in the zone .*Last fired")]
+        [re.compile("People at Front door in the zone .*Last fired"), "Any problem"]
     )
     owner.check("notification")
     owner.click("Turn push on for this device")

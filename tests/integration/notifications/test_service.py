@@ -156,7 +156,7 @@ async def test_late_event_has_its_own_message_and_the_inbox_goes_with_its_user(a
 
 async def test_receiver_that_fails_is_in_health_until_it_works(api, receiver, monkeypatch):
     at_once = partial(LastingFailure, after_s=0)
-    monkeypatch.setattr("kilocam.notifications.sender.LastingFailure", at_once)
+    monkeypatch.setattr("kilocam.notifications.rules.LastingFailure", at_once)
     ann = await api.user("Ann", role="admin")
     ok(await put_rule(ann, "porch", services=[receiver.chat]))
     await api.see()
