@@ -15,7 +15,10 @@ function readRoute(visit: number): Route {
 
 /** Change the address of the present view without a step in the history; empty values go. */
 export function setQuery(values: Record<string, string>): void {
-  const all = Object.entries({ ...Object.fromEntries(readRoute(0).query), ...values });
+  const present = Object.fromEntries(readRoute(0).query);
+  // Chromium drops the state of the history if the address changes during a reload.
+  if (Object.entries(values).every(([name, value]) => (present[name] ?? "") === value)) return;
+  const all = Object.entries({ ...present, ...values });
   const query = all
     .filter(([, value]) => value)
     .map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
