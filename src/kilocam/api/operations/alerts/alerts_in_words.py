@@ -65,7 +65,7 @@ class AlertPlanOperations(OperationSet):
         self._rules = service.rules
         self._zones = AllZones(camera_rules, regions)
         self._conditions = conditions
-        self._vision = regions.share("has_vision_model", Nothing, bool, self._has_vision)
+        regions.share("has_vision_model", Nothing, bool, self._has_vision)
         self._read_alert = read_alert
         self._judge = judge
 

@@ -156,9 +156,8 @@ class SavedSearchOperations(OperationSet):
         self._searches = searches
         self._cameras = cameras
         self._targets = targets
-        self._regions = regions = regions or Regions()
         self._conditions = conditions
-        self._reader = AlertReader(searches, cameras, regions)
+        self._reader = AlertReader(searches, cameras, regions or Regions())
 
     @operation(
         name="save_search", summary="Save a search; each new event that matches is an alert.",
