@@ -12,7 +12,7 @@ from kilocam.core.spans import merge_spans
 from kilocam.core.units import SECOND_US
 from kilocam.events import Event, stored_labels
 from kilocam.events.columns import load_event_queries
-from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
+from kilocam.events.rules.stays import ZoneVisits, find_stays, load_zone_visits
 from kilocam.events.types import event_from_row
 
 _SQL = load_event_queries("kilocam.alerts", "surroundings.sql")
@@ -83,11 +83,11 @@ def _stays(
     event: Event, zones: Sequence[str], visits: ZoneVisits, *, may_remain: bool
 ) -> list[Span]:
     """When an object was in view, or in one of some zones."""
-    stays = [stay for zone in zones for stay in visits.get((event.id, zone), ())]
+    stays = find_stays(event.id, (event.start_us, event.end_us), zones, visits)
     more_us = _STILL_US if may_remain and event.still else 0
     return merge_spans(
         Span(start_us=first_us, end_us=last_us + 1 + (more_us if last_us >= event.end_us else 0))
-        for first_us, last_us in stays or [(event.start_us, event.end_us)]
+        for first_us, last_us in stays
     )
 
 

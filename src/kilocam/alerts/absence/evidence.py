@@ -15,7 +15,7 @@ from kilocam.core.units import SECOND_US
 from kilocam.database import TenantDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.events import BackfillRequestStore, Event, stored_labels
-from kilocam.events.rules.stays import ZoneVisits
+from kilocam.events.rules.stays import ZoneVisits, find_stays
 from kilocam.events.transactions import event_transaction
 
 _SQL = load_queries("kilocam.alerts.absence")
@@ -114,9 +114,9 @@ def _times_of(match: Match, visits: ZoneVisits) -> Sequence[Span]:
     if condition.rules:
         return [Span(start_us=match.at_us, end_us=match.at_us + 1)]
     last_us = match.at_us if is_parked(event) else event.end_us
-    stays = [stay for zone in condition.zones for stay in visits.get((event.id, zone), ())]
+    stays = find_stays(event.id, (event.start_us, event.end_us), condition.zones, visits)
     return match.times or [
         Span(start_us=from_us, end_us=min(to_us, last_us) + 1)
-        for from_us, to_us in stays or [(event.start_us, event.end_us)]
+        for from_us, to_us in stays
         if from_us <= last_us
     ]

@@ -20,6 +20,11 @@ ZoneVisits = Mapping[tuple[str, str], Sequence[Stay]]
 """By event and zone."""
 
 
+def find_stays(event: str, whole: Stay, zones: Sequence[str], visits: ZoneVisits) -> list[Stay]:
+    """The visits of an event to some zones; if it has none, the whole event."""
+    return [stay for zone in zones for stay in visits.get((event, zone), ())] or [whole]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StayCondition:
     """With zones, a visit to one of them must fit; without, the whole event."""
@@ -39,8 +44,8 @@ class StayCondition:
         self, event: str, whole: Stay, visits: ZoneVisits, active_us: int
     ) -> int | None:
         """The last such moment."""
-        stays = [stay for zone in self.zones for stay in visits.get((event, zone), ())]
-        moments = (at for stay in stays or [whole] for at in self._moments(*stay, active_us))
+        stays = find_stays(event, whole, self.zones, visits)
+        moments = (at for stay in stays for at in self._moments(*stay, active_us))
         hours, zone = self.hours, self.timezone
         return max((at for at in moments if hours is None or hours.include(at, zone)), default=None)
 
