@@ -33,6 +33,8 @@ _MAX_QUERY_LENGTH = 500
 MAX_REMAINDER_WORDS = 40
 MAX_SEARCH_WORDS = 15
 MAX_STAY_S = 86_400
+RELATED_WITHIN_S = 600
+"""One thing follows another within this time, unless the question names one."""
 NO_CONDITION = Condition()
 TEXT_CLASSES = frozenset({"speech", "text"})
 EXAMPLES = translatable(
@@ -64,6 +66,8 @@ class Intent(StrEnum):
     BUSIEST = "busiest"
     COMPARE = "compare"
     LOOK_NOW = "look now"
+    DESCRIBE = "describe"
+    """What somebody is doing: of `event`, or else of the newest match."""
 
 
 FOOTAGE_INTENTS = (Intent.COVERAGE, Intent.CAMERAS)
@@ -174,7 +178,10 @@ class QuestionPlan:
     asks_who: bool = False
     """The question asks who somebody is; the people can only be shown."""
     further: Condition = NO_CONDITION
-    """What only an alert can wait for, such as the hit of a rule."""
+    """The parts of an alert's condition that no other field has, such as the hit of a rule."""
+    per: Literal["", "hour", "day", "camera"] = ""
+    """`COUNT` gives a number for each; with `fewest`, it asks for those without any."""
+    related: "RelatedEvent | None" = None
 
     def with_further(self, **fields: object) -> Self:
         """The plan with these fields in `further`, as far as they are not empty."""
@@ -270,6 +277,17 @@ class QuestionPlan:
             return True
         own, other = ((each.start_us, each.id) for each in (event, self.neighbour))
         return own > other if self.route == "after" else own < other
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RelatedEvent:
+    """One thing after another: "a person at the door after a car in the driveway"."""
+
+    other: QuestionPlan
+    """Its classes, cameras, zones and colours. Without cameras, it may be anywhere."""
+    order: Literal["after", "before"]
+    """A match begins after, or before, the start of the other event."""
+    within_s: int = RELATED_WITHIN_S
 
 
 def is_present(event: Event, now_us: int) -> bool:

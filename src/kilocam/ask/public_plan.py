@@ -17,8 +17,10 @@ from kilocam.ask.plan import (
     MAX_STAY_S,
     NO_CONDITION,
     PRESENT_US,
+    RELATED_WITHIN_S,
     Intent,
     QuestionPlan,
+    RelatedEvent,
     UnsupportedQuestion,
 )
 from kilocam.core.languages import translate
@@ -28,6 +30,7 @@ from kilocam.core.types.api_model import ApiModel, Ids
 from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST, singular
 from kilocam.events.search.named_cameras import as_named
 from kilocam.events.search.query_parser import normalise_characters
+from kilocam.events.search.vocabulary import COLOURS
 
 _Word = Annotated[str, Field(max_length=500)]
 _Option = Literal[
@@ -60,6 +63,19 @@ class PlanPart(ApiModel):
         AwareDatetime | None, Field(alias="from", description="Null: the question names no time.")
     ] = None
     end: Annotated[AwareDatetime | None, Field(alias="to")] = None
+
+
+class RelatedPart(ApiModel):
+    """Another event, which each match follows or precedes."""
+
+    order: Annotated[
+        Literal["after", "before"], Field(description="A match begins after it, or before it.")
+    ]
+    within_s: Annotated[int, Field(ge=1, le=MAX_STAY_S)] = RELATED_WITHIN_S
+    classes: Annotated[tuple[Ids, ...], Field(min_length=1, max_length=50)]
+    cameras: Annotated[tuple[Ids, ...], Field(max_length=5000, description="Empty: all.")] = ()
+    zones: Annotated[tuple[Ids, ...], Field(max_length=50)] = ()
+    colours: Annotated[tuple[Ids, ...], Field(max_length=12)] = ()
 
 
 class Plan(PlanPart):
@@ -96,8 +112,13 @@ class Plan(PlanPart):
     ] = None
     further: Annotated[
         Condition | None,
-        Field(description="For `alert`: the parts of its condition that the fields above lack."),
+        Field(description="The parts of an alert's condition that the fields above lack."),
     ] = None
+    per: Annotated[
+        Literal["", "hour", "day", "camera"],
+        Field(description="`count` gives a number for each; with `fewest`, those without any."),
+    ] = ""
+    related: RelatedPart | None = None
     language: Annotated[str, Field(max_length=8, description="Language of the answer.")] = ""
 
 
@@ -119,6 +140,8 @@ def to_public(plan: QuestionPlan) -> Plan:
         event=UUID(plan.event) if plan.event else None,
         cited=UUID(plan.cited) if plan.cited else None,
         further=None if plan.further == NO_CONDITION else plan.further,
+        per=plan.per,
+        related=plan.related and _public_related(plan.related),
     )
 
 
@@ -137,15 +160,33 @@ def from_public(plan: Plan, *, cameras: Sequence[str | NamedCamera], now_us: int
         intent=plan.intent, zones=plan.zones, hours=plan.hours, min_seconds=plan.min_seconds,
         unit=plan.unit, route=plan.route, plate_words=plan.plates, remainder=tuple(words),
         event=str(plan.event or (is_about_one and plan.cited) or ""), cited=str(plan.cited or ""),
-        further=plan.further or NO_CONDITION, **options,
+        further=plan.further or NO_CONDITION, per=plan.per, **options,
     )  # fmt: skip
     named = as_named(cameras)
     result = _read_part(common, plan, named, now_us)
     if plan.versus and plan.intent is Intent.COMPARE:
         other = _read_part(replace(common, cited=""), plan.versus, named, now_us)
         result = replace(result, versus=other)
+    if plan.related:
+        result = replace(result, related=_read_related(plan.related, named, now_us))
     check_plan(result, now_us)
     return result
+
+
+def _public_related(related: RelatedEvent) -> RelatedPart:
+    other = related.other
+    return RelatedPart(
+        order=related.order, within_s=related.within_s, classes=other.class_names,
+        cameras=other.cameras, zones=other.zones, colours=other.colours,
+    )  # fmt: skip
+
+
+def _read_related(part: RelatedPart, cameras: Sequence[NamedCamera], now_us: int) -> RelatedEvent:
+    if unknown := set(part.colours) - COLOURS:
+        raise UnsupportedQuestion(translate("There is no colour {name}.", name=repr(min(unknown))))
+    plan = QuestionPlan(intent=Intent.FIND, zones=part.zones, remainder=part.colours)
+    other = _read_part(plan, PlanPart(classes=part.classes, cameras=part.cameras), cameras, now_us)
+    return RelatedEvent(other=other, order=part.order, within_s=part.within_s)
 
 
 def _public_part(plan: QuestionPlan) -> PlanPart:

@@ -108,10 +108,29 @@ class CameraCoverage:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Suggestion:
+    """A question that works, in place of a refused one."""
+
+    label: str
+    """The name of a camera to choose, or else the question."""
+    question: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Reply:
     """The answer to a question."""
 
     answer: str
+    """The whole text: `headline`, `doubt`, and then the details."""
+    headline: str = ""
+    """The sentence that answers; empty if `answer` is not divided."""
+    doubt: str = ""
+    """The main reason why it may be wrong or incomplete."""
+    verdict: Literal["", "yes", "no", "cannot tell"] = ""
+    """Of a question for yes or no."""
+    read_as: str = ""
+    """The sentence that was answered, if it was corrected or reworded."""
+    suggestions: tuple[Suggestion, ...] = ()
     citations: tuple[Citation, ...] = ()
     coverage: str
     cameras: tuple[CameraCoverage, ...] = ()

@@ -86,6 +86,10 @@ _UNSUPPORTED = (
      r"|during|followed|together|both|unless|if|alone|again|else)\b",
      NO_RELATION),
 )  # fmt: skip
+_ASKABLE = frozenset(
+    {"excluded_classes", "with_classes", "min_count", "rules", "direction", "absence"}
+)
+"""The fields of `further` for questions. They have their own way to say each of the others."""
 _THROUGHOUT = re.compile(
     r"^(?:is|are|was|were|(?:did|has|have|had)(?=.*\b(?:been|stay\w*|remain\w*|stand|stood|parked)\b))"
     r"\b.*\b(?:all|the (?:whole|entire)) (?:day|night|time|morning|afternoon|evening|week)\b"
@@ -144,7 +148,7 @@ def check_plan(plan: QuestionPlan, now_us: int) -> None:
     if plan.intent is Intent.COMPARE and (not plan.versus or _side(plan) == _side(plan.versus)):
         raise refusal(NO_COMPARISON)
     has_condition = plan.labels or plan.remainder or plan.cameras or plan.zones or plan.plate_words
-    if plan.intent is not Intent.ALERT and plan.further != NO_CONDITION:
+    if plan.intent is not Intent.ALERT and not _ASKABLE.issuperset(plan.further.filled_fields()):
         raise refusal(translatable("Only an alert can wait for that. Please ask in full."))
     if plan.intent is Intent.ALERT and not has_condition and plan.further == NO_CONDITION:
         raise refusal(translatable("Please say what the alert waits for."))
