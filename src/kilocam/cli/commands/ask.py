@@ -1,6 +1,7 @@
 """`kilocam ask "…"`: answers a question about events, with links to the footage."""
 
 import json
+import shlex
 
 import click
 
@@ -36,7 +37,11 @@ def ask(
         for step in answer["steps"]:
             given = json.dumps(step["given"]) if step["given"] else ""
             click.echo(f"{step['did']:16} {one_line(step['came'])}  {given}".rstrip(), err=True)
+    if read_as := answer.get("read_as"):
+        click.echo(f"I read this as: {one_line(read_as)}")
     click.echo("\n".join(map(one_line, answer["answer"].splitlines())))
+    for suggestion in answer.get("suggestions", ()):
+        click.echo(f"  try: kilocam ask {shlex.quote(one_line(suggestion['question']))}")
     for cited in answer["citations"]:
         click.echo(f"  {cited['start']}  {cited['camera']:24} {client.address(cited['clip_url'])}")
     for picture in answer.get("pictures", ()):

@@ -8,7 +8,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import asdict, replace
 from datetime import tzinfo
 from functools import partial
-from typing import Annotated, Any, Self, TypeVar
+from typing import Annotated, Any, Literal, Self, TypeVar
 from urllib.parse import quote
 
 from pydantic import Field, model_validator
@@ -147,6 +147,13 @@ class CurrentPictureOut(ApiModel):
     snapshot_url: str
 
 
+class SuggestionOut(ApiModel):
+    """A question that works, in place of a refused one."""
+
+    label: Annotated[str, Field(description="The name of a camera to choose, or the question.")]
+    question: str
+
+
 class DarkOut(ApiModel):
     """A gap and its cause."""
 
@@ -175,7 +182,18 @@ class CoveredOut(ApiModel):
 class AskOut(RegionalAnswer):
     """The answer, its footage, and its coverage."""
 
-    answer: str
+    answer: Annotated[str, Field(description="The whole text: `headline`, `doubt`, then details.")]
+    headline: Annotated[
+        str, Field(description="The sentence that answers. Empty: `answer` is not divided.")
+    ] = ""
+    doubt: Annotated[str, Field(description="Why it may be wrong or incomplete.")] = ""
+    verdict: Annotated[
+        Literal["", "yes", "no", "cannot tell"], Field(description="Of a question for yes or no.")
+    ] = ""
+    read_as: Annotated[
+        str, Field(description="The question as it was answered, if it was corrected or reworded.")
+    ] = ""
+    suggestions: tuple[SuggestionOut, ...] = ()
     citations: list[CitationOut]
     coverage: Annotated[
         str, Field(description="Recorded and analysed share of the time, as a sentence.")
@@ -377,6 +395,11 @@ def _step(step: Step) -> StepOut:
 def _out(reply: Reply, steps: list[Step], timezone: str) -> AskOut:
     return AskOut(
         answer=reply.answer,
+        headline=reply.headline,
+        doubt=reply.doubt,
+        verdict=reply.verdict,
+        read_as=reply.read_as,
+        suggestions=tuple(SuggestionOut(**asdict(each)) for each in reply.suggestions),
         citations=[CitationOut(**asdict(each)) for each in reply.citations],
         coverage=reply.coverage,
         steps=[_step(each) for each in steps],
