@@ -20,7 +20,7 @@ from kilocam.analysis.models.manifest import (
     TINY_SPEECH_MODEL,
     YOLOX_MODEL,
 )
-from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
+from kilocam.core.types.model_states import DESCRIPTION_MODEL, LANGUAGE_MODEL, VISION_MODEL
 from kilocam.model_catalogue.download.http_download import RemoteFile
 
 HUGGING_FACE = "https://huggingface.co"
@@ -135,6 +135,10 @@ _SMOLVLM = (
     f"{HUGGING_FACE}/HuggingFaceTB/SmolVLM-256M-Instruct/resolve/"
     "d039ab0d4b9311b617e8ffec1d06c8464364aeb3"
 )
+_SMOLLM = (
+    f"{HUGGING_FACE}/HuggingFaceTB/SmolLM2-1.7B-Instruct/resolve/"
+    "31b70e2e869a7173562077fd711b654946d38674"
+)
 _ENTRIES = (
     CatalogueEntry(
         name=YOLOX_MODEL,
@@ -197,7 +201,7 @@ _ENTRIES = (
     ),
     CatalogueEntry(
         name=VISION_MODEL,
-        version="d039ab0d-1",
+        version="d039ab0d-2",
         purpose="Checks pictures for questions and alerts, such as a worker without a helmet.",
         licence="Apache-2.0",
         source="Hugging Face HuggingFaceTB/SmolVLM-256M-Instruct, revision d039ab0d",
@@ -213,9 +217,31 @@ _ENTRIES = (
                 size_bytes=3_548_256,
             ),
         ),
-        installed_bytes=245_000_000,
+        installed_bytes=274_000_000,
         converter="smolvlm.convert",
         trial="try_vision_model",
+    ),
+    CatalogueEntry(
+        name=LANGUAGE_MODEL,
+        version="31b70e2e-1",
+        purpose="Understands questions in your own words; takes 2.5 GB of memory while in use.",
+        licence="Apache-2.0",
+        source="Hugging Face HuggingFaceTB/SmolLM2-1.7B-Instruct, revision 31b70e2e",
+        files=(
+            RemoteFile(
+                url=f"{_SMOLLM}/model.safetensors",
+                sha256="f55217be716b6a997b97b9d8d7eb6fad02e00858f5010ec24f64603c3a98a0e8",
+                size_bytes=3_422_777_952,
+            ),
+            RemoteFile(
+                url=f"{_SMOLLM}/tokenizer.json",
+                sha256="9ca9acddb6525a194ec8ac7a87f24fbba7232a9a15ffa1af0c1224fcd888e47c",
+                size_bytes=2_104_556,
+            ),
+        ),
+        installed_bytes=2_020_000_000,
+        converter="smollm.convert",
+        trial="try_language_model",
     ),
     _whisper_entry(
         SPEECH_MODEL,
