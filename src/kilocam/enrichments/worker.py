@@ -15,8 +15,10 @@ from kilocam.analysis.models.manifest import (
 from kilocam.analysis.workers.worker import NICENESS, prepare_process, serve_tasks
 from kilocam.core.types.model_states import VISION_MODEL
 
-_AWAITED = {"embed_text": 5, "embed_picture": 5, "embed_asked": 10, "vision": 10}
-"""The niceness of the kinds for which somebody waits."""
+AWAITED_NICENESS = 2
+"""After recording (0), but before the analyst (5) and its detectors (10), which can catch up."""
+_AWAITED = frozenset({"embed_text", "embed_picture", "embed_asked", "vision"})
+"""The kinds for which somebody waits. The API starts them: only root may lower a niceness."""
 
 
 def enrichment_command(models: Path, kind: str, *names: str) -> tuple[str, ...]:
@@ -78,7 +80,7 @@ def _load_embed_text(models: Path, model: str) -> Callable[[Any], object]:
 def _load_vision(models: Path) -> Callable[[Any], object]:
     from kilocam.enrichments.vision_language.engine import VisionEngine
 
-    return VisionEngine(load_model(VISION_MODEL, models)).answer
+    return VisionEngine(load_model(VISION_MODEL, models)).do
 
 
 def _load_tag(models: Path, plugin: str) -> Callable[[Any], object]:
@@ -108,7 +110,7 @@ of the models."""
 def main() -> None:
     """`python -m kilocam.enrichments.worker KIND MODELS_DIRECTORY [MODEL...]`."""
     _, kind, directory, *names = sys.argv
-    pipes = prepare_process(kind, niceness=_AWAITED.get(kind, NICENESS))
+    pipes = prepare_process(kind, niceness=AWAITED_NICENESS if kind in _AWAITED else NICENESS)
     serve_tasks(lambda: _TASK_LOADERS[kind](Path(directory), *names), *pipes)
 
 

@@ -8,7 +8,9 @@ TEXT_LAYER_COUNT = 30
 KEY_HEAD_COUNT = 3
 HEAD_WIDTH = 64
 MAX_POSITIONS = 256
-"""Tokens of a picture and a question together."""
+"""Tokens of a picture, a question and its answer together."""
+WORD_NETWORK = "words.onnx"
+"""The file that chooses the next word. A model that release 0.3.0 has installed lacks it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -22,3 +24,8 @@ class VisionTask:
     def what(self) -> str:
         """For messages."""
         return "a question about a picture"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CaptionTask(VisionTask):
+    """An open question. The outcome is one sentence; empty if the model cannot write."""

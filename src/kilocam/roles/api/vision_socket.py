@@ -31,11 +31,22 @@ class SharedVisionModel(InstalledVisionModel):
         self, jpeg: bytes, questions: Sequence[str], *, is_urgent: bool = False
     ) -> Sequence[float]:
         """The probability of "yes" for each question; raises `WorkerError`."""
+        return list(map(float, await self._call(jpeg, list(questions), is_urgent=is_urgent)))
+
+    async def caption(self, jpegs: Sequence[bytes], question: str) -> str:
+        """One sentence about the first picture; raises `WorkerError`."""
+        [text] = await self._call(jpegs[0], question, is_urgent=False)
+        return str(text)
+
+    async def _call(
+        self, jpeg: bytes, asked: list[str] | str, *, is_urgent: bool
+    ) -> Sequence[float | str]:
+        """`asked` is a list of yes/no questions, or the question for a caption."""
         try:
             reader, writer = await asyncio.open_unix_connection(self._socket)
             with closing(writer):
-                writer.write(_line([b64encode(jpeg).decode(), list(questions), is_urgent]))
-                answers: list[float] | str = json.loads(await reader.readline())
+                writer.write(_line([b64encode(jpeg).decode(), asked, is_urgent]))
+                answers: list[float | str] | str = json.loads(await reader.readline())
         except (OSError, ValueError) as error:
             raise WorkerError(f"the first API process does not answer ({error})") from None
         if isinstance(answers, str):
@@ -50,9 +61,12 @@ async def share_vision_model(model: VisionModel, socket: Path) -> StreamServer:
     """Answer each `SharedVisionModel` until the result is closed."""
 
     async def answer(request: bytes, writer: asyncio.StreamWriter) -> None:
-        jpeg, questions, is_urgent = json.loads(request)
+        jpeg, asked, is_urgent = json.loads(request)
         try:
-            writer.write(_line(await model.ask(b64decode(jpeg), questions, is_urgent=is_urgent)))
+            if isinstance(asked, str):
+                writer.write(_line([await model.caption([b64decode(jpeg)], asked)]))
+            else:
+                writer.write(_line(await model.ask(b64decode(jpeg), asked, is_urgent=is_urgent)))
         except AnalysisError as error:
             writer.write(_line(str(error)))
 

@@ -25,7 +25,7 @@ from kilocam.analysis.models.manifest import is_installed
 from kilocam.core.background import in_background
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.model_states import VISION_MODEL
-from kilocam.enrichments.vision_language.types import VisionTask
+from kilocam.enrichments.vision_language.types import CaptionTask, VisionTask
 from kilocam.enrichments.worker import enrichment_command
 
 _log = logging.getLogger(__name__)
@@ -42,13 +42,14 @@ _OPTIONS = PoolOptions(workers=1, start_s=120, task_s=120)
 
 class _WaitingPicture(NamedTuple):
     tasks: Sequence[VisionTask]
-    answers: asyncio.Future[Sequence[float]]
+    answers: asyncio.Future[Sequence[float | str]]
 
 
 class InstalledVisionModel:
     """The part of a `VisionModel` that the folder of models tells."""
 
     parallel_count = 1
+    is_small = True
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory
@@ -73,7 +74,9 @@ class LocalVisionModel(InstalledVisionModel):
     def __init__(self, directory: Path, idle_s: float = IDLE_S) -> None:
         super().__init__(directory)
         options = replace(_OPTIONS, idle_s=idle_s)
-        self.pool = WorkerPool[VisionTask, float](enrichment_command(directory, "vision"), options)
+        self.pool = WorkerPool[VisionTask, float | str](
+            enrichment_command(directory, "vision"), options
+        )
         self._urgent: deque[_WaitingPicture] = deque()
         self._others: deque[_WaitingPicture] = deque()
         self._wake = asyncio.Event()
@@ -90,10 +93,19 @@ class LocalVisionModel(InstalledVisionModel):
         Raises:
             AnalysisError: the model does not work, or too many pictures wait.
         """
-        queue = self._urgent if is_urgent else self._others
+        tasks = [VisionTask(jpeg=jpeg, question=each) for each in questions]
+        return list(map(float, await self._do(tasks, self._urgent if is_urgent else self._others)))
+
+    async def caption(self, jpegs: Sequence[bytes], question: str) -> str:
+        """One sentence about the first picture; otherwise like `ask`."""
+        [text] = await self._do([CaptionTask(jpeg=jpegs[0], question=question)], self._others)
+        return str(text)
+
+    async def _do(
+        self, tasks: Sequence[VisionTask], queue: deque[_WaitingPicture]
+    ) -> Sequence[float | str]:
         if len(queue) >= MAX_WAITING:
             raise WorkerError(f"{MAX_WAITING} pictures wait for {VISION_MODEL}; try again later")
-        tasks = [VisionTask(jpeg=jpeg, question=each) for each in questions]
         picture = _WaitingPicture(tasks, asyncio.get_running_loop().create_future())
         queue.append(picture)
         self._wake.set()

@@ -5,11 +5,13 @@ from dataclasses import dataclass
 
 from kilocam.core.settings import LlmSettings
 from kilocam.llm.client import LanguageModel
+from kilocam.llm.requests import PictureQuestion
 from kilocam.llm.yes_no import ANSWER_TOKENS
 from kilocam.visual_search.picture_checks.questions import UNSURE
 
 TOKENS_PER_PICTURE = 1_200
 """An upper estimate: OpenAI's gpt-4o counts 1105 for a picture of six tiles."""
+CAPTION_TOKENS = 80
 
 
 @dataclass(slots=True)
@@ -19,6 +21,7 @@ class EndpointVisionModel:
     chat: LanguageModel
     settings: LlmSettings
     parallel_count: int = 4
+    is_small: bool = False
 
     def name(self) -> str:
         """Its name at the endpoint; empty if the limits allow no picture."""
@@ -41,6 +44,14 @@ class EndpointVisionModel:
         del is_urgent  # no request waits here
         answers = [await self.chat.ask_yes_no(jpeg, each) for each in questions]
         return [UNSURE if each is None else each for each in answers]
+
+    async def caption(self, jpegs: Sequence[bytes], question: str) -> str:
+        """Its answer about all pictures together; raises `LlmError`."""
+        return await self.chat.ask(
+            PictureQuestion(
+                text=question, jpeg=jpegs[0], further_jpegs=jpegs[1:], most_tokens=CAPTION_TOKENS
+            )
+        )
 
     def keep_loaded(self) -> None:
         """The endpoint decides that."""

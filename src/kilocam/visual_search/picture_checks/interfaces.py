@@ -15,6 +15,8 @@ class VisionModel(Protocol):
 
     parallel_count: int
     """Pictures that it takes at the same time."""
+    is_small: bool
+    """It writes only English, and about one picture."""
 
     def name(self) -> str:
         """For users; empty while the model is not installed."""
@@ -32,6 +34,10 @@ class VisionModel(Protocol):
         self, jpeg: bytes, questions: Sequence[str], /, *, is_urgent: bool = False
     ) -> Sequence[float]:
         """The probability of "yes" for each question; raises `KilocamError`."""
+        ...
+
+    async def caption(self, jpegs: Sequence[bytes], question: str, /) -> str:
+        """Its answer in words; empty if it cannot write. Raises `KilocamError`."""
         ...
 
     def keep_loaded(self) -> None:
