@@ -83,6 +83,11 @@ FILTERS = (_fits_class, _fits_zone, _fits_colour, _fits_plate, _fits_phrases)
 """Tests that need only the event."""
 
 
+def passes_filters(watch: Watch, event: Event) -> bool:
+    """Whether an event passes all `FILTERS`."""
+    return all(fits(watch, event) for fits in FILTERS)
+
+
 async def _keep_listed(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
     events = {each.event.id: each.event for each in matches}
     known = await load_for_events(scope.plates, scope.tenant, list(events.values()))

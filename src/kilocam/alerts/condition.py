@@ -159,6 +159,10 @@ class Condition(BaseModel):
         is_listed = bool(lists.intersection(self.plate_lists or lists))
         return bool(event.plate) and is_listed == (self.plates == "listed")
 
+    def accepts_direction(self, kind: str, direction: str | None) -> bool:
+        """Whether `direction` fits the hit of a rule; only lines have one."""
+        return kind != "line" or self.direction in ("", direction)
+
     def plain_condition(self) -> "Condition":
         """Only the fields of this class, without those of a rule."""
         return Condition.model_construct(**{e: getattr(self, e) for e in Condition.model_fields})

@@ -147,7 +147,7 @@ def _passes_filters(watch: Watch, event: Event) -> bool:
     return (
         watch.is_for_events
         and event.changed.transaction >= watch.since_change
-        and all(fits(watch, event) for fits in checks.FILTERS)
+        and checks.passes_filters(watch, event)
         and watch.condition.absence is None
     )
 

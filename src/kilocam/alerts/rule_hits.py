@@ -32,7 +32,7 @@ async def _split_into_hits(scope: MatchScope, matches: Sequence[Match]) -> list[
         for hit in hits[match.event.id]
         if hit["rule"] in match.condition.rules
         and hit["at_us"] >= match.watch.since_us
-        and (hit["kind"] != "line" or match.condition.direction in ("", hit["direction"]))
+        and match.condition.accepts_direction(hit["kind"], hit["direction"])
     ]
 
 

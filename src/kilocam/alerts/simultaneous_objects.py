@@ -2,10 +2,12 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 
-from kilocam.alerts.checks import FILTERS
+from kilocam.alerts.checks import passes_filters
+from kilocam.alerts.condition import Condition
 from kilocam.alerts.match import Check, Match, MatchScope
 from kilocam.core import Span
 from kilocam.core.spans import merge_spans
@@ -17,7 +19,7 @@ from kilocam.events.types import event_from_row
 
 _SQL = load_event_queries("kilocam.alerts", "surroundings.sql")
 
-_STILL_US = 35 * SECOND_US
+STILL_US = 35 * SECOND_US
 """A still object is reported every 30 s, so it may be there for so long after its event's end."""
 
 
@@ -28,7 +30,10 @@ async def _keep_with_neighbours(scope: MatchScope, matches: Sequence[Match]) -> 
     visits = await load_zone_visits(scope.transaction, scope.tenant, starts)
     kept = []
     for match in matches:
-        times = _fitting_times(match, neighbours[match.event.camera], visits)
+        times = find_times_together(
+            match.condition, match.event, neighbours[match.event.camera], visits,
+            is_counted=partial(passes_filters, match.watch),
+        )  # fmt: skip
         # The moment nearest to the match; a hit keeps its own.
         moments = [min(max(match.at_us, each.start_us), each.end_us - 1) for each in times]
         at_us = min(moments, key=lambda each: abs(each - match.at_us), default=None)
@@ -40,7 +45,7 @@ async def _keep_with_neighbours(scope: MatchScope, matches: Sequence[Match]) -> 
 
 async def _load_neighbours(scope: MatchScope, matches: Sequence[Match]) -> dict[str, list[Event]]:
     times = {
-        (e.camera, min(max(e.start_us, scope.from_us), e.end_us) - _STILL_US, e.end_us)
+        (e.camera, min(max(e.start_us, scope.from_us), e.end_us) - STILL_US, e.end_us)
         for e in (each.event for each in matches)
     }
     neighbours = defaultdict(list)
@@ -51,15 +56,17 @@ async def _load_neighbours(scope: MatchScope, matches: Sequence[Match]) -> dict[
     return neighbours
 
 
-def _fitting_times(match: Match, neighbours: Sequence[Event], visits: ZoneVisits) -> list[Span]:
-    """The times, each of `min_seconds` at least, in which its object had the wanted neighbours."""
-    condition, own = match.condition, match.event
+def find_times_together(
+    condition: Condition, own: Event, neighbours: Iterable[Event], visits: ZoneVisits, *,
+    is_counted: Callable[[Event], bool],
+) -> list[Span]:  # fmt: skip
+    """The times, each of `min_seconds` at least, in which an object had the wanted neighbours."""
     others = [
         each
         for each in neighbours
         if each.id != own.id
         and each.start_us <= own.end_us
-        and each.end_us + _STILL_US >= own.start_us
+        and each.end_us + STILL_US >= own.start_us
     ]
     needs = [_stays(own, condition.zones, visits, may_remain=False)]
     if condition.min_count > 1:
@@ -67,7 +74,7 @@ def _fitting_times(match: Match, neighbours: Sequence[Event], visits: ZoneVisits
         stays = (
             stay
             for each in others
-            if all(fits(match.watch, each) for fits in FILTERS)
+            if is_counted(each)
             for stay in _stays(each, condition.zones, visits, may_remain=each.label != "person")
         )
         needs.append(_overlaps(stays, condition.min_count - 1))
@@ -84,7 +91,7 @@ def _stays(
 ) -> list[Span]:
     """When an object was in view, or in one of some zones."""
     stays = find_stays(event.id, (event.start_us, event.end_us), zones, visits)
-    more_us = _STILL_US if may_remain and event.still else 0
+    more_us = STILL_US if may_remain and event.still else 0
     return merge_spans(
         Span(start_us=first_us, end_us=last_us + 1 + (more_us if last_us >= event.end_us else 0))
         for first_us, last_us in stays

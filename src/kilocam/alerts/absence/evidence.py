@@ -22,7 +22,7 @@ _SQL = load_queries("kilocam.alerts.absence")
 
 MAX_UNSEEN_US = 15 * SECOND_US
 """A visit fits into a longer time without analysis. A reconnect is shorter."""
-_BLINDING_FAULTS = ("frozen", "black", "covered", "moved", "out_of_focus")
+HIDING_FAULTS = ("frozen", "black", "covered", "moved", "out_of_focus")
 _MAX_EVENTS = 500
 
 
@@ -91,7 +91,7 @@ class LocalEvidence:
         for camera in cameras:  # one query for each: a day of a camera has 43,000 windows
             async with event_transaction(self.database, tenant) as transaction:
                 if await transaction.fetchval(
-                    _SQL["was_blind"], tenant, camera, from_us, to_us, _BLINDING_FAULTS,
+                    _SQL["was_blind"], tenant, camera, from_us, to_us, HIDING_FAULTS,
                     MAX_UNSEEN_US / SECOND_US,
                 ):  # fmt: skip
                     blind.add(camera)

@@ -41,11 +41,18 @@ class Timetable:
 
         `busy` has the times of the fitting events in `periods`. A long pause is one absence.
         """
+        found = self.whole_absences(busy, searched)
+        if not self.pause_us:
+            return found
+        return [replace(each, end_us=each.start_us + self.pause_us) for each in found]
+
+    def whole_absences(self, busy: Iterable[Span], searched: Span) -> list[Span]:
+        """The same absences, each up to the event that ended it."""
         periods, busy = self.periods(searched), merge_spans(busy)
         if not self.pause_us:
             return [period for period in periods if list(_pauses(period, busy)) == [period]]
         return [
-            Span(start_us=pause.start_us, end_us=pause.start_us + self.pause_us)
+            pause
             for period in periods
             for pause in _pauses(period, busy)
             if pause.end_us - pause.start_us >= self.pause_us
