@@ -1,32 +1,42 @@
-"""Answers "more than yesterday?" and "which was the busiest hour?"."""
+"""Answers "more than yesterday?", "which was the busiest hour?" and "how many each day?"."""
 
+from bisect import bisect_right
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta, tzinfo
+from itertools import pairwise
 
+from kilocam.alerts.absence.evidence import MAX_UNSEEN_US
+from kilocam.alerts.active_times import active_parts
 from kilocam.ask.answers.counts import count_events, total_count
 from kilocam.ask.answers.event_finder import EventFinder
+from kilocam.ask.answers.occasions import divided_reply
 from kilocam.ask.answers.pictures import describe_check, judge_pictures
 from kilocam.ask.answers.unknown_things import add_unknown_things
 from kilocam.ask.coverage import measure_recorded_us
+from kilocam.ask.coverage_text import is_complete
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.ask.text_format import (
     format_camera,
     format_period,
     format_range,
+    join_first,
     join_parts,
 )
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.answer_text import format_answer
-from kilocam.ask.wording.match_text import describe_matches
-from kilocam.core.languages import translate
+from kilocam.ask.wording.event_text import describe_subject
+from kilocam.ask.wording.match_text import describe_matches, describe_scope
+from kilocam.core import Span
+from kilocam.core.languages import capitalise, translate
 from kilocam.core.units import DAY_US, HOUR_US, SECOND_US
 from kilocam.events.search.clock_times import local_time_us
 
 _MAX_PARTS = 32 * 24
 _SHOWN = 4
+_MAX_LISTED = 31
 _DEFAULT_DAYS = 7
 
 
@@ -66,9 +76,9 @@ def _describe_missing(side: PlanResult) -> str:
 
 
 async def _count(finder: EventFinder, side: PlanResult, to_us: int) -> int:
-    if side.has_all:
+    if side.has_all and not side.plan.further.rules:
         return sum(each.start_us < to_us for each in side.events)
-    return total_count(await count_events(finder.data, side, (side.from_us or 0, to_us)))
+    return total_count(await count_events(finder, side, (side.from_us or 0, to_us)))
 
 
 async def _compare_same_length(finder: EventFinder, *sides: PlanResult) -> str:
@@ -102,13 +112,9 @@ async def _find_side(
 
 async def find_busiest(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
     """Name the hour, day or camera with the most events, or with the fewest."""
-    if plan.from_us is None and plan.unit == "day":
-        day = _local(finder.now_us, finder.zone).date() - timedelta(days=_DEFAULT_DAYS)
-        plan = replace(plan, from_us=local_time_us(day, 0, finder.zone), to_us=finder.now_us)
-    from_us, to_us = finder.search_range(plan)
-    bounds = _split_time(from_us or 0, min(to_us, finder.now_us), plan.unit, finder.zone)
+    plan, bounds = _divide_period(finder, plan)
     found, note = await _find_side(finder, plan, limit_s)
-    counts = await count_events(finder.data, found, bounds)
+    counts = await count_events(finder, found, bounds)
     if not counts:
         text, cited = format_answer(found)
         reply = finder.make_reply(found, join_parts(text, note), cited)
@@ -144,6 +150,96 @@ async def find_busiest(finder: EventFinder, plan: QuestionPlan, limit_s: float) 
         best = await finder.find_again(best, narrowed)
     cited = [e for e in best.events if bounds[part] <= e.start_us < best.to_us]
     return finder.make_reply(found, text, [e for e in cited if camera in ("", e.camera)])
+
+
+async def count_for_each(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
+    """Give a number for each hour, day or camera, or name those without any event."""
+    assert plan.per
+    plan, bounds = _divide_period(finder, replace(plan, unit=plan.per, intent=Intent.COUNT))
+    found, note = await _find_side(finder, plan, limit_s)
+    totals = await _count_parts(finder, found, bounds)
+    names = {key: _name_part(key, bounds, plan, finder.now_us) for key in totals}
+    empty = [key for key, count in totals.items() if not count]
+    unsure = [key for key in empty if finder.unchecked_count or not _is_covered(found, key, bounds)]
+    doubt = found.missing_text
+    if unsure:
+        parts = join_first([names[key] for key in unsure], _SHOWN)
+        doubt = translate("Footage or analysis is missing, so I can't tell: {parts}.", parts=parts)
+    if plan.fewest:
+        sure = join_first([names[key] for key in empty if key not in unsure], _MAX_LISTED)
+        scope = {"things": describe_subject(found.plan, 2), **describe_scope(found)}
+        if sure:
+            headline = translate(
+                "No {things} were found{where}{when}: {parts}.", parts=sure, **scope
+            )
+        elif unsure:
+            headline = translate("I can't tell.")
+        else:
+            headline = translate("None: each of them had {things}{where}{when}.", **scope)
+    else:
+        listed = [f"{names[key]} ({count})" for key, count in totals.items() if key not in unsure]
+        if len(listed) > _MAX_LISTED:
+            listed = [f"{names[key]} ({count})" for key, count in totals.items() if count]
+        matches = capitalise(describe_matches(found, sum(totals.values())))
+        headline = f"{matches}: {join_first(listed, _MAX_LISTED)}." if listed else f"{matches}."
+        if len(unsure) == len(totals):
+            headline = translate("I can't tell.")
+    details = join_parts(found.missing_text if unsure else "", note)
+    cited = () if plan.fewest and empty else found.events
+    reply = divided_reply(finder, found, cited, headline=headline, doubt=doubt, details=details)
+    if plan.fewest and empty:  # the answer denies something, whatever the other parts had
+        cameras = tuple(camera for camera, _ in empty if camera) or plan.cameras
+        found = replace(found, events=(), plan=replace(found.plan, cameras=cameras))
+    return await add_unknown_things(finder, found, reply)
+
+
+async def _count_parts(
+    finder: EventFinder, found: PlanResult, bounds: Sequence[int]
+) -> dict[tuple[str, int], int]:
+    """Return the count of each part that is asked for: times in order, or cameras by count."""
+    plan, by_camera = found.plan, found.plan.unit == "camera"
+    spans = [Span(start_us=start_us, end_us=end_us) for start_us, end_us in pairwise(bounds)]
+    totals = Counter({
+        (camera, part): 0
+        for camera in ((plan.cameras or finder.names) if by_camera else [""])
+        for part, span in enumerate(spans)
+        if plan.hours is None or active_parts(plan.hours, span, finder.zone)
+    })  # fmt: skip
+    # As in a plain count, what began earlier and was still there counts too.
+    for each in await count_events(finder, found, [0, *bounds[1:]] if found.has_all else bounds):
+        totals.update({(each.camera * by_camera, part): n for part, n in each.by_part.items()})
+    if plan.fewest and not plan.further.rules:  # an hour in which somebody stayed is not empty
+        for event in found.events:
+            first, last = (bisect_right(bounds, at) - 1 for at in (event.start_us, event.end_us))
+            keys = ((event.camera * by_camera, part) for part in range(first, last + 1))
+            totals.update(key for key in keys if key in totals)
+    return dict(totals.most_common() if by_camera else sorted(totals.items()))
+
+
+def _is_covered(found: PlanResult, key: tuple[str, int], bounds: Sequence[int]) -> bool:
+    """Whether an event in this part would have been noticed."""
+    camera, part = key
+    start_us, end_us = bounds[part : part + 2]
+    is_alone = camera and not found.plan.related
+    recorded = [
+        replace(each, gaps=())
+        for each in found.coverage
+        if (each.camera == camera or not is_alone)
+        and measure_recorded_us(start_us, end_us, each.gaps)
+        > max(0, end_us - start_us - MAX_UNSEEN_US)
+    ]
+    return not found.is_partial and is_complete(recorded, 1 if is_alone else found.cameras)
+
+
+def _divide_period(finder: EventFinder, plan: QuestionPlan) -> tuple[QuestionPlan, list[int]]:
+    """Return the plan with a period that suits its unit, and the bounds of the parts."""
+    if plan.from_us is None and plan.unit == "day":
+        # Footage is checked for 168 hours, and a count for each day needs that of all of them.
+        back = _DEFAULT_DAYS - bool(plan.per)
+        day = _local(finder.now_us, finder.zone).date() - timedelta(days=back)
+        plan = replace(plan, from_us=local_time_us(day, 0, finder.zone), to_us=finder.now_us)
+    from_us, to_us = finder.search_range(plan)
+    return plan, _split_time(from_us or 0, min(to_us, finder.now_us), plan.unit, finder.zone)
 
 
 def _watched_parts(

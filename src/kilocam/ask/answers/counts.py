@@ -3,8 +3,10 @@
 from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Sequence
+from itertools import pairwise
 
-from kilocam.ask.caller_data import CallerData
+from kilocam.ask.answers.condition_checks import is_excluded, needs_neighbours
+from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.plan import QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import PlanResult
 from kilocam.core.languages import translate
@@ -14,38 +16,59 @@ from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.types import EventFilter
 from kilocam.reports.digest.daily_digest import EventCounts
 
+_MAX_HIT_READS = 40
 _SEEN_AS = {**CAMERA_GROUPS, "motion": tuple(KIND_OF)}
 """Labels of a camera's own detections, and those that analysis gives the same objects."""
 
 
 def is_countable(plan: QuestionPlan) -> bool:
     """Whether the database can count its events without reading them."""
+    return not plan.further.rules and _needs_no_events(plan)
+
+
+def are_hits_countable(plan: QuestionPlan) -> bool:
+    """The same for the hits of its rules."""
+    return bool(plan.further.rules) and not plan.zones and _needs_no_events(plan)
+
+
+def _needs_no_events(plan: QuestionPlan) -> bool:
     return not (
         plan.filters_after_reading or plan.text or plan.plates or {TEXT, CYCLIST} & set(plan.labels)
-    )
+        or plan.related or needs_neighbours(plan)
+    )  # fmt: skip
 
 
 async def count_events(
-    data: CallerData, found: PlanResult, bounds: Sequence[int]
+    finder: EventFinder, found: PlanResult, bounds: Sequence[int]
 ) -> Sequence[EventCounts]:
-    """Count the events that began between these times.
+    """Count the events that began between these times; with rules, their hits.
 
     Raises:
         UnsupportedQuestion: there are too many to read, and the database cannot count them.
     """
-    plan = found.plan
+    plan, checks = found.plan, finder.conditions
+    parts: dict[tuple[str, str], Counter[int]] = defaultdict(Counter)
+    read_count = len(checks.rules_of(plan)) * (len(bounds) - 1)
     if found.has_all:
-        parts: dict[tuple[str, str], Counter[int]] = defaultdict(Counter)
-        for event in found.events:
-            if bounds[0] <= event.start_us < bounds[-1]:
-                parts[event.camera, event.label][bisect_right(bounds, event.start_us) - 1] += 1
-        return [EventCounts(camera=k[0], label=k[1], by_part=each) for k, each in parts.items()]
-    if not is_countable(plan):
+        moments = [(each.camera, each.label, each.start_us) for each in found.events]
+        if plan.further.rules:
+            moments = [(camera, hit.label, hit.at_us) for camera, hit in checks.hits_of(found)]
+        for camera, label, at_us in moments:
+            if bounds[0] <= at_us < bounds[-1]:
+                parts[camera, label][bisect_right(bounds, at_us) - 1] += 1
+    elif are_hits_countable(plan) and read_count <= _MAX_HIT_READS:
+        for part, (from_us, to_us) in enumerate(pairwise(bounds)):
+            for camera, count in await checks.count_hits(plan, from_us, to_us):
+                parts[camera, count.label][part] += count.hits
+    elif is_countable(plan):
+        wanted = EventFilter(cameras=plan.cameras, labels=plan.class_names, zones=plan.zones)
+        counts = _without_doubles(await finder.data.counts(wanted, bounds))
+        return [each for each in counts if not is_excluded(plan, each.label)]
+    else:
         raise UnsupportedQuestion(
             translate("There are too many events to compare. Name a camera or a shorter time.")
         )
-    wanted = EventFilter(cameras=plan.cameras, labels=plan.class_names, zones=plan.zones)
-    return _without_doubles(await data.counts(wanted, bounds))
+    return [EventCounts(camera=k[0], label=k[1], by_part=each) for k, each in parts.items()]
 
 
 def total_count(counts: Sequence[EventCounts]) -> int:

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import tzinfo
 
+from kilocam.ask.answers.condition_checks import ConditionChecks, has_conditions
 from kilocam.ask.caller_data import CallerData, CameraState
 from kilocam.ask.coverage import (
     AUDIO_CLASSES,
@@ -28,6 +29,7 @@ from kilocam.ask.wording.event_text import describe_place
 from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
 from kilocam.core.units import DAY_US
 from kilocam.events.rules.stays import StayCondition
+from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event, EventFilter
 
 _RECENT_US = 60_000_000
@@ -65,6 +67,7 @@ class EventFinder:
         self.added_us = {each.id: each.created_us for each in cameras}
         self.names = [each.id for each in self.cameras]
         """Ids of all cameras."""
+        self.conditions = ConditionChecks(data, zone)
         self.awaits_audio = False
         """The answer depends on sound that is not analysed yet."""
         self.unchecked_count = 0
@@ -106,7 +109,7 @@ class EventFinder:
         checked_us = _coverage_range(plan, events, found.from_us, found.to_us, self.now_us)
         if found.coverage and found.checked_us == checked_us:
             return found
-        cameras = plan.cameras or tuple(self.names)
+        cameras = self.cameras_of(plan)
         coverage = await find_coverage(
             self.data,
             cameras,
@@ -122,7 +125,8 @@ class EventFinder:
 
     def make_reply(self, found: PlanResult, answer: str, cited: Sequence[Event]) -> Reply:
         """Return a reply with the coverage in `found`."""
-        cameras = len(found.plan.cameras or self.names)
+        cameras = len(self.cameras_of(found.plan))
+        cited = self.conditions.with_related(found, cited)
         return self.covered_reply(answer, cited, found.coverage, cameras, found.checked_us)
 
     def covered_reply(
@@ -136,6 +140,11 @@ class EventFinder:
             coverage=describe_coverage(coverage, cameras, *checked_us, self.now_us),
             cameras=coverage,
         )
+
+    def cameras_of(self, plan: QuestionPlan) -> tuple[str, ...]:
+        """Return the cameras on whose footage the answer depends."""
+        sides = (plan, plan.related.other) if plan.related else (plan,)
+        return tuple(dict.fromkeys(id_ for each in sides for id_ in each.cameras or self.names))
 
     def search_range(self, plan: QuestionPlan) -> tuple[int | None, int]:
         """Return the time to search: by default the last day, or any time for the newest event."""
@@ -201,10 +210,16 @@ class EventFinder:
         )  # fmt: skip
         if plan.now and from_us is not None:
             wanted = replace(wanted, from_us=from_us - STILL_EXTRA_US)
+        is_filtered = plan.filters_after_reading or has_conditions(plan)
         found, has_all = await self.data.events(
-            wanted, newest_only=from_us is None and not plan.filters_after_reading
+            wanted, newest_only=from_us is None and not is_filtered
         )
         events = [each for each in found if plan.matches_event(each)]
+        if has_conditions(plan):
+            events, is_whole = await self.conditions.select(plan, events, from_us, to_us)
+            has_all &= is_whole
+        if plan.further.rules:  # the hours were those of the hits
+            plan = replace(plan, hours=None)
         if plan.hours or plan.min_seconds:
             events = await self._filter_stays(plan, events, from_us or 0)
         return events, has_all
@@ -246,4 +261,7 @@ def _coverage_range(
 
 def _relevant_labels(plan: QuestionPlan) -> Sequence[str] | None:
     """Return the classes of the question; empty for all, None if it is only about words."""
-    return None if plan.text and not plan.labels else plan.labels
+    if not plan.labels:
+        return None if plan.text else ()
+    related = plan.related.other.labels if plan.related else ()
+    return (*plan.labels, *stored_labels(plan.further.with_classes), *related)

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 
+from kilocam.ask.answers.condition_checks import has_conditions
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.pictures import check_pictures, describe_verdict
 from kilocam.ask.caller_data import ToolRefused
@@ -34,6 +35,13 @@ async def answer_about_event(finder: EventFinder, plan: QuestionPlan, limit_s: f
             text, cited = await (_follow if plan.route else _find_similar)(finder, plan)
             return _reply(finder, text, cited)
         event = await finder.data.event(plan.event)
+    if plan.intent is Intent.ANY and has_conditions(plan):
+        around = replace(plan, from_us=event.start_us, to_us=event.end_us + 1, now=False)
+        found = await finder.find(replace(around, words=(), colours=(), phrases=()))
+        if all(each.id != event.id for each in found.events):
+            is_known = found.has_all and not found.is_partial
+            lead = translate("Probably not.") if is_known else translate("I can't tell.")
+            return _reply(finder, join_parts(lead, _describe(event)), [event])
     if plan.intent is Intent.ANY and (plan.description or plan.words or plan.unseen):
         return await _check_picture(finder, plan, event, limit_s)
     text = join_parts(_lead(plan, event, finder.now_us), _describe(event))

@@ -6,6 +6,7 @@ from dataclasses import replace
 from datetime import date, datetime, timedelta, tzinfo
 
 from kilocam.ask.answers.camera_status import describe_fault
+from kilocam.ask.answers.condition_checks import is_excluded, is_wanted
 from kilocam.ask.answers.counts import count_events, total_count
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.unknown_things import add_unknown_things
@@ -35,7 +36,6 @@ from kilocam.core.types.analysis_results import SPEECH
 from kilocam.core.units import SECOND_US
 from kilocam.events.search.clock_times import local_time_us
 from kilocam.events.search.incidents import Incident, group_incidents
-from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event, EventFilter, SearchMatch
 from kilocam.reports.digest.anomalies import MIN_DAYS, describe_anomaly
 from kilocam.reports.digest.daily_digest import DigestAnomaly, EventCounts
@@ -56,14 +56,15 @@ async def summarise(finder: EventFinder, plan: QuestionPlan) -> Reply:
         cameras=plan.cameras, labels=plan.class_names, zones=plan.zones,
         from_us=found.from_us, to_us=found.to_us,
     )  # fmt: skip
-    counts = await count_events(finder.data, found, (found.from_us or 0, found.to_us))
+    counts = await count_events(finder, found, (found.from_us or 0, found.to_us))
     totals = _describe_totals(found, counts)
     doubts = await add_unknown_things(finder, found, finder.make_reply(found, totals.text, ()))
+    has_speech = not (plan.labels or plan.unusual or is_excluded(plan, SPEECH))
     parts = [
         await _find_gaps(finder, found, wanted),
         await _find_unusual(finder, found),
-        await _find_alerts(finder, wanted),
-        None if plan.labels or plan.unusual else await _find_speech(finder, wanted),
+        await _find_alerts(finder, plan, wanted),
+        await _find_speech(finder, wanted) if has_speech else None,
         replace(totals, text=doubts.answer),
         await _find_incidents(finder, found, wanted, counts),
     ]
@@ -138,7 +139,7 @@ async def _find_unusual(finder: EventFinder, found: PlanResult) -> SummarySectio
 def _concerns(found: PlanResult, anomaly: DigestAnomaly, day: date, zone: tzinfo) -> bool:
     """Whether its class is asked for, and its event or half of its hours lie in the period."""
     series, from_us = anomaly.unusual.series, found.from_us or 0
-    if found.plan.labels and series.label not in stored_labels(found.plan.labels):
+    if not is_wanted(found.plan, series.label):
         return False
     if anomaly.event and from_us <= anomaly.event.start_us < found.to_us:
         return True
@@ -151,13 +152,14 @@ def _concerns(found: PlanResult, anomaly: DigestAnomaly, day: date, zone: tzinfo
     )
 
 
-async def _find_alerts(finder: EventFinder, wanted: EventFilter) -> SummarySection | None:
+async def _find_alerts(
+    finder: EventFinder, plan: QuestionPlan, wanted: EventFilter
+) -> SummarySection | None:
     alerts = await finder.data.alerts(wanted)
-    labels = stored_labels(wanted.labels)
     by_name: dict[str, list[Event]] = {}
     for alert in alerts:
         is_in_zone = not wanted.zones or not set(wanted.zones).isdisjoint(alert.event.zones)
-        if is_in_zone and (not labels or alert.event.label in labels):
+        if is_in_zone and is_wanted(plan, alert.event.label):
             by_name.setdefault(alert.search, []).append(alert.event)
     if not by_name:
         return None
