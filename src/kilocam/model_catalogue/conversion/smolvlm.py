@@ -1,8 +1,8 @@
 """SmolVLM-256M as three networks with 7 bits: for a picture, the text around it, and the next word.
 
 The first is a SigLIP transformer for one tile, whose 1024 patches become 64 tokens. The second is a
-Llama transformer. Of its last layer it has only the rows for "yes" and "no". The third is that whole
-layer, which only captions need.
+Llama transformer. Of its last layer it has only the rows for "yes" and "no". The third is that
+whole layer, which only captions need.
 """
 
 import shutil

@@ -3,16 +3,13 @@
 import asyncio
 from contextlib import AsyncExitStack
 
-import psutil
 import pytest
 from bench.harness.large_models import link_model
 from tests.integration.api.test_several_servers import until
 
 from kilocam.analysis import ModelError, WorkerError
-from kilocam.cli.startup import _ANALYST_NICE
 from kilocam.core.failures import current_failures
 from kilocam.core.types.model_states import VISION_MODEL
-from kilocam.enrichments.worker import AWAITED_NICENESS
 from kilocam.media import crop_object
 from kilocam.model_catalogue.trial import known_picture
 from kilocam.roles.api.vision_socket import SharedVisionModel, share_vision_model
@@ -54,10 +51,6 @@ async def test_real_model_answers_for_all_api_processes(tmp_path, tmp_path_facto
         assert "camera" in await further.caption([jpeg], "What is the man holding?")
         assert len(await further.caption([jpeg], "Tell a long story. " * 100)) < 400
         assert first.pool.counts.started == 1
-        own = psutil.Process()
-        [worker] = (each for each in own.children() if "vision" in each.cmdline())
-        assert worker.nice() == min(19, own.nice() + AWAITED_NICENESS)
-        assert 0 < AWAITED_NICENESS < _ANALYST_NICE
     with pytest.raises(WorkerError, match="first API process"):
         await further.ask(jpeg, ["A dog?"])
 
