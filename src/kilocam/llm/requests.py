@@ -1,17 +1,36 @@
 """Requests for chat completions: about a picture, or about a text."""
 
 import base64
+from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import chain
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PictureQuestion:
-    """A question about one picture."""
+    """A question about a picture, or about several together."""
 
     text: str
     jpeg: bytes
+    further_jpegs: Sequence[bytes] = ()
     most_tokens: int
     """Maximum length of the answer."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TextPrompt:
+    """What a model shall make of a text: one sentence."""
+
+    instructions: str
+    examples: tuple[tuple[str, str], ...] = ()
+    """Texts with their answers."""
+    max_tokens: int
+    """Maximum length of an endpoint's answer."""
+
+    def messages(self) -> list[tuple[str, str]]:
+        """The roles and texts of the conversation before the text."""
+        turns = (zip(("user", "assistant"), each, strict=True) for each in self.examples)
+        return [("system", self.instructions), *chain(*turns)]
 
 
 def build_picture_request(model: str, question: PictureQuestion) -> dict[str, object]:
@@ -19,9 +38,10 @@ def build_picture_request(model: str, question: PictureQuestion) -> dict[str, ob
 
     There is no system message, because small models repeat its words.
     """
-    picture = f"data:image/jpeg;base64,{base64.b64encode(question.jpeg).decode()}"
+    jpegs = question.jpeg, *question.further_jpegs
+    urls = (f"data:image/jpeg;base64,{base64.b64encode(each).decode()}" for each in jpegs)
     content = [
-        {"type": "image_url", "image_url": {"url": picture}},
+        *({"type": "image_url", "image_url": {"url": each}} for each in urls),
         {"type": "text", "text": question.text},
     ]
     return _request(model, question.most_tokens, {"role": "user", "content": content})
