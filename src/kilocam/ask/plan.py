@@ -12,10 +12,7 @@ from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.plates import PlateFilter
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
-from kilocam.events.rules.hits import HitCount
-from kilocam.events.rules.track_rules import RuleHit
 from kilocam.events.search.lexicon import CLASS_GROUPS
-from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.search.vocabulary import (
     ANY_PERSON_WORDS,
     CLOTHING_WORDS,
@@ -82,7 +79,15 @@ class ImpossibleQuestion(UnsupportedQuestion):
     """No language model can help either: it asks for an action, a name or the future."""
 
 
-class UnknownCameraQuestion(UnsupportedQuestion):
+class UnclearQuestion(UnsupportedQuestion):
+    """The words `typed` may mean each of `choices`; the text asks which one."""
+
+    def __init__(self, text: str, typed: str = "", choices: Sequence[str] = ()) -> None:
+        super().__init__(text)
+        self.typed, self.choices = typed, choices
+
+
+class UnknownCameraQuestion(UnclearQuestion):
     """The question names an unknown camera; the text asks which one is meant."""
 
 
@@ -247,12 +252,6 @@ class QuestionPlan:
         query = " or ".join(" ".join([*self.words, *combination]) for combination in combinations)
         return query if len(query) <= _MAX_QUERY_LENGTH else self.text
 
-    def matches_hit(self, hit: RuleHit | HitCount) -> bool:
-        """Whether a rule's hit, or a count of hits, has the class and direction of the question."""
-        return (not self.labels or hit.label in stored_labels(self.labels)) and (
-            not self.direction or hit.direction == self.direction
-        )
-
     def matches_event(self, event: Event) -> bool:
         """Whether an event matches the filters that a list of events does not have.
 
@@ -288,6 +287,15 @@ class RelatedEvent:
     order: Literal["after", "before"]
     """A match begins after, or before, the start of the other event."""
     within_s: int = RELATED_WITHIN_S
+
+    @classmethod
+    def of(cls, plan: QuestionPlan, order: Literal["after", "before"], within_s: int) -> Self:
+        """Keep only those parts of a plan that the other event can have."""
+        other = QuestionPlan(
+            intent=Intent.FIND, labels=plan.labels, cameras=plan.cameras, places=plan.places,
+            zones=plan.zones, colours=plan.colours, remainder=plan.colours,
+        )  # fmt: skip
+        return cls(other=other, order=order, within_s=within_s)
 
 
 def is_present(event: Event, now_us: int) -> bool:

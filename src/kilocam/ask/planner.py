@@ -8,10 +8,10 @@ from dataclasses import replace
 from kilocam.ask.answers.alert_proposals import propose_alert
 from kilocam.ask.answers.camera_status import answer_camera_status, describe_fault
 from kilocam.ask.answers.comparisons import compare_counts, find_busiest
+from kilocam.ask.answers.conditions import choose_condition_answer, resolve_conditions
 from kilocam.ask.answers.counts import is_countable
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.pictures import answer_by_pictures, judge_pictures, look_now
-from kilocam.ask.answers.rule_questions import answer_rule, find_rule
 from kilocam.ask.answers.single_events import answer_about_event, with_neighbour
 from kilocam.ask.answers.summaries import BLINDING_FAULTS, summarise
 from kilocam.ask.answers.unknown_things import add_unknown_things
@@ -19,7 +19,6 @@ from kilocam.ask.answers.unmatched_words import (
     describe_unmatched_words,
     find_similar_spelling,
 )
-from kilocam.ask.caller_data import CameraRule
 from kilocam.ask.coverage import find_coverage
 from kilocam.ask.coverage_text import describe_missing
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
@@ -58,6 +57,7 @@ async def run_plan(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -
         UnsupportedQuestion: it cannot be answered after all.
         ToolRefused: data could not be read.
     """
+    plan = await resolve_conditions(finder, plan)
     if plan.intent is Intent.CAMERAS:
         return answer_camera_status(plan, finder.cameras)
     if plan.intent is Intent.COVERAGE:
@@ -65,7 +65,7 @@ async def run_plan(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -
     if plan.event and plan.route and plan.intent in (Intent.FIRST, Intent.LAST):
         plan = await with_neighbour(finder, plan)
     answer = _OWN_ANSWERS.get(plan.intent, answer_about_event if plan.event else _answer_events)
-    reply = await answer(finder, plan, pictures_s)
+    reply = await (choose_condition_answer(plan) or answer)(finder, plan, pictures_s)
     if plan.asks_who:
         text = join_parts(translate("I can't tell who somebody is."), reply.answer)
         return replace(reply, answer=text, refused=True)
@@ -73,11 +73,6 @@ async def run_plan(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -
 
 
 async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -> Reply:
-    if plan.rules or plan.words:
-        named, zones, rule = await find_rule(finder.data, plan, plan.cameras or finder.names)
-        if rule is not None:
-            return await _answer_rule(finder, named, rule)
-        plan = replace(named, zones=tuple(dict.fromkeys((*plan.zones, *zones))))
     is_general = plan.unusual or plan.away or not plan.labels
     if plan.intent is Intent.SUMMARY and is_general and is_countable(plan) and not plan.now:
         return await summarise(finder, plan)
@@ -138,29 +133,6 @@ def _refuse_several(found: PlanResult) -> None:
                 what=describe_classes(plan),
             )
         )
-
-
-async def _answer_rule(finder: EventFinder, plan: QuestionPlan, rule: CameraRule) -> Reply:
-    if plan.plates is not None:
-        raise UnsupportedQuestion(
-            translate("I can't tell plates apart at a line or rule: name a zone.")
-        )
-    if plan.hours or plan.min_seconds or plan.zones or plan.newest:
-        raise UnsupportedQuestion(
-            translate("At a line or rule, I only count by class and direction, in one period.")
-        )
-    from_us, to_us = finder.search_range(plan)
-    assert from_us is not None, "rules only answer whether and how many"
-    text, cited, coverage = await answer_rule(
-        finder.data, plan, rule,
-        from_us=from_us, to_us=to_us, now_us=finder.now_us, added_us=finder.added_us,
-    )  # fmt: skip
-    reply = finder.covered_reply(text, cited, coverage, 1, (from_us, to_us))
-    found = PlanResult(
-        plan=replace(plan, cameras=(rule.camera,)), events=cited, has_all=True, where="", when="",
-        from_us=from_us, to_us=to_us,
-    )  # fmt: skip
-    return reply if cited else await add_unknown_things(finder, found, reply)
 
 
 async def _describe_events(finder: EventFinder, found: PlanResult) -> Reply:

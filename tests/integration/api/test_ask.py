@@ -246,7 +246,7 @@ async def test_answer_counts_line_crossings(gateway: QuestionGateway) -> None:
         put = await client.put("/v1/cameras/gate/rules/door", json=LINE)
     assert put.status_code == 200
     answer = await gateway.ask(f"how many people crossed the door line at the gate {MINUTES}?")
-    assert "0 at the line door of gate by person" in answer["answer"]
+    assert 'person (found by the rule "door")' in answer["answer"]
     assert [s["did"] for s in answer["steps"] if s["did"] == "count_hits"] == ["count_hits"]
 
 

@@ -4,10 +4,10 @@ Text from cameras only appears in quotation marks, and is shortened.
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Literal
 
-from kilocam.ask.plan import QuestionPlan
+from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.text_format import (
     describe_hours,
     format_camera,
@@ -18,6 +18,7 @@ from kilocam.ask.text_format import (
 )
 from kilocam.core.languages import NounPhrase, add_colours, join_all, translate, translate_noun
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
+from kilocam.core.types.zone_name import ZoneName
 from kilocam.core.units import SECOND_US
 from kilocam.events.public_event import describe_plate
 from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST
@@ -70,14 +71,41 @@ def describe_subject(plan: QuestionPlan, many: int) -> NounPhrase:
 
 
 def add_limits(text: str, plan: QuestionPlan) -> str:
-    """Add the duration and the hours of a plan in brackets, if it has any."""
-    limits = []
+    """Add the conditions, the duration and the hours of a plan in brackets, if it has any."""
+    limits = [] if plan.intent is Intent.ALERT else [*_describe_conditions(plan)]
     if plan.min_seconds:
         length = format_length(plan.min_seconds * SECOND_US, zeros=False)
         limits.append(translate("for at least {length}", length=length))
     if plan.hours:
         limits.append(describe_hours(plan.hours))
     return f"{text} ({', '.join(limits)})" if limits else text
+
+
+def _describe_conditions(plan: QuestionPlan) -> Iterator[str]:
+    further = plan.further
+    if excluded := [name_class(each, 2) for each in further.excluded_classes]:
+        yield translate("not counting {things}", things=join_words(excluded))
+    if further.min_count > 1:
+        yield translate("at least {count} at once", count=further.min_count)
+    for name in further.with_classes:
+        yield translate("with {thing} in view", thing=name_class(name))
+    if rules := quote_all([(isinstance(e, ZoneName) and e.shown) or e for e in further.rules]):
+        if further.direction == "left_to_right":
+            yield translate("coming in through {rules}", rules=rules)
+        elif further.direction:
+            yield translate("going out through {rules}", rules=rules)
+        else:
+            yield translate("found by the rule {rules}", rules=rules)
+    if related := plan.related:
+        other = describe_subject(related.other, 1)
+        yield translate(
+            "up to {length} after {one} appeared{where}"
+            if related.order == "after"
+            else "up to {length} before {one} appeared{where}",
+            length=format_length(related.within_s * SECOND_US, zeros=False),
+            one=translate("an {thing}" if other[0] in "aeiou" else "a {thing}", thing=other),
+            where=f" {describe_place(related.other)}".rstrip(),
+        )
 
 
 def describe_place(plan: QuestionPlan) -> str:
