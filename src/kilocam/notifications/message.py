@@ -36,9 +36,15 @@ class NotificationMessage:
 
 
 def compose_message(
-    notification: Notification, camera_name: str, language: str, zone: tzinfo, plate: str = ""
+    notification: Notification,
+    camera_name: str,
+    language: str,
+    zone: tzinfo,
+    plate: str = "",
+    *,
+    story: str = "",
 ) -> NotificationMessage:
-    """Such as "Person · Front door · 02:04"."""
+    """Such as "Person · Front door · 02:04", with advice or a story below it."""
     subject, camera, at_us = (
         notification.label or notification.kind,
         notification.camera,
@@ -71,7 +77,7 @@ def compose_message(
     if notification.event:
         link += f"?at={format_time(at_us - _LEAD_US)}&event={notification.event}"
         picture = f"/v1/cameras/{camera}/snapshot.jpg?at={format_time(at_us)}&width=640"
-    body = f"{' · '.join(filter(None, parts))}\n{advice}".rstrip()
+    body = f"{' · '.join(filter(None, parts))}\n{advice or story}".rstrip()
     return NotificationMessage(
         title=notification.rule_name, body=body, link=link,
         picture=picture, tag=f"{notification.id}-{at_us}",

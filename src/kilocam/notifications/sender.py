@@ -8,12 +8,13 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 
 from kilocam.accounts import UserDirectory
-from kilocam.core import KilocamError
+from kilocam.core import KilocamError, now_us
 from kilocam.core.background import cancel_tasks
 from kilocam.core.failures import TASK_FAILING
+from kilocam.core.languages import use_language
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.retry import backoff
-from kilocam.core.types.plates import PLATE_LABELS
+from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.database import TenantDatabase
 from kilocam.events import Event, stored_labels
 from kilocam.events.public_event import describe_plate
@@ -26,11 +27,15 @@ from kilocam.notifications.inbox import Inbox, Notification
 from kilocam.notifications.message import NotificationMessage, compose_message
 from kilocam.notifications.rules import NotificationRule, delivery_failure
 from kilocam.notifications.web_push import GONE, PushDevice, PushSender
+from kilocam.reports.story.facts import NO_PATH, ObjectPath
+from kilocam.reports.story.sentences import tell_in_message
 
 _MAX_ATTEMPTS = 12
 """They take about an hour."""
 _FAILURE_VALID_S = 3600.0
 """A rule may have nothing more to send, or be removed through another server."""
+_PATH_WAIT_S = 1.0
+"""Then a message goes out with a shorter story."""
 _log = logging.getLogger(__name__)
 
 
@@ -51,6 +56,8 @@ class NotificationSender:
     picture: Callable[[Principal, str, int], Awaitable[bytes]]
     public_url: str
     event: Callable[[Principal, str, str], Awaitable[Event]] | None = None
+    path: Callable[[Principal, Event], Awaitable[ObjectPath]] | None = None
+    """How an object has moved so far."""
     services: ServiceSender = field(
         default_factory=lambda: ServiceSender(TenantNetworks({}).service_rule)
     )
@@ -155,9 +162,11 @@ class NotificationSender:
         details = self.users.cameras(user.tenant).get(notification.camera)
         camera_name = (details.name if details else "") or notification.camera
         zone = self.users.zone(user.tenant)
-        sent, plate = await self._read_event(user, notification)
+        sent, event = await self._read_event(user, notification)
         language = rule.other_language or rule.language
-        message = compose_message(sent, camera_name, language, zone, plate)
+        plate = describe_plate(event) if event else ""
+        story = await self._tell_story(user, event, language) if event else ""
+        message = compose_message(sent, camera_name, language, zone, plate, story=story)
 
         async def send_to(id_: str, receiver: Receiver) -> str:
             nonlocal sent
@@ -192,13 +201,24 @@ class NotificationSender:
             found[hash_secret(sealed)[:16]] = Receiver(name, url, send, messages_at_once(tenant))
         return found | self.actions(user, rule, notification)
 
-    async def _read_event(self, user: Principal, stored: Notification) -> tuple[Notification, str]:
-        """The notification with its label, and the plate, which expires too soon to be stored."""
-        if self.event is not None and (stored.region or stored.label in PLATE_LABELS):
+    async def _read_event(
+        self, user: Principal, stored: Notification
+    ) -> tuple[Notification, Event | None]:
+        """The notification with its label, and its event: a plate expires too soon to be stored."""
+        if self.event is not None and (stored.region or stored.label in SEEN_LABELS):
             with suppress(KilocamError):  # an intruder may have cut the line: do not wait for it
                 event = await self.event(user, stored.camera, stored.event)
-                return replace(stored, label=stored.label or event.label), describe_plate(event)
-        return replace(stored, label=stored.subject), ""
+                return replace(stored, label=stored.label or event.label), event
+        return replace(stored, label=stored.subject), None
+
+    async def _tell_story(self, user: Principal, event: Event, language: str) -> str:
+        path = NO_PATH
+        if self.path is not None and event.shows_object:
+            with suppress(KilocamError, TimeoutError):
+                async with asyncio.timeout(_PATH_WAIT_S):
+                    path = await self.path(user, event)
+        with use_language(language):
+            return tell_in_message(event, path, now_us())
 
     async def _to_device(
         self, tenant: str, device: PushDevice, message: NotificationMessage

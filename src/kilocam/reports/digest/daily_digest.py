@@ -33,6 +33,7 @@ from kilocam.reports.digest.anomalies import (
     PartOfDay,
     find_anomalies,
 )
+from kilocam.reports.story.facts import NO_PATH, ObjectPath, load_paths
 
 _SQL = load_event_queries("kilocam.reports.digest")
 
@@ -62,6 +63,7 @@ class DigestAnomaly:
 
     unusual: Anomaly
     event: Event | None
+    path: ObjectPath = NO_PATH
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -315,10 +317,11 @@ async def _shown(
     columns = [list(column) for column in zip(*asked, strict=True)] or [[], [], [], []]
     rows = await transaction.fetch(_SQL["shows_best"], tenant, *columns)
     best = {row["number"]: event_from_row(row) for row in rows}
+    paths = await load_paths(transaction, tenant, list(best.values()))
     return tuple(
-        DigestAnomaly(
-            unusual=each, event=None if each.kind is AnomalyKind.LESS else best.get(number)
-        )
+        DigestAnomaly(unusual=each, event=event, path=paths.get(event.id, NO_PATH))
+        if each.kind is not AnomalyKind.LESS and (event := best.get(number))
+        else DigestAnomaly(unusual=each, event=None)
         for number, each in enumerate(found, 1)
     )
 

@@ -6,10 +6,13 @@ from email.message import EmailMessage
 from email.utils import localtime
 from html import escape
 
+from kilocam.core import now_us
+from kilocam.core.languages import ENGLISH, use_language
 from kilocam.core.settings import MailSettings
 from kilocam.events.search.silent_regions import describe_silent_regions
 from kilocam.reports.digest.anomalies import MIN_DAYS, describe_anomaly
 from kilocam.reports.digest.daily_digest import CameraDay, Digest, DigestAnomaly
+from kilocam.reports.story.sentences import tell_in_message
 
 _MOST = 12
 """Maximum number of lines in a list."""
@@ -84,7 +87,12 @@ def _unusual(digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> list[str
 
 def _shown(shown: DigestAnomaly, zone: tzinfo, names: Mapping[str, str]) -> str:
     text = describe_anomaly(shown.unusual, names.get(shown.unusual.series.camera, ""))
-    return f"{text} (best seen at {_clock(shown.event.best_us, zone)})" if shown.event else text
+    if shown.event is None:
+        return text
+    text += f" (best seen at {_clock(shown.event.best_us, zone)})"
+    with use_language(ENGLISH):  # as the rest of the e-mail
+        story = tell_in_message(shown.event, shown.path, now_us())
+    return f"{text}. {story}" if story else text
 
 
 def _missing(account: CameraDay, digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> str:

@@ -15,6 +15,7 @@ from kilocam.reports.review.incident_scan import has_events, load_parts, scan_in
 from kilocam.reports.review.neighbours import join_neighbours
 from kilocam.reports.review.ranges import SQL, CameraRange, fetch_in_ranges
 from kilocam.reports.review.types import ClassTally, IncidentCard, IncidentPart, Position, Selection
+from kilocam.reports.story.facts import NO_PATH, StoryFacts, is_weak, load_paths
 
 _EVENT_SQL = load_event_queries()
 _BLINDING_FAULTS = ("offline", "frozen", "black", "covered")
@@ -54,7 +55,7 @@ class ReviewService:
             parts = await load_parts(transaction, selection, ranges)
             incidents, _ = join_neighbours(parts, selection.neighbours, len(parts))
             holding = [each for each in incidents if any(_holds(part, event) for part in each)]
-            cards = await _load_cards(transaction, selection, holding[:1])
+            cards = await _load_cards(transaction, selection, holding[:1], event)
         if not cards:
             return None
         others = (each for each in cards[0].pictures if each.camera != event.camera)
@@ -150,7 +151,10 @@ def _holds(part: IncidentPart, event: Event) -> bool:
 
 
 async def _load_cards(
-    transaction: Transaction, selection: Selection, incidents: Sequence[Sequence[IncidentPart]]
+    transaction: Transaction,
+    selection: Selection,
+    incidents: Sequence[Sequence[IncidentPart]],
+    main: Event | None = None,
 ) -> list[IncidentCard]:
     """An incident that was marked or withdrawn since the scan is left out."""
     parts = [part for incident in incidents for part in incident]
@@ -160,7 +164,22 @@ async def _load_cards(
     for row in await fetch_in_ranges(transaction, "tallies", selection, ranges, seen):
         tallies[parts[row["number"] - 1]].append(row)
     found = ((each, [row for part in each for row in tallies[part]]) for each in incidents)
-    return [_card(incident, rows) for incident, rows in found if rows]
+    cards = [(_card(incident, rows), _story(rows, main)) for incident, rows in found if rows]
+    paths = await load_paths(transaction, selection.tenant, [e.events[0] for _, e in cards])
+    return [
+        replace(card, story=replace(story, path=paths.get(story.events[0].id, NO_PATH)))
+        for card, story in cards
+    ]
+
+
+def _story(rows: Sequence[Row], main: Event | None) -> StoryFacts:
+    """It is about `main`, or else about the best picture that is no weak detection."""
+    ranked = map(event_from_row, sorted(rows, key=lambda each: -each["rank"]))
+    best = {(main.camera, main.label): main} if main else {}
+    for event in sorted(ranked, key=lambda each: (not each.shows_object, is_weak(each))):
+        best.setdefault((event.camera, event.label), event)
+    several = sorted({row["label"] for row in rows if row["at_once"] > 1})
+    return StoryFacts(events=tuple(best.values()), several=tuple(several))
 
 
 def _card(parts: Sequence[IncidentPart], rows: Sequence[Row]) -> IncidentCard:

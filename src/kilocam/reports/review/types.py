@@ -7,6 +7,7 @@ from kilocam.core.types.analysis_results import TEXT
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.events.types import Event
+from kilocam.reports.story.facts import StoryFacts
 
 LEFT_OUT = (*FAULT_LABELS, TEXT)
 """Faults are about cameras. OCR text may lie behind a mask, and a count would tell of it."""
@@ -82,3 +83,5 @@ class IncidentCard:
     """The best event of each camera, the best of all first."""
     seen_by: str
     """An actor as in the audit log; empty if it is unseen."""
+    story: StoryFacts | None = None
+    """None from a region of an earlier release."""

@@ -30,6 +30,7 @@ from kilocam.api.operations.review.regional import (
     ReviewScope,
     UnusualIncident,
     day_bounds,
+    redact_card,
 )
 from kilocam.api.operations.review.schemas import (
     ClassTallyOut,
@@ -39,6 +40,7 @@ from kilocam.api.operations.review.schemas import (
     IncidentDays,
     IncidentFilter,
     IncidentList,
+    IncidentStories,
     IncidentView,
     ListIncidentEvents,
     ListIncidents,
@@ -55,6 +57,7 @@ from kilocam.api.regions.pages import PageOrder, SortKey, merge_pages, page_star
 from kilocam.api.regions.positions import format_positions, parse_positions
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.core import format_time, now_us
+from kilocam.core.languages import current_language, use_language
 from kilocam.core.names import NamedCamera
 from kilocam.events import CYCLIST
 from kilocam.events.public_event import event_out
@@ -65,6 +68,9 @@ from kilocam.reports.digest.anomalies import describe_anomaly
 from kilocam.reports.review.neighbours import find_neighbours
 from kilocam.reports.review.service import ReviewService
 from kilocam.reports.review.types import LEFT_OUT, IncidentCard, Position
+from kilocam.reports.story.facts import StoryFacts
+from kilocam.reports.story.public_story import story_out
+from kilocam.reports.story.sentences import tell_story
 
 _MAX_MISSING = 50
 _MAX_NOTE_DAYS = 2
@@ -81,6 +87,7 @@ class _Scope:
     as_of: Mapping[str, int]
     """By region, if it is known yet."""
     names: Mapping[str, str]
+    language: str
 
     @property
     def cameras(self) -> Collection[str]:
@@ -95,7 +102,8 @@ class _Scope:
         return camera in self.whole.cameras and self.split.region_of(camera) == region
 
     def has_card(self, region: str, card: IncidentCard) -> bool:
-        cameras = {each.camera for each in card.parts} | {each.camera for each in card.pictures}
+        events = *card.pictures, *(card.story.events if card.story else ())
+        cameras = {each.camera for each in card.parts} | {each.camera for each in events}
         return all(self.has(region, each) for each in cameras)
 
 
@@ -141,7 +149,7 @@ class IncidentOperations(OperationSet):
         page = merge_pages(pages, caller.silent_regions, order, given.cursor, given.limit)
         as_of = {region: each.as_of for region, each in answers.items()}
         return IncidentList(
-            items=[await self._card_out(caller, each) for each in page.items],
+            items=[await self._card_out(caller, scope, each) for each in page.items],
             next_cursor=page.next_cursor,
             as_of=format_positions({**scope.as_of, **as_of} if given.cursor else as_of),
             day=str(scope.whole.days[0]),
@@ -196,7 +204,7 @@ class IncidentOperations(OperationSet):
         summary="Get unusual incidents of one or two days, and what was not analysed.",
         method="GET", path="/v1/incidents/notes", needs=Role.VIEWER, reach=Reach.PERMITTED,
     )  # fmt: skip
-    async def notes(self, caller: Caller, given: IncidentView) -> ReviewNotes:
+    async def notes(self, caller: Caller, given: IncidentStories) -> ReviewNotes:
         """Unusual incidents, and times without analysis."""
         if given.days > _MAX_NOTE_DAYS:
             raise InvalidField("days", f"ask for at most {_MAX_NOTE_DAYS} days at once")
@@ -212,7 +220,7 @@ class IncidentOperations(OperationSet):
             if scope.has(region, each.anomaly.series.camera)
             and (each.card is None or scope.has_card(region, each.card))
         ]
-        unusual, quieter = await self._unusual_out(caller, anomalies, scope.names)
+        unusual, quieter = await self._unusual_out(caller, anomalies, scope)
         return ReviewNotes(
             unusual=unusual, quieter=quieter, missing=blind_times_out(missing)[:_MAX_MISSING],
             missing_cameras=len({each.camera for each in missing}),
@@ -251,16 +259,16 @@ class IncidentOperations(OperationSet):
         return Nothing()
 
     async def _unusual_out(
-        self, caller: Caller, found: Sequence[UnusualIncident], names: Mapping[str, str]
+        self, caller: Caller, found: Sequence[UnusualIncident], scope: _Scope
     ) -> tuple[list[IncidentCardOut], list[QuietTimeOut]]:
         cards: dict[str, IncidentCardOut] = {}
         quieter = []
         for each in sorted(found, key=lambda e: (-e.day_us, e.anomaly.ordinary)):
-            reason = describe_anomaly(each.anomaly, names.get(each.anomaly.series.camera, ""))
+            reason = describe_anomaly(each.anomaly, scope.names.get(each.anomaly.series.camera, ""))
             if each.card is None:
                 quieter.append(QuietTimeOut(start=format_time(each.day_us), what=reason))
             else:
-                shown = await self._card_out(caller, each.card, reason)
+                shown = await self._card_out(caller, scope, each.card, reason)
                 cards.setdefault(shown.id, shown)
         return list(cards.values()), quieter
 
@@ -291,12 +299,16 @@ class IncidentOperations(OperationSet):
             # The list was shown without these regions, so none of their incidents may be marked.
             caller.silent_regions.update(split.sites.keys() - as_of)
         as_of[CENTRAL] = min(present, as_of.get(CENTRAL, present))
-        return _Scope(whole, split, as_of, {each.id: each.name for each in named})
+        language = (isinstance(given, IncidentStories) and given.language) or current_language()
+        return _Scope(whole, split, as_of, {each.id: each.name for each in named}, language)
 
     async def _card_out(
-        self, caller: Caller, card: IncidentCard, unusual: str = ""
+        self, caller: Caller, scope: _Scope, card: IncidentCard, unusual: str = ""
     ) -> IncidentCardOut:
-        pictures = await self._cameras.redact_events(caller, card.pictures)
+        card = await redact_card(self._cameras, caller, card)
+        facts = card.story or StoryFacts(events=card.pictures)
+        with use_language(scope.language):
+            story = tell_story(facts, now_us(), lambda id_: scope.names.get(id_) or id_)
         return IncidentCardOut(
             id="~".join(f"{e.camera}.{e.start_us}.{e.last_us - e.start_us}" for e in card.parts),
             start=format_time(card.parts[0].start_us),
@@ -307,10 +319,11 @@ class IncidentOperations(OperationSet):
                 for each in card.classes
             ],
             zones=list(card.zones),
-            pictures=[event_out(each) for each in pictures],
+            pictures=[event_out(each) for each in card.pictures],
             seen=bool(card.seen_by),
             seen_by=name_actor(self._users, caller.tenant, card.seen_by),
             unusual=unusual,
+            story=story_out(story),
         )
 
 

@@ -172,7 +172,7 @@ class RegionalReview:
     async def _cards(self, caller: Caller, request: CardsRequest) -> _Cards:
         selection = await self._select(caller, request.scope)
         cards, after = await self._review.cards(selection, request.limit, request.before)
-        shown = [await self._redact(caller, each) for each in cards]
+        shown = [await redact_card(self._cameras, caller, each) for each in cards]
         return _Cards(tuple(shown), selection.as_of, *(after or (0, "")))
 
     async def _count(self, caller: Caller, scope: ReviewScope) -> tuple[int, bool]:
@@ -217,9 +217,8 @@ class RegionalReview:
                 if not selection.labels or series.label in selection.labels:
                     found.append(UnusualIncident(day_us, each.unusual, None))
             elif card := await self._review.card_of(selection, each.event):
-                found.append(
-                    UnusualIncident(day_us, each.unusual, await self._redact(caller, card))
-                )
+                shown = await redact_card(self._cameras, caller, card)
+                found.append(UnusualIncident(day_us, each.unusual, shown))
         return found
 
     async def _mark(self, caller: Caller, request: MarkRequest) -> Nothing:
@@ -253,8 +252,13 @@ class RegionalReview:
             neighbours={each.camera: each.near_cameras for each in scope.neighbours},
         )  # fmt: skip
 
-    async def _redact(self, caller: Caller, card: IncidentCard) -> IncidentCard:
-        return replace(card, pictures=await self._cameras.redact_events(caller, card.pictures))
+
+async def redact_card(cameras: CameraLookup, caller: Caller, card: IncidentCard) -> IncidentCard:
+    """The card with its events as the caller may see them."""
+    story = card.story
+    if story is not None:
+        story = replace(story, events=await cameras.redact_events(caller, story.events))
+    return replace(card, pictures=await cameras.redact_events(caller, card.pictures), story=story)
 
 
 def _ranges(parts: Iterable[CameraTime], selection: Selection) -> list[CameraRange]:

@@ -13,6 +13,7 @@ from kilocam.api.operations.typed_times import check_zone_name
 from kilocam.api.regions.positions import positions_pattern
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.public_event import EventOut
+from kilocam.reports.story.public_story import StoryLanguage, StoryOut
 
 _PART = r"[a-z0-9_-]{1,63}\.[0-9]{1,17}\.[0-9]{1,10}"
 _STATE = positions_pattern("[0-9]{0,18}")
@@ -48,7 +49,13 @@ class IncidentView(IncidentFilter):
     unseen: Annotated[bool, Field(description="Only what nobody has marked as seen.")] = False
 
 
-class ListIncidents(IncidentView):
+class IncidentStories(IncidentView):
+    """A list of incidents with their stories."""
+
+    language: StoryLanguage = ""
+
+
+class ListIncidents(IncidentStories):
     """A page of incidents."""
 
     limit: Annotated[int, Field(ge=1, le=200)] = 24
@@ -115,6 +122,7 @@ class IncidentCardOut(ApiModel):
     seen: bool
     seen_by: Annotated[str, Field(description="A name; empty for tokens and removed users.")]
     unusual: Annotated[str, Field(description="Why it is unusual; only in `get_review_notes`.")]
+    story: StoryOut = ()
 
 
 class IncidentList(RegionalAnswer):

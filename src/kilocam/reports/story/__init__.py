@@ -1,0 +1,1 @@
+"""Tells an incident in two or three sentences, from stored facts only."""

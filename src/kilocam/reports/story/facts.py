@@ -1,0 +1,111 @@
+"""The facts of a story: its events, where its main object came from, and what it crossed."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from kilocam.core.types.geometry import Box
+from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.database import Row, Transaction
+from kilocam.database.named_queries import load_queries
+from kilocam.events.types import Event
+from kilocam.fleet.documents import list_documents
+from kilocam.fleet.rules import RuleTitle
+
+_SQL = load_queries("kilocam.reports.story")
+
+_MAX_HITS = 3
+_NEAR_EDGE = 0.12
+"""Pictures are analysed up to 2 s apart, so an object is seldom seen on the edge itself."""
+_MIN_MOVE = 0.1
+"""Both are shares of the picture."""
+_SURE_SCORE = 0.6
+_TRUSTED_LABELS = frozenset({"person", "car", UNKNOWN})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PathHit:
+    """The first hit of a drawn rule in one direction."""
+
+    title: str
+    kind: str
+    direction: str
+    at_us: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ObjectPath:
+    """How an object moved. An edge is `left`, `right`, `top`, `bottom`, or empty if unknown."""
+
+    first_edge: str = ""
+    last_edge: str = ""
+    hits: tuple[PathHit, ...] = ()
+
+
+NO_PATH = ObjectPath()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StoryFacts:
+    """What is told of an incident."""
+
+    events: tuple[Event, ...] = ()
+    """The main one, and then the best of each further class and camera."""
+    path: ObjectPath = NO_PATH
+    """Of the main one."""
+    several: tuple[str, ...] = ()
+    """The classes of which two were in view at once. Others may be one object seen twice."""
+
+
+def is_weak(event: Event) -> bool:
+    """Whether its class is one that detectors often give to parts of other things, and unsure."""
+    return event.shows_object and event.label not in _TRUSTED_LABELS and event.score < _SURE_SCORE
+
+
+async def load_paths(
+    transaction: Transaction, tenant: str, events: Sequence[Event]
+) -> dict[str, ObjectPath]:
+    """The paths of those events that are objects, by id; it takes two queries at most."""
+    objects = {each.id: each for each in events if each.shows_object}
+    if not objects:
+        return {}
+    wanted = ((e.id, e.camera, e.start_us, e.end_us) for e in objects.values())
+    ids, cameras, starts, ends = zip(*wanted, strict=True)
+    rows = await transaction.fetch(
+        _SQL["paths"], tenant, ids, cameras, starts, ends, _MAX_HITS, min(starts), max(ends)
+    )
+    named = [(f"{objects[e['event']].camera}/{e['rule']}", e) for e in rows if e["rule"]]
+    found = await list_documents(transaction, tenant, RuleTitle, [*dict(named)]) if named else []
+    titles, hits = {each.id: each.title for each in found}, defaultdict[str, list[PathHit]](list)
+    for key, row in named:
+        hits[row["event"]].append(PathHit(
+            title=titles.get(key) or row["rule"], kind=row["kind"],
+            direction=row["direction"] or "", at_us=row["at_us"],
+        ))  # fmt: skip
+    return {row["event"]: _path(objects[row["event"]], row, hits[row["event"]]) for row in rows}
+
+
+def _path(event: Event, row: Row, hits: Sequence[PathHit]) -> ObjectPath:
+    first, last = row["first_box"], row["last_box"]
+    boxes = [each for each in (first, event.box, last) if each]
+    return ObjectPath(
+        first_edge=find_edge(first, boxes) if first else "",
+        last_edge=find_edge(last, boxes) if last and not event.still else "",
+        hits=tuple(hits),
+    )
+
+
+def find_edge(box: Box, others: Sequence[Box]) -> str:
+    """The edge that a box is near, if the object was further from it at another time."""
+    moves = {
+        edge: max(_distances(each)[edge] for each in others) - distance
+        for edge, distance in _distances(box).items()
+        if distance <= _NEAR_EDGE
+    }
+    return max((e for e in moves if moves[e] >= _MIN_MOVE), key=moves.__getitem__, default="")
+
+
+def _distances(box: Box) -> dict[str, float]:
+    """The top counts from the feet: the head of somebody who comes close also reaches it."""
+    x, y, w, h = box
+    return {"left": x, "right": 1 - x - w, "top": (y + h) / 2, "bottom": 1 - y - h}
