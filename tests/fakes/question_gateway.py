@@ -49,7 +49,9 @@ from kilocam.api.operations.system.analysis_stats import AnalysisOperations
 from kilocam.api.operations.system.operation_states import StateOperations
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
+from kilocam.api.regions.object_paths import PathLookup
 from kilocam.api.rest import mount_operations
+from kilocam.api.sites.regions import Regions
 from kilocam.ask import AskService
 from kilocam.core import CameraKey, GapCause
 from kilocam.database import TenantDatabase
@@ -221,6 +223,7 @@ async def question_gateway(
             sources = AnswerSources(
                 fleet=fleet, statuses=_NoRecorders(), cameras=cameras, events=events,
                 similarity=similarity, backfills=backfills, hits=hits, playback=playback,
+                paths=PathLookup(database, Regions()),
                 digests=digests, searches=SavedSearchStore(database, events),
                 pictures=PictureChecks(judge, cameras, playback),
             )  # fmt: skip

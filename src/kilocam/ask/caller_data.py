@@ -28,6 +28,7 @@ from kilocam.events.types import (
 )
 from kilocam.fleet.rules import CameraZone
 from kilocam.reports.digest.daily_digest import Digest, EventCounts
+from kilocam.reports.story.facts import ObjectPath
 from kilocam.visual_search.picture_checks.types import (
     PictureModels,
     PictureRequest,
@@ -178,6 +179,10 @@ class CallerData(Protocol):
 
     async def zone_visits(self, events: Sequence[Event]) -> ZoneVisits:
         """When some events, which the caller has read, were in which zones."""
+        ...
+
+    async def paths(self, events: Sequence[Event]) -> dict[str, ObjectPath]:
+        """How the objects of some events, which the caller has read, have moved; by id."""
         ...
 
     async def counts(self, wanted: EventFilter, bounds: Sequence[int]) -> Sequence[EventCounts]:

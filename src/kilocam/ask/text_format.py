@@ -8,6 +8,7 @@ from datetime import UTC, datetime, time, timedelta, tzinfo
 from typing import Literal
 
 from kilocam.core.languages import NounPhrase, join_all, translatable, translate
+from kilocam.core.languages.formats import format_length as format_length  # noqa: PLC0414
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.units import DAY_US, SECOND_US
@@ -165,18 +166,6 @@ def describe_hours(hours: ActiveHours) -> str:
         end = "24:00" if hours.end == "00:00" else hours.end
         parts.append(translate("from {start} to {end}", start=hours.start, end=end))
     return " ".join(parts) or translate("at any time")
-
-
-def format_length(duration_us: int, *, zeros: bool = True) -> str:
-    """Format a duration: `2 h 3 min`, `4 min 10 s`, `8 s`; without `zeros`, `2 min`."""
-    seconds = round(duration_us / SECOND_US)
-    hours, rest = divmod(seconds, 3600)
-    minutes, seconds = divmod(rest, 60)
-    if hours:
-        return f"{hours} h {minutes} min" if minutes or zeros else f"{hours} h"
-    if minutes:
-        return f"{minutes} min {seconds} s" if seconds or zeros else f"{minutes} min"
-    return f"{seconds} s" if seconds else translate("less than 1 s")
 
 
 def format_share(part: float) -> str:

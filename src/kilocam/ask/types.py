@@ -9,6 +9,7 @@ from kilocam.alerts.condition import Condition
 from kilocam.ask.public_plan import Plan
 from kilocam.core.languages import ENGLISH
 from kilocam.events.types import Event
+from kilocam.reports.story.sentences import StoryClause
 
 BUILT_IN = "built-in"
 """Author of answers without a language model."""
@@ -79,6 +80,8 @@ class SummarySection:
     kind: SectionKind
     text: str
     events: Sequence[Event] = ()
+    stories: Sequence[Sequence[StoryClause]] = ()
+    """The incidents with which `text` ends."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -108,6 +108,9 @@ class FakeData:
     async def zone_names(self) -> Sequence[str]:
         return [each.name for each in self.stored_rules if each.kind == "zone"]
 
+    async def paths(self, events):
+        return {}
+
     async def digest(self, day, zone, cameras) -> None:
         """No day is stored."""
 

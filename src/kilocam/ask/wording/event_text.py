@@ -3,7 +3,6 @@
 Text from cameras only appears in quotation marks, and is shortened.
 """
 
-import re
 from collections.abc import Iterator, Sequence
 from typing import Literal
 
@@ -17,6 +16,7 @@ from kilocam.ask.text_format import (
     join_words,
 )
 from kilocam.core.languages import NounPhrase, add_colours, join_all, translate, translate_noun
+from kilocam.core.languages.formats import quote as quote  # noqa: PLC0414
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.core.types.zone_name import ZoneName
 from kilocam.core.units import SECOND_US
@@ -25,17 +25,9 @@ from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST
 from kilocam.events.search.query_parser import class_noun
 from kilocam.events.types import Event
 
-_MAX_QUOTED = 160
 _MAX_PLACES = 10
-_UNPRINTED = re.compile(r'[\x00-\x1f\x7f"“”\u2028-\u202e\u2066-\u2069]+')
 _NOUNS = {*CLASS_GROUPS, CYCLIST, "event", *FAULT_LABELS, *SIGNAL_LABELS} - {"doorbell"}
 """Other classes name the system that sent the event."""
-
-
-def quote(text: str) -> str:
-    """Quote text from a camera on one line."""
-    plain = _UNPRINTED.sub(" ", text).strip()
-    return f'"{plain[:_MAX_QUOTED]}…"' if len(plain) > _MAX_QUOTED else f'"{plain}"'
 
 
 def quote_all(words: Sequence[str], last: Literal["and", "or"] = "or") -> str:

@@ -16,6 +16,7 @@ from kilocam.api.problems import ProblemTranslator
 from kilocam.api.regions.absence_evidence import RegionEvidence
 from kilocam.api.regions.notification_feed import RegionFollower
 from kilocam.api.regions.notified_events import NotifiedEvents
+from kilocam.api.regions.object_paths import PathLookup
 from kilocam.api.regions.sent_conditions import RegionConditions
 from kilocam.core.background import share_calls
 from kilocam.core.types.geometry import Box
@@ -43,6 +44,7 @@ from kilocam.notifications.absences import CHECK_S
 from kilocam.notifications.apprise_services import ServiceSender
 from kilocam.notifications.problems.notifier import ProblemNotifier
 from kilocam.notifications.stored_rules import StoredRules
+from kilocam.reports.story.facts import NO_PATH, ObjectPath
 from kilocam.roles.api.camera_health import CameraHealthMonitor
 from kilocam.roles.api.operation_groups import (
     OperationGroup,
@@ -112,13 +114,19 @@ def _notification_service(
         caller = Caller(tenant=user.tenant, principal=user)
         return await stores.cameras.shows_picture(caller, camera, box)
 
+    paths = PathLookup(stores.database, stores.regions)
+
+    async def path(user: Principal, event: Event) -> ObjectPath:
+        found = await paths.find(Caller(tenant=user.tenant, principal=user), [event])
+        return found.get(event.id, NO_PATH)
+
     settings, keyring = installation.settings, installation.keyring
     documents, inbox = stores.fleet.documents, Inbox(stores.database)
     sender = NotificationSender(
         database=stores.database, documents=documents, users=stores.users, inbox=inbox,
         picture=share_calls(notified.picture), event=actions.event, actions=actions.receivers,
         push=PushSender(keyring, settings.push), cipher=AddressCipher(keyring),
-        services=ServiceSender(networks.service_rule),
+        services=ServiceSender(networks.service_rule), path=share_calls(path),
         public_url=settings.http.public_url,
     )  # fmt: skip
     lock = ExclusiveLock(installation.database_url, installation.database_secrets, "health checks")

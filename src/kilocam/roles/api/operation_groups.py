@@ -52,6 +52,7 @@ from kilocam.api.operations.system.operation_states import StateOperations
 from kilocam.api.operations.system.privacy import PrivacyOperations
 from kilocam.api.operations.system.time_zone import TimeZoneOperations
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.regions.object_paths import PathLookup
 from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.api.regions.sent_conditions import RegionConditions
 from kilocam.camera_setup.discovery import discover_cameras, own_networks
@@ -171,6 +172,7 @@ async def event_operations(
     sources = AnswerSources(
         fleet=fleet, statuses=health, cameras=cameras, events=events,
         similarity=similarity, backfills=backfills, hits=hits,
+        paths=PathLookup(stores.database, stores.regions),
         playback=stores.playback, digests=digests, searches=stores.searches, pictures=pictures,
     )  # fmt: skip
     asking = AskOperations(

@@ -58,6 +58,7 @@ from kilocam.fleet import Camera, Role
 from kilocam.fleet.rules import CameraZone
 from kilocam.notifications.rules import RuleConditions
 from kilocam.reports.digest.daily_digest import Digest, EventCounts
+from kilocam.reports.story.facts import ObjectPath
 from kilocam.visual_search.picture_checks.types import (
     PictureModels,
     PictureRequest,
@@ -326,6 +327,11 @@ class PermittedData:
         return [each.event for each in sightings], route.progress.unchecked
 
     # -- summaries ---------------------------------------------------------------------------------
+
+    async def paths(self, events: Sequence[Event]) -> dict[str, ObjectPath]:
+        """How the objects of some events, which the caller has read, have moved; by id."""
+        with self._request():
+            return await self._sources.paths.find(self._caller, events)
 
     async def counts(self, wanted: EventFilter, bounds: Sequence[int]) -> Sequence[EventCounts]:
         """Numbers of the events that began between these times, without OCR text."""

@@ -12,6 +12,7 @@ from kilocam.api.operations.reports.digest import DigestOperations
 from kilocam.api.operations.search.similarity import SimilarityOperations
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.regions.alerts import visible_alerts
+from kilocam.api.regions.object_paths import PathLookup
 from kilocam.api.regions.questions.inquiries import Inquiry
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
 from kilocam.core import CameraKey, GapCause, now_us
@@ -50,6 +51,7 @@ class AnswerSources:
     similarity: SimilarityOperations
     backfills: BackfillRequestStore
     hits: RuleHitStore
+    paths: PathLookup
     playback: Playback
     digests: DigestOperations
     searches: SavedSearchStore
