@@ -14,6 +14,8 @@ from pathlib import Path
 
 CHECKOUT = Path(__file__).parents[2]
 LARGE_MODELS = ("siglip2-base", "detr-resnet-50", "smolvlm-256m", "whisper-base")
+FULL_MODELS = ("smollm2-1.7b",)
+"""Large models that only `./test --full` adds."""
 _SYSTEM_FOLDERS = ("/usr/local/sbin", "/usr/sbin", "/sbin")
 """Servers such as nginx lie here, and only root has them on the `PATH`."""
 _GSTREAMER_PROBE = """
@@ -173,9 +175,9 @@ REQUIREMENTS = {
     **{
         model: Requirement(
             probe=_is_cached(f"large/models/{model}.json"),
-            command="./test where huggingface.co can be reached",
+            command=f"./test{' --full' * (model in FULL_MODELS)} where huggingface.co can be reached",
         )
-        for model in LARGE_MODELS
+        for model in (*LARGE_MODELS, *FULL_MODELS)
     },
 }
 

@@ -191,6 +191,11 @@ class DataDir:
         return self._socket("uploads")
 
     @property
+    def language_socket(self) -> Path:
+        """Where the first API process offers its language model to the others."""
+        return self._socket("language")
+
+    @property
     def vision_socket(self) -> Path:
         """The Unix socket at which the first API process shares its vision-language model."""
         return self._socket("vision")

@@ -13,11 +13,12 @@ from kilocam.analysis.models.manifest import (
     load_model,
 )
 from kilocam.analysis.workers.worker import NICENESS, prepare_process, serve_tasks
-from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.core.machine.resources import die_first_without_memory
+from kilocam.core.types.model_states import LANGUAGE_MODEL, VISION_MODEL
 
 AWAITED_NICENESS = 2
 """After recording (0), but before the analyst (5) and its detectors (10), which can catch up."""
-_AWAITED = frozenset({"embed_text", "embed_picture", "embed_asked", "vision"})
+_AWAITED = frozenset({"embed_text", "embed_picture", "embed_asked", "vision", "language"})
 """The kinds for which somebody waits. The API starts them: only root may lower a niceness."""
 
 
@@ -83,6 +84,13 @@ def _load_vision(models: Path) -> Callable[[Any], object]:
     return VisionEngine(load_model(VISION_MODEL, models)).do
 
 
+def _load_language(models: Path) -> Callable[[Any], object]:
+    from kilocam.enrichments.language.engine import LanguageEngine
+
+    die_first_without_memory()
+    return LanguageEngine(load_model(LANGUAGE_MODEL, models)).complete
+
+
 def _load_tag(models: Path, plugin: str) -> Callable[[Any], object]:
     from kilocam.analysis.picture_reader import PictureReader
     from kilocam.enrichments.tags.engine import TagEngine
@@ -101,6 +109,7 @@ _TASK_LOADERS: Mapping[str, TaskLoader] = {
     "embed_picture": _load_embed_picture,
     "embed_text": _load_embed_text,
     "vision": _load_vision,
+    "language": _load_language,
     "tag": _load_tag,
 }
 """Each function imports only what it needs. Its arguments are the models folder and the references

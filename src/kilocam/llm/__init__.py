@@ -9,6 +9,6 @@ of this package do not need.
 
 from kilocam.llm.endpoint import Endpoint, llm_endpoint
 from kilocam.llm.errors import LlmError, LlmFailure
-from kilocam.llm.requests import PictureQuestion
+from kilocam.llm.requests import PictureQuestion, TextPrompt
 
-__all__ = ["Endpoint", "LlmError", "LlmFailure", "PictureQuestion", "llm_endpoint"]
+__all__ = ["Endpoint", "LlmError", "LlmFailure", "PictureQuestion", "TextPrompt", "llm_endpoint"]

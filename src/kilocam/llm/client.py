@@ -12,6 +12,7 @@ import ssl
 from collections.abc import Mapping
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import Self
 
 import httpx2
@@ -33,7 +34,13 @@ from kilocam.llm.dialect import (
 from kilocam.llm.endpoint import Endpoint
 from kilocam.llm.errors import LlmError, LlmFailure
 from kilocam.llm.health import EndpointHealth
-from kilocam.llm.requests import PictureQuestion, build_picture_request, build_text_request
+from kilocam.llm.requests import (
+    PictureQuestion,
+    TextPrompt,
+    build_picture_request,
+    build_text_request,
+    parse_sentence,
+)
 from kilocam.llm.yes_no import ANSWER_TOKENS, TOP_TOKENS, parse_yes_no
 
 _log = logging.getLogger(__name__)
@@ -147,15 +154,27 @@ class LanguageModel:
             completion = await self._complete_with_logprobs(request)
             return parse_yes_no(self._text(completion), completion.logprobs)
 
-    async def complete(self, instructions: str, text: str, max_tokens: int) -> str:
-        """Apply instructions to a text and return the answer.
+    def name(self) -> str:
+        """The name of the model."""
+        return self.endpoint.model
+
+    async def complete(self, prompt: TextPrompt, text: str) -> str:
+        """Apply a prompt to a text, with a JSON schema unless the endpoint refuses only that.
 
         Raises:
             LlmError: there is no usable answer.
         """
-        request = build_text_request(self.endpoint.model, instructions, text, max_tokens)
+        build = partial(build_text_request, self.endpoint.model, prompt, text)
         with self._health.watching():
-            return self._text(await self._complete(request))
+            if not self._dialect.drops_schema:
+                try:
+                    return parse_sentence(self._text(await self._complete(build(has_schema=True))))
+                except LlmError as error:
+                    if error.status not in (400, 422) and "response_format" not in str(error):
+                        raise
+            completion = await self._complete(build(has_schema=False))
+            self._dialect.drops_schema = True
+            return parse_sentence(self._text(completion))
 
     def _text(self, completion: _Completion) -> str:
         content = completion.content

@@ -28,8 +28,8 @@ class RequestDialect:
         self._renames_length = False
         self._drops_temperature = False
         self._min_length = 0
-        self.drops_logprobs = False
-        """Not every endpoint names this reason, so it is learnt by a trial."""
+        self.drops_logprobs = self.drops_schema = False
+        """Not every endpoint names these reasons, so they are learnt by a trial."""
         self.uses_reasoning = False
         """Reasoning counts towards the length of an answer, so answers need more room."""
 

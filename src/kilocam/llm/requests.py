@@ -1,9 +1,17 @@
 """Requests for chat completions: about a picture, or about a text."""
 
 import base64
+import json
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from itertools import chain
+
+_KEY = "sentence"
+_SENTENCE_FORMAT = {"type": "json_schema", "json_schema": {"name": _KEY, "strict": True, "schema": {
+    "type": "object", "properties": {_KEY: {"type": "string"}}, "required": [_KEY],
+    "additionalProperties": False,
+}}}  # fmt: skip
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,11 +56,23 @@ def build_picture_request(model: str, question: PictureQuestion) -> dict[str, ob
 
 
 def build_text_request(
-    model: str, instructions: str, text: str, max_tokens: int
+    model: str, prompt: TextPrompt, text: str, *, has_schema: bool
 ) -> dict[str, object]:
-    """Instructions, and the text to which they apply."""
-    system, user = {"role": "system", "content": instructions}, {"role": "user", "content": text}
-    return _request(model, max_tokens, system, user)
+    """A prompt and its text. A schema keeps a model from explaining its sentence."""
+    messages = [
+        {"role": role, "content": json.dumps({_KEY: each})}
+        if has_schema and role == "assistant" else {"role": role, "content": each}
+        for role, each in (*prompt.messages(), ("user", text))
+    ]  # fmt: skip
+    request = _request(model, prompt.max_tokens, *messages)
+    return request | {"response_format": _SENTENCE_FORMAT} if has_schema else request
+
+
+def parse_sentence(answer: str) -> str:
+    """The sentence in the answer to `build_text_request`; some endpoints ignore the schema."""
+    with suppress(ValueError, LookupError, RecursionError):
+        return str(json.JSONDecoder().raw_decode(answer, answer.index("{"))[0][_KEY])
+    return answer
 
 
 def _request(model: str, max_tokens: int, *messages: object) -> dict[str, object]:

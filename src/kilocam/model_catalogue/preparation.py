@@ -9,12 +9,12 @@ FOLDER is laid out like the folder of models. After a failure, the output is its
 import os
 import sys
 from collections.abc import Sequence
-from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
 
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import ModelManifest, file_digest, load_model
+from kilocam.core.machine.resources import die_first_without_memory
 from kilocam.model_catalogue.conversion.layout import ModelLayout
 from kilocam.model_catalogue.entries import CATALOGUE, CatalogueEntry
 
@@ -60,8 +60,7 @@ def main(action: str, name: str, directory: str, *sources: str) -> int:
     """Returns the exit status."""
     if CATALOGUE[name].download_bytes > _SMALL_BYTES:
         os.nice(19)
-    with suppress(OSError):  # without memory, Linux ends this process and not a recorder
-        Path("/proc/self/oom_score_adj").write_text("1000")
+    die_first_without_memory()
     try:
         if action == "convert":
             convert_model(CATALOGUE[name], Path(directory), [Path(each) for each in sources])

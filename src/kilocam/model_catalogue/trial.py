@@ -27,9 +27,12 @@ from kilocam.enrichments.audio.sound_classifier import SoundClassifier
 from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
 from kilocam.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.enrichments.embeddings.types import TextEmbeddingTask
+from kilocam.enrichments.language.engine import LanguageEngine
+from kilocam.enrichments.language.types import LanguageTask
 from kilocam.enrichments.strong_look.detr import DetrDetector
 from kilocam.enrichments.vision_language.engine import VisionEngine
 from kilocam.enrichments.vision_language.types import VisionTask
+from kilocam.llm.rewording import KNOWN_QUESTION, REWORDING
 from kilocam.media import decode_audio_file, encode_jpeg
 
 _SIDE = 416
@@ -108,6 +111,13 @@ def try_vision_model(model: Model) -> None:
     )
     if not camera > 0.5 > dog:
         raise ModelError("it does not tell what a known picture shows")
+
+
+def try_language_model(model: Model) -> None:
+    """The model rewords a question. It also stores what it makes of the prompt."""
+    task = LanguageTask(prompt=REWORDING, text=KNOWN_QUESTION)
+    if "how many cars" not in LanguageEngine(model).complete(task).lower():
+        raise ModelError("it does not understand a known question")
 
 
 def try_speech_model(model: Model) -> None:

@@ -15,7 +15,7 @@ from typing import TypeVar
 
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.json_fields import parse_fields
-from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
+from kilocam.core.types.model_states import DESCRIPTION_MODEL, LANGUAGE_MODEL, VISION_MODEL
 
 DETECTOR_MODEL = "ssdlite-mobilenet-v2-int8"
 FLOAT_DETECTOR_MODEL = "ssdlite-mobilenet-v2"
@@ -37,6 +37,7 @@ YOLOX_MODEL = "yolox-nano"
 STRONG_MODEL = "detr-resnet-50"
 """Optional; a slow detector for motion in which the default detector finds no object."""
 VISION_RUNTIME = "vision-language"
+LANGUAGE_RUNTIME = "language"
 SPEECH_RUNTIME = "faster-whisper"
 YOLOX_RUNTIME = "yolox"
 DETR_RUNTIME = "detr"
@@ -45,9 +46,10 @@ BUILT_IN_RUNTIME = "ssdlite"
 EMBEDDING_RUNTIME = "embedding"
 """Runtime of embedding models (`image_model.py`)."""
 REQUIRED_MODELS = frozenset({DETECTOR_MODEL, FLOAT_DETECTOR_MODEL, OCR_MODEL, EMBEDDING_MODEL})
-OPTIONAL_MODELS = frozenset(
-    {YOLOX_MODEL, STRONG_MODEL, DESCRIPTION_MODEL, VISION_MODEL, SOUND_MODEL, *SPEECH_MODELS}
-)
+OPTIONAL_MODELS = frozenset({
+    YOLOX_MODEL, STRONG_MODEL, DESCRIPTION_MODEL, VISION_MODEL, LANGUAGE_MODEL, SOUND_MODEL,
+    *SPEECH_MODELS,
+})  # fmt: skip
 """Both together are the catalogue; all other models are the user's own."""
 _T = TypeVar("_T")
 

@@ -49,6 +49,27 @@ class OnnxSession:
         results: Sequence[NDArray[np.float32]] = self._session.run(list(outputs) or None, values)
         return results
 
+    def run_in_place(
+        self,
+        values: Mapping[str, NDArray[np.generic]],
+        states: Mapping[tuple[str, str], NDArray[np.float32]],
+    ) -> NDArray[np.float32]:
+        """Run the network, and return its first output.
+
+        Each of `states` is both the input and the output of its two names, so it is never copied.
+        """
+        binding = self._session.io_binding()
+        for name, value in values.items():
+            binding.bind_cpu_input(name, value)
+        binding.bind_output(self._session.get_outputs()[0].name)
+        for (before, after), array in states.items():
+            shared = onnxruntime.OrtValue.ortvalue_from_numpy(array)
+            binding.bind_ortvalue_input(before, shared)
+            binding.bind_ortvalue_output(after, shared)
+        self._session.run_with_iobinding(binding)
+        result: NDArray[np.float32] = binding.get_outputs()[0].numpy().copy()
+        return result
+
 
 def _open_session(
     model: Model, file: str, accelerator: Accelerator

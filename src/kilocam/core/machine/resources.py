@@ -26,6 +26,12 @@ def machine_cores(process: Path = _OWN) -> float:
     return min(limits)
 
 
+def die_first_without_memory() -> None:
+    """Without memory, Linux then ends this process and not a recorder."""
+    with suppress(OSError):
+        (_OWN / "oom_score_adj").write_text("1000")
+
+
 def machine_memory(process: Path = _OWN) -> int:
     """Memory in bytes, or the lowest limit of a control group. It blocks."""
     limits = [os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")]

@@ -7,6 +7,8 @@ DESCRIPTION_MODEL = "siglip2-base"
 """Optional; embeds pictures and texts in one space, for search by description."""
 VISION_MODEL = "smolvlm-256m"
 """Optional; answers yes/no questions about pictures."""
+LANGUAGE_MODEL = "smollm2-1.7b"
+"""Optional; rewords questions that the grammar does not understand."""
 INTERRUPTED = "it was interrupted"
 """In the problem of an installation whose process was killed."""
 

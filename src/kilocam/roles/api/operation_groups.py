@@ -165,7 +165,9 @@ async def event_operations(
     hits = RuleHitStore(database, load_camera_rules)
     corrections = CorrectionStore(database, load_camera_rules)
     importer = site_footage_receiver(installation)
-    answers = await stack.enter_async_context(question_service(settings.llm, settings.site))
+    answers = await stack.enter_async_context(
+        question_service(installation, is_first=server.is_first)
+    )
     digests = DigestOperations(
         DigestService(database, zone), fleet, cameras, zone_of=zone_of, regions=stores.regions
     )

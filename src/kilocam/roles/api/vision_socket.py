@@ -1,23 +1,13 @@
-"""Lets all API processes of a machine use the vision-language worker of the first one.
+"""Lets all API processes of a machine use the vision-language worker of the first one."""
 
-A connection carries one line of JSON in each direction. A client that hangs up cancels its request.
-"""
-
-import asyncio
-import json
 from base64 import b64decode, b64encode
 from collections.abc import Sequence
-from contextlib import closing, suppress
 from pathlib import Path
 
-from kilocam.analysis.errors import AnalysisError, WorkerError
-from kilocam.core.background import in_background
 from kilocam.core.network.stream_server import StreamServer
+from kilocam.roles.api.model_worker import call_worker, share_worker
 from kilocam.roles.api.vision_worker import InstalledVisionModel
 from kilocam.visual_search.picture_checks.interfaces import VisionModel
-
-_MAX_LINE_BYTES = 4 * 1024 * 1024
-_TIMEOUT_S = 300.0
 
 
 class SharedVisionModel(InstalledVisionModel):
@@ -42,16 +32,7 @@ class SharedVisionModel(InstalledVisionModel):
         self, jpeg: bytes, asked: list[str] | str, *, is_urgent: bool
     ) -> Sequence[float | str]:
         """`asked` is a list of yes/no questions, or the question for a caption."""
-        try:
-            reader, writer = await asyncio.open_unix_connection(self._socket)
-            with closing(writer):
-                writer.write(_line([b64encode(jpeg).decode(), asked, is_urgent]))
-                answers: list[float | str] | str = json.loads(await reader.readline())
-        except (OSError, ValueError) as error:
-            raise WorkerError(f"the first API process does not answer ({error})") from None
-        if isinstance(answers, str):
-            raise WorkerError(answers)
-        return answers
+        return await call_worker(self._socket, [b64encode(jpeg).decode(), asked, is_urgent])
 
     def keep_loaded(self) -> None:
         """The first process does that, because it checks the alerts."""
@@ -60,29 +41,9 @@ class SharedVisionModel(InstalledVisionModel):
 async def share_vision_model(model: VisionModel, socket: Path) -> StreamServer:
     """Answer each `SharedVisionModel` until the result is closed."""
 
-    async def answer(request: bytes, writer: asyncio.StreamWriter) -> None:
-        jpeg, asked, is_urgent = json.loads(request)
-        try:
-            if isinstance(asked, str):
-                writer.write(_line([await model.caption([b64decode(jpeg)], asked)]))
-            else:
-                writer.write(_line(await model.ask(b64decode(jpeg), asked, is_urgent=is_urgent)))
-        except AnalysisError as error:
-            writer.write(_line(str(error)))
+    async def answer(jpeg: str, asked: list[str] | str, is_urgent: bool) -> Sequence[float | str]:
+        if isinstance(asked, str):
+            return [await model.caption([b64decode(jpeg)], asked)]
+        return await model.ask(b64decode(jpeg), asked, is_urgent=is_urgent)
 
-    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        with suppress(OSError, ValueError):
-            async with asyncio.timeout(_TIMEOUT_S):
-                request = await reader.readline()
-                async with in_background(answer(request, writer)):
-                    await reader.read(1)
-
-    server = StreamServer(serve)
-    await asyncio.to_thread(socket.unlink, missing_ok=True)
-    await server.listen_unix(socket, limit=_MAX_LINE_BYTES)
-    await asyncio.to_thread(socket.chmod, 0o600)
-    return server
-
-
-def _line(value: object) -> bytes:
-    return json.dumps(value).encode() + b"\n"
+    return await share_worker(answer, socket)

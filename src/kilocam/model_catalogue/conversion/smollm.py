@@ -1,0 +1,38 @@
+"""SmolLM2-1.7B as one network with 7 bits."""
+
+import shutil
+from collections.abc import Sequence
+from pathlib import Path
+
+import numpy as np
+
+from kilocam.analysis.models.manifest import LANGUAGE_RUNTIME
+from kilocam.enrichments.language.types import HEAD_COUNT, HEAD_WIDTH, LAYER_COUNT, MAX_POSITIONS
+from kilocam.model_catalogue.conversion.layout import ModelLayout
+from kilocam.model_catalogue.conversion.llama import LlamaLayers, LlamaShape
+from kilocam.model_catalogue.conversion.onnx_graph import GraphInput, OnnxGraph
+from kilocam.model_catalogue.conversion.safetensors_file import SafetensorsFile
+
+SHAPE = LlamaShape(
+    layer_count=LAYER_COUNT, head_count=HEAD_COUNT, key_head_count=HEAD_COUNT,
+    head_width=HEAD_WIDTH, rope_base=130_000.0, max_positions=MAX_POSITIONS,
+)  # fmt: skip
+_VOCABULARY = "model.embed_tokens.weight"
+"""It is the last layer, too."""
+_ROWS_AT_ONCE = 8192
+
+
+def convert(sources: Sequence[Path], folder: Path) -> ModelLayout:
+    """Write the tokenizer, and a network that scores the token after each position `wanted`."""
+    weights, graph = SafetensorsFile(sources[0]), OnnxGraph(folder / "text.onnx")
+    layers = LlamaLayers(graph, weights, "model", SHAPE)
+    tokens = layers.add(graph.look_up("ids", weights, _VOCABULARY), "wanted")
+    parts = [
+        graph.dense_rotated(tokens, weights.rows(_VOCABULARY, first, _ROWS_AT_ONCE))
+        for first in range(0, weights.shape(_VOCABULARY)[0], _ROWS_AT_ONCE)
+    ]
+    outputs = {"scores": graph.node("Concat", *parts, axis=-1), **layers.outputs()}
+    further: list[GraphInput] = [("wanted", np.int64, ("positions",)), *layers.inputs()]
+    graph.save("ids", np.int64, (1, "tokens"), outputs, further)
+    shutil.copyfile(sources[1], folder / "tokenizer.json")
+    return ModelLayout(file=f"{folder.name}/text.onnx", runtime=LANGUAGE_RUNTIME)
