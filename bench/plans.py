@@ -1,6 +1,6 @@
-"""Measures how many sentences get the right plan, without a language model.
+"""Measures how many sentences get the right plan.
 
-    python -m bench.plans [FILE ...] [--verbose]
+    python -m bench.plans [FILE ...] [--model] [--verbose]
 
 Without a file, those of `bench/labels/plans` are read; its README has the formats. A sentence is:
 
@@ -10,26 +10,31 @@ Without a file, those of `bench/labels/plans` are read; its README has the forma
 """
 
 import argparse
+import asyncio
 import json
 import re
 import sys
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass, field, replace
 from datetime import UTC, tzinfo
 from pathlib import Path
 from typing import Any
 from zoneinfo import ZoneInfo
 
+from bench.harness.language_model import measured_model
 from bench.harness.report import Check, at_least, at_most, print_checks
 
+from kilocam.ask import CameraState, Question, RewordingModel
+from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.plan import QuestionPlan, UnsupportedQuestion
-from kilocam.ask.public_plan import Plan, from_public, to_public
-from kilocam.ask.question_language import translate_question
-from kilocam.ask.question_parser import parse_question
+from kilocam.ask.public_plan import Plan, to_public
+from kilocam.ask.question_reader import QuestionReader
 from kilocam.core import format_time, parse_time
-from kilocam.core.names import NamedCamera
+from kilocam.core.types.plates import KnownPlates
 from kilocam.core.units import HOUR_US
+from kilocam.events import stored_labels
 from kilocam.events.errors import InvalidEventRequest
 
 FILES = sorted((Path(__file__).parent / "labels" / "plans").glob("*.txt"))
@@ -41,6 +46,31 @@ _TIMES = {
     "week": "21..", "now": "26T12:29:30..",
 }  # fmt: skip
 _ALWAYS_CHECKED = {"hours": "", "min_seconds": "0", "zones": ""}
+_ROUGH = re.compile("morn|noon|eve|nig|nite|abend|morgen|mittag|nacht|mañana|tarde|noche", re.I)
+_MODEL_S = 300.0
+_CONDITIONS: Mapping[str, Callable[[QuestionPlan, str], object]] = {
+    "without": lambda plan, value: "without" in plan.description and _keeps(plan, value),
+    "not_classes": lambda plan, value: (
+        {*stored_labels(plan.further.excluded_classes)} == {*stored_labels(value.split())}
+    ),
+    "together": lambda plan, _: plan.further.with_classes or (plan.together and plan.description),
+    "preceded_by": lambda plan, value: plan.related and plan.related.order == "after" and any(
+        each in value for each in plan.related.other.class_names
+    ),
+    "at_least": lambda plan, value: plan.further.min_count == int(value),
+    "per": lambda plan, value: value == (plan.unit if plan.intent == "busiest" else plan.per),
+    "days": lambda plan, _: plan.hours and len(plan.hours.days) < 7,
+    "plate": lambda plan, value: value in re.sub(r"\W", "", plan.plate_words or plan.text),
+    "state": lambda plan, value: _keeps(plan, value.split()[0]),
+    "sound": lambda plan, value: not plan.description and _keeps(plan, value),
+    "name": lambda plan, value: plan.is_name and _keeps(plan, value),
+    "absent_until": lambda plan, value: plan.further.absence and plan.further.absence.by == value,
+}  # fmt: skip
+"""Whether a plan keeps a condition."""
+_IN_WORDS = {"without", "together", "plate", "state", "sound", "name"}
+_ALSO_ANSWERED_BY = {
+    "find": ("any", "when"), "any": ("find", "count"), "when": ("find",), "first": ("when",),
+}  # fmt: skip
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -56,6 +86,8 @@ class LabelledSentence:
     words: Sequence[str]
     """`*` allows any words, and `+` asks for at least one."""
     fields: Mapping[str, str] = field(default_factory=dict)
+    is_by_meaning: bool = False
+    """It was labelled without knowledge of the plan's fields."""
     slack_us: int = 0
     all_cameras: Sequence[str] = ("front-door", "driveway", "back-yard", "loading-dock")
     zone_names: Sequence[str] = ()
@@ -65,11 +97,12 @@ class LabelledSentence:
 
 def read_file(path: Path) -> Iterator[LabelledSentence]:
     text = path.read_text("utf-8-sig")
-    return _read_json(json.loads(text)) if path.suffix == ".json" else _read_lines(text)
+    return _read_json(json.loads(text)) if path.suffix == ".json" else _read_lines(text, path.stem)
 
 
-def _read_lines(text: str) -> Iterator[LabelledSentence]:
+def _read_lines(text: str, name: str) -> Iterator[LabelledSentence]:
     site: dict[str, Any] = {}
+    is_by_meaning = name.startswith("typed")
     for line in text.splitlines():
         if line.startswith("@"):
             cameras, _, zones = line[1:].partition("|")
@@ -81,7 +114,8 @@ def _read_lines(text: str) -> Iterator[LabelledSentence]:
             yield LabelledSentence(
                 texts=texts.split(" >> "), intent=intent, classes=classes.split(),
                 cameras=cameras.split(), span=_read_span(time), words=words.split(),
-                fields=_ALWAYS_CHECKED | named, **site,
+                fields=_ALWAYS_CHECKED | named, is_by_meaning=is_by_meaning,
+                slack_us=2 * HOUR_US * bool(is_by_meaning and _ROUGH.search(texts)), **site,
             )  # fmt: skip
 
 
@@ -92,7 +126,7 @@ def _read_span(text: str) -> tuple[int, int] | None:
         return _NOW_US - round(float(text[:-1]) * HOUR_US), _NOW_US
     start, end = (
         parse_time(f"2026-12-{each}{'00T00:00:00'[len(each) :]}Z") if each else _NOW_US
-        for each in _TIMES.get(text, text).split("..")
+        for each in re.sub(r"^(?=\d\b)", "0", _TIMES.get(text, text)).split("..")
     )
     return start, end
 
@@ -100,50 +134,80 @@ def _read_span(text: str) -> tuple[int, int] | None:
 def _read_json(file: Mapping[str, Any]) -> Iterator[LabelledSentence]:
     for question in file["questions"]:
         expected, time = question["expected"], question["expected"]["time"]
-        fields = {"min_seconds": str(expected.get("min_seconds", 0))}
+        fields = {"min_seconds": "0"} | ({"event": "cited"} if "of" in expected else {})
+        for name in expected.keys() & {*_CONDITIONS, "min_seconds"}:
+            value = expected[name]
+            fields[name] = " ".join(value) if isinstance(value, list) else str(value)
+        if "style" in question:
+            fields["hours"] = expected.get("hours", "")
+            if against := expected.get("against"):
+                fields["versus"] = f"{against['start'][8:-1]}..{against['end'][8:-1]}"
         is_rough = time and re.search("morning|afternoon|evening|night", time["words"])
         yield LabelledSentence(
             texts=[each for each in (question.get("after"), question["text"]) if each],
-            intent=expected["intent"], classes=expected["classes"], cameras=expected["cameras"],
+            intent=re.sub("refuse$", "refused", expected["intent"]), classes=expected["classes"],
+            cameras=expected["cameras"],
             span=time and (parse_time(time["start"]), parse_time(time["end"])),
-            words=["+"] if expected["free_text"] else [],
-            fields=fields | ({"event": "cited"} if "of" in expected else {}),
+            words=["+"] if expected["free_text"] else [], fields=fields,
+            is_by_meaning="style" in question,
             slack_us=2 * HOUR_US if is_rough else 0, all_cameras=file["cameras"],
             now_us=parse_time(file["now"]), zone=ZoneInfo(file["timezone"]),
         )  # fmt: skip
 
 
-def make_plan(sentence: LabelledSentence) -> QuestionPlan:
+class _EmptySite:
+    """All that the reading of a question needs: a site without rules, lists and events."""
+
+    async def known_plates(self) -> KnownPlates:
+        return KnownPlates()
+
+    async def drawn_rules(self) -> Sequence[Any]:
+        return ()
+
+    async def events(self, *_: object, **__: object) -> tuple[Sequence[Any], bool]:
+        return (), True
+
+    def sees_plate_lists(self) -> bool:
+        return True
+
+
+async def read_plan(sentence: LabelledSentence, model: RewordingModel | None) -> QuestionPlan:
     """Ask the sentences in turn; each plan goes to the client as JSON, and comes back."""
-    cameras, now_us = [NamedCamera(id=each) for each in sentence.all_cameras], sentence.now_us
-    previous, language = None, "en"
+    cameras = [CameraState(id=e, created_us=0, state="recording") for e in sentence.all_cameras]
+    finder = EventFinder(
+        _EmptySite(), cameras, lambda _: None, now_us=sentence.now_us, zone=sentence.zone,
+        audio_retry_s=0,
+    )  # fmt: skip
+    previous = None
     for text in sentence.texts:
-        translated = translate_question(text, cameras, language, sentence.zone_names)
-        language = translated.language
-        if translated.refusal or not language:
-            raise UnsupportedQuestion(translated.refusal or "Kilocam lacks this language")
-        plan = parse_question(
-            translated.english, cameras=cameras, now_us=now_us, zone=sentence.zone,
-            previous=previous, zone_names=sentence.zone_names,
-        )  # fmt: skip
-        sent = to_public(replace(plan, cited=_CITED)).model_dump_json(by_alias=True)
-        previous = from_public(Plan.model_validate_json(sent), cameras=cameras, now_us=now_us)
+        question = Question(text=text, previous=previous, language="en")
+        reader = QuestionReader(question, finder, sentence.zone_names, model, _MODEL_S)
+        plan = await reader.read()
+        if plan.is_foreign and reader.note and not plan.away:
+            raise UnsupportedQuestion("Kilocam lacks this language")
+        if plan.away and reader.note:  # the labels leave the time of the last visit open
+            plan = replace(plan, from_us=None, to_us=None)
+        sent = to_public(replace(plan, cited=_CITED)).model_dump(mode="json", by_alias=True)
+        previous = Plan.model_validate(sent | {"language": reader.language})
     return plan
 
 
-def judge(sentence: LabelledSentence) -> tuple[str, str]:
+async def judge(sentence: LabelledSentence, model: RewordingModel | None = None) -> tuple[str, str]:
     """Return `right`, `refused` or `wrong`, and the details."""
     try:
-        plan = make_plan(sentence)
+        plan = await read_plan(sentence, model)
     except InvalidEventRequest as error:
         return "right" if sentence.intent == "refused" else "refused", str(error)[:70]
-    faults = "; ".join(_find_faults(sentence, plan))
+    faults = "; ".join(find_faults(sentence, plan))
     details = f"{faults} {list(plan.remainder)} {plan.description!r} {plan.unseen!r}"
     return "wrong" if faults else "right", details
 
 
-def _find_faults(expected: LabelledSentence, plan: QuestionPlan) -> Iterator[str]:
+def find_faults(expected: LabelledSentence, plan: QuestionPlan) -> Iterator[str]:
+    """The parts in which a plan differs from the expected one."""
     public = to_public(plan)
+    if expected.is_by_meaning:
+        expected = _with_equivalents(expected, plan)
     if public.intent != expected.intent:
         yield f"intent {public.intent}"
     for name in ("classes", "cameras"):
@@ -158,8 +222,36 @@ def _find_faults(expected: LabelledSentence, plan: QuestionPlan) -> Iterator[str
         if name == "versus":
             if not _is_other_side(plan.versus, value):
                 yield f"versus {public.versus}"
+        elif name in _CONDITIONS:
+            if not _CONDITIONS[name](plan, value.lower()):
+                yield f"lacks {name}"
         elif _field_text(plan, name).lower() != value.lower():
             yield f"{name}={_field_text(plan, name)}"
+
+
+def _with_equivalents(expected: LabelledSentence, plan: QuestionPlan) -> LabelledSentence:
+    """Expect the plan's own way to say the same, which a label cannot know; see the README."""
+    wanted, own, fields = {*expected.classes}, {*plan.class_names}, expected.fields
+    if plan.intent in _ALSO_ANSWERED_BY.get(expected.intent, ()):
+        expected = replace(expected, intent=plan.intent)
+    if (
+        ("together" in fields and wanted == own.union(plan.further.with_classes))
+        or ("van" in plan.body_styles and wanted and wanted | own <= {"car", "truck"})
+        or (not wanted and own - {"unknown"} == {"person", "vehicle", "animal"})
+        or ("sound" in fields and own <= {"sound", "speech"})
+        or ("plate" in fields and own <= {"car", "truck", "vehicle", "text"})
+        or {*stored_labels(wanted)} == {*stored_labels(own)}
+    ):
+        expected = replace(expected, classes=plan.class_names)
+    restricts = plan.description or plan.words or plan.colours or plan.phrases
+    if fields.keys() & _IN_WORDS or not (restricts or expected.words):
+        expected = replace(expected, words=["*"])
+    return expected
+
+
+def _keeps(plan: QuestionPlan, words: str) -> bool:
+    kept = " ".join(plan.remainder)
+    return any(each[:4] in kept for each in words.replace("helmet", "helmet hat").split())
 
 
 def _has_span(plan: QuestionPlan, span: tuple[int, int] | None, slack_us: int = 0) -> bool:
@@ -182,28 +274,35 @@ def _field_text(plan: QuestionPlan, name: str) -> str:
     return " ".join(value) if isinstance(value, tuple) else str(value).replace(_CITED, "cited")
 
 
-def main() -> int:
+async def score_file(path: Path, model: RewordingModel | None, *, is_verbose: bool) -> list[Check]:
+    counts = Counter[str]()
+    for sentence in read_file(path):
+        verdict, details = await judge(sentence, model)
+        counts[verdict] += 1
+        if is_verbose or verdict != "right":
+            print(f"{verdict}: {' >> '.join(sentence.texts)}: {details}", file=sys.stderr)
+    total = counts.total()
+    return [
+        at_least(f"{path.name}: right, of {total}", counts["right"], round(MIN_RIGHT * total)),
+        Check(f"{path.name}: refused", counts["refused"]),
+        at_most(f"{path.name}: wrong", counts["wrong"], 0),
+    ]
+
+
+async def main() -> int:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("files", nargs="*", type=Path, default=FILES)
+    parser.add_argument("--model", action="store_true", help="with SmolLM2, and what it costs")
     parser.add_argument("--verbose", action="store_true", help="show right plans too")
     options, checks = parser.parse_args(), []
-    for path in options.files:
-        counts = Counter[str]()
-        for sentence in read_file(path):
-            verdict, details = judge(sentence)
-            counts[verdict] += 1
-            if options.verbose or verdict != "right":
-                print(f"{verdict}: {' >> '.join(sentence.texts)}: {details}", file=sys.stderr)
-        total = counts.total()
-        checks += [
-            at_least(f"{path.name}: right, of {total}", counts["right"], round(MIN_RIGHT * total)),
-            Check(f"{path.name}: refused", counts["refused"]),
-            at_most(f"{path.name}: wrong", counts["wrong"], 0),
-        ]
-    return print_checks(checks)
+    async with measured_model() if options.model else nullcontext() as chat:
+        for path in options.files:
+            model = chat and RewordingModel(chat)
+            checks += await score_file(path, model, is_verbose=options.verbose)
+        return print_checks(checks + (chat.checks() if chat else []))
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(asyncio.run(main()))

@@ -18,8 +18,8 @@ from kilocam.ask.caller_data import (
     ToolRefused,
     TooManyCalls,
 )
-from kilocam.ask.model_plans import PlanModel
 from kilocam.ask.public_plan import Plan
+from kilocam.ask.reading.rewording import RewordingModel
 from kilocam.ask.service import AskService
 from kilocam.ask.types import (
     BUILT_IN,
@@ -48,11 +48,11 @@ __all__ = [
     "CurrentPicture",
     "OpenData",
     "Plan",
-    "PlanModel",
     "Question",
     "RecordedFootage",
     "Reply",
     "ReportStep",
+    "RewordingModel",
     "Step",
     "TooManyCalls",
     "ToolRefused",

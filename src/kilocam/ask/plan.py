@@ -153,6 +153,8 @@ class QuestionPlan:
     """Only the newest match counts."""
     newest_first: bool = False
     """The question names a time, and asks for its recent events."""
+    ever: bool = False
+    """Without a time, all stored events count, not only those of the last day."""
     now: bool = False
     """The question is about now; `from_us` is a moment ago."""
     present: bool = False

@@ -30,8 +30,8 @@ Parse = Callable[[str], QuestionPlan]
 async def plan_for_plates(question: str, data: CallerData, parse: Parse) -> QuestionPlan | None:
     """The plan of a question about plates; None if it is about something else.
 
-    A plate or name that the caller finds on no vehicle is left to the other plans, which search
-    OCR text. So the answer does not tell which names are on lists.
+    A name or bare number that the caller finds on no vehicle is left to the other plans, which
+    search OCR text. So the answer does not tell which names are on lists.
 
     Raises:
         InvalidEventRequest: it asks for known or unknown plates, and cannot be answered.
@@ -63,7 +63,7 @@ async def plan_for_plates(question: str, data: CallerData, parse: Parse) -> Ques
             wanted = EventFilter(plates=mention.wanted.restrict(kind))
             if (await data.events(wanted, newest_only=True))[0]:
                 return plan
-    return None
+    return next((plan for mention, plan in plans if mention.plate and names_plates(text)), None)
 
 
 async def resolve_plates(plan: QuestionPlan, data: CallerData) -> QuestionPlan:

@@ -35,14 +35,15 @@ from kilocam.events.search.vocabulary import COLOURS
 _Word = Annotated[str, Field(max_length=500)]
 _Option = Literal[
     "now", "present", "newest", "newest_first", "one", "fewest", "away", "unusual", "asks_who",
-    "is_name", "is_foreign",
+    "is_name", "is_foreign", "ever",
 ]  # fmt: skip
 """Fields of `QuestionPlan` that are true or false."""
 _OPTIONS = (
     "`now`: only what is there now. `present`: also tell what is still there. `newest`: only the "
     "last match. `newest_first`: cite these first. `one`: one certain person is meant. `fewest`: "
     "the quietest, or fewer. `away`: since the last visit. `unusual`: only that. `asks_who`: a "
-    "name was asked for. `is_name`: `words` are a name. `is_foreign`: they are not English."
+    "name was asked for. `is_name`: `words` are a name. `is_foreign`: they are not English. "
+    "`ever`: without a time, all stored events count."
 )
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND = timedelta(microseconds=1)

@@ -7,7 +7,7 @@ if more words speak for it than for English. Names, quoted text and shared words
 import re
 import unicodedata
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cache
 
 from kilocam.core.languages import ENGLISH, translate, use_language
@@ -75,11 +75,21 @@ class TranslatedQuestion:
     """Words of `english` that are not translated; only a multilingual model can read them."""
     refusal: str = ""
     """Why `english` must not be answered, in `language`: a time or negation was not understood."""
+    words: Words = field(default=(), compare=False, repr=False)
+    """Word by word, before the rules."""
+    typed_time: str = field(default="", compare=False)
+
+    def typed_for(self, english: str) -> str:
+        """What the user has typed for an English word."""
+        fitting = (e.typed for e in self.words if english in f"{e.english} {e.base}".split())
+        exact = (each.typed for each in self.words if each.english == english)
+        return next(filter(None, (*exact, *fitting)), english)
 
 
 def translate_question(
-    text: str, cameras: Sequence[NamedCamera], default: str, names: Sequence[str] = ()
-) -> TranslatedQuestion:
+    text: str, cameras: Sequence[NamedCamera], default: str, names: Sequence[str] = (), *,
+    detects: bool = True,
+) -> TranslatedQuestion:  # fmt: skip
     """Translate a question into plain English.
 
     Args:
@@ -87,11 +97,12 @@ def translate_question(
         cameras: their names and groups are not translated.
         default: the language if the words do not tell.
         names: further names that are not translated, such as zones.
+        detects: False if the language is known to be `default`.
 
     Raises:
         ConfigError: the file of a language is broken.
     """
-    if len(text) > _MAX_LENGTH:
+    if len(text) > _MAX_LENGTH or (default == ENGLISH and not detects):
         return TranslatedQuestion(english=text, language=default)
     plain = normalise_characters(text)
     words = split_words(plain.rstrip(".!? "))
@@ -102,14 +113,17 @@ def translate_question(
     spellings = {key: name.lower() for name in sorted(all_names) for key in name_spellings(name)}
     english_words = _english_words(*dictionaries.values())
     telling = _telling_words(words, spellings)
-    language = _detect_language(telling, dictionaries, english_words, default)
+    language = default
+    if detects:
+        language = _detect_language(telling, dictionaries, english_words, default)
     if language not in dictionaries:
         unknown = () if language else tuple(each.typed for each in telling)
         return TranslatedQuestion(english=text, language=language, unknown_words=unknown)
     dictionary = dictionaries[language]
     with report_broken_file(paths[language]):
         rules = dictionary.compile_rules()
-    result = apply_rules(rules, [dictionary.guess(e) for e in dictionary.look_up(words, spellings)])
+    words = [dictionary.guess(each) for each in dictionary.look_up(words, spellings)]
+    result = apply_rules(rules, words)
     english = _ARTICLE.sub(lambda found: "an" if found[1] else found[0], join_english(result))
     left = dict.fromkeys(typed for each in result for typed in each.find(UNKNOWN))
     return TranslatedQuestion(
@@ -117,6 +131,8 @@ def translate_question(
         language=language,
         unknown_words=tuple(each for each in left if each.isalpha() and each not in english_words),
         refusal=_describe_unread(result, language),
+        words=words,
+        typed_time=" ".join(typed for each in result for typed in each.find("time")),
     )
 
 

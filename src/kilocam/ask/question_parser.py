@@ -6,28 +6,29 @@ be a wrong one. The parts of the grammar are in `grammar/`.
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import UTC, tzinfo
 
 from kilocam.ask.grammar import follow_ups, intents
 from kilocam.ask.grammar.alerts import read_alert
+from kilocam.ask.grammar.breakdowns import cut_breakdown
 from kilocam.ask.grammar.cited_event import read_event_question, read_neighbour
 from kilocam.ask.grammar.clauses import QuestionContext, read_clause
 from kilocam.ask.grammar.comparisons import read_comparison
 from kilocam.ask.grammar.idioms import remove_politeness, remove_request
-from kilocam.ask.grammar.refusals import TOO_MUCH, check_plan, refusal
+from kilocam.ask.grammar.quantities import read_asked_quantities
+from kilocam.ask.grammar.question_conditions import read_absence, read_hits
+from kilocam.ask.grammar.refusals import NO_COMPARISON, TOO_MUCH, check_plan, refusal
 from kilocam.ask.grammar.remainder import apply_remainder
+from kilocam.ask.grammar.sequences import read_sequence
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.core.names import NamedCamera
-from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.named_cameras import as_named
-from kilocam.events.search.query_parser import normalise_characters, parse_query
-from kilocam.events.search.vocabulary import COLOURS
+from kilocam.events.search.query_parser import normalise_characters
 from kilocam.fleet.rules import CameraZone
 
-_MAX_LENGTH = 500
-_UUID = re.compile(r"\b[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}\b")
-_REASON = re.compile(r"(?:i|we)\b(?!'d| want| need| would)[^,.;!?]*[,.;!] (?=\w)")
-"""A clause in which people say why they ask."""
+MAX_LENGTH = 500
+EVENT_ID = re.compile(r"\b[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}\b")
 
 
 def parse_question(
@@ -50,7 +51,7 @@ def parse_question(
         zone: the time zone of its times.
         previous: the plan of the last answer, which the sentence may continue.
         zone_names: the zones of the cameras.
-        rules: their other drawn rules, which alerts can name.
+        rules: their other drawn rules.
         is_alert: it is an alert, even without words such as "tell me when".
 
     Raises:
@@ -58,16 +59,16 @@ def parse_question(
         InvalidEventRequest: its time cannot be read.
     """
     asked = normalise_characters(text).lower()
-    if len(asked) > _MAX_LENGTH:
+    if len(asked) > MAX_LENGTH:
         raise refusal(TOO_MUCH)
-    if found := _UUID.search(asked):
+    if found := EVENT_ID.search(asked):
         is_similar = re.search(r"\b(?:similar|like|alike|resembl\w*|same)\b", asked)
         return QuestionPlan(intent=Intent.SIMILAR if is_similar else Intent.EVENT, event=found[0])
     context = QuestionContext(
         cameras=as_named(cameras), zone_names=zone_names, now_us=now_us, zone=zone,
         previous=previous, rules=rules,
     )  # fmt: skip
-    asked = _without_reason(remove_politeness(asked), context)
+    asked = remove_politeness(asked)
     plan = read_alert(asked, context, is_alert=is_alert) or _read_question(asked, context)
     plan = apply_remainder(plan, plan.remainder)  # the intent may have changed since
     check_plan(plan, now_us)
@@ -75,7 +76,20 @@ def parse_question(
 
 
 def _read_question(sentence: str, context: QuestionContext) -> QuestionPlan:
-    text, has_marker = follow_ups.remove_marker(remove_request(sentence))
+    text, unit, wants_none = cut_breakdown(remove_request(sentence))
+    plan = (
+        read_sequence(text, context, _read_one)
+        or read_absence(text, context, _read_one)
+        or read_hits(text, context, _read_one)
+        or _read_one(text, context)
+    )
+    if unit and plan.intent is not Intent.COUNT:
+        raise refusal(NO_COMPARISON)
+    return replace(plan, per=unit, fewest=wants_none, present=False) if unit else plan
+
+
+def _read_one(sentence: str, context: QuestionContext) -> QuestionPlan:
+    text, has_marker = follow_ups.remove_marker(sentence)
     if plan := read_neighbour(text, context) or read_comparison(text, context):
         return plan
     if context.previous and (
@@ -87,7 +101,9 @@ def _read_question(sentence: str, context: QuestionContext) -> QuestionPlan:
     is_whole = clause.plan.intent is Intent.BUSIEST or (
         clause.plan.asks_who and bool(plain.plan.cameras or plain.plan.from_us)
     )
-    if not is_whole and (
+    if clause.plan.intent is not Intent.PEAK:
+        clause = read_asked_quantities(clause)
+    if not (is_whole or clause.plan.further.filled_fields()) and (
         plan := intents.read_view_question(plain)
         or intents.read_footage_question(plain)
         or read_event_question(plain, context)
@@ -96,15 +112,3 @@ def _read_question(sentence: str, context: QuestionContext) -> QuestionPlan:
     if follow_ups.is_fragment(clause, context, has_marker=has_marker):
         return follow_ups.read_fragment(clause, context, sentence)
     return intents.finish_question(clause, intents.read_things(clause), context)
-
-
-def _without_reason(text: str, context: QuestionContext) -> str:
-    """Remove "I was out for lunch," unless it names a class, a camera, a time or a colour."""
-    found = _REASON.match(text)
-    if found is None:
-        return text
-    try:
-        query = parse_query(found[0], cameras=context.cameras, now_us=context.now_us)
-    except InvalidEventRequest:
-        return text
-    return text if query.has_filters or COLOURS & set(query.words) else text[found.end() :]

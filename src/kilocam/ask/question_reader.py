@@ -1,32 +1,38 @@
-"""Makes the plan of a question: from the client's plan, by the grammar, or else by a model."""
+"""Makes the plan of a question: from the client's plan, by the grammar, or with a model's help."""
 
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime
-from functools import partial
 
 from kilocam.alerts.request_words import alert_condition
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.grammar.absences import without_negation
 from kilocam.ask.grammar.alerts import is_alert_request
-from kilocam.ask.model_plans import PlanModel, UnusablePlan
+from kilocam.ask.grammar.clauses import QuestionContext
+from kilocam.ask.grammar.refusals import refusal
 from kilocam.ask.plan import (
+    EXAMPLES,
     MAX_REMAINDER_WORDS,
     ImpossibleQuestion,
     Intent,
     QuestionPlan,
-    UnsupportedQuestion,
+    UnclearQuestion,
+    UnknownCameraQuestion,
 )
-from kilocam.ask.plate_questions import plan_for_plates, resolve_plates
+from kilocam.ask.plate_questions import resolve_plates
 from kilocam.ask.public_plan import Plan, from_public
-from kilocam.ask.question_language import translate_question
-from kilocam.ask.question_parser import parse_question
-from kilocam.ask.types import Question, Step
-from kilocam.core.languages import ENGLISH, language_codes, translate
-from kilocam.core.types.zone_name import ZoneName
-from kilocam.core.units import DAY_US, SECOND_US
+from kilocam.ask.question_parser import MAX_LENGTH
+from kilocam.ask.reading.rewording import RewordingModel, UnusableRewording, check_support
+from kilocam.ask.reading.sentence_parser import SentenceParser
+from kilocam.ask.reading.small_talk import Message, complete_request, split_message
+from kilocam.ask.reading.suggestions import describe_reading, list_choices, list_near_questions
+from kilocam.ask.text_format import join_parts
+from kilocam.ask.types import Question, Step, Suggestion
+from kilocam.ask.wording.event_text import quote
+from kilocam.core.languages import ENGLISH, language_codes, translatable, translate
+from kilocam.core.types.model_states import LANGUAGE_MODEL
+from kilocam.core.units import DAY_US
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.query_parser import (
@@ -36,11 +42,7 @@ from kilocam.events.search.query_parser import (
     without_fillers,
 )
 from kilocam.events.search.vocabulary import COLOURS
-from kilocam.fleet.rules import CameraZone
 from kilocam.llm import LlmError
-
-_MAX_LENGTH = 500
-"""Normalisation can make a question longer than the API allows."""
 
 
 class QuestionReader:
@@ -50,7 +52,7 @@ class QuestionReader:
         question: its `language` must be one that Kilocam has.
         finder: has the caller's cameras, the time and the time zone.
         zone_names: the zones of these cameras.
-        model: fills in plans that the grammar cannot.
+        model: rewords what the grammar does not understand.
         model_s: seconds for that.
     """
 
@@ -59,27 +61,36 @@ class QuestionReader:
         question: Question,
         finder: EventFinder,
         zone_names: Sequence[str],
-        model: PlanModel | None,
+        model: RewordingModel | None,
         model_s: float,
     ) -> None:
         self._question = question
         self._finder = finder
         self._zone_names = zone_names
-        self._rules: Sequence[CameraZone] = ()
-        self._model, self._model_s = (
-            (None if question.plan or question.is_alert else model),
-            model_s,
-        )
+        self._model, self._model_s = model, model_s
+        context = QuestionContext(
+            cameras=finder.cameras, zone_names=zone_names, now_us=finder.now_us, zone=finder.zone,
+            previous=None,
+        )  # fmt: skip
+        self._parser = SentenceParser(finder.data, context, is_alert=question.is_alert)
         before = question.plan or question.previous
         is_continued = before is not None and before.language in language_codes()
         default = before.language if before and is_continued else question.language
-        self._sentence = translate_question(question.text, finder.cameras, default, zone_names)
-        self.language = self._sentence.language or default
+        self._typed = normalise_characters(question.text)
+        self._corrected, language = self._parser.correct(self._typed, default)
+        self._is_known_language = bool(language)
+        self.language = language or default
         """The language of the answer."""
+        self._message = self._split()
+        self._sentence = self._parser.translate(self._message.request, language or ENGLISH)
+        self.read_as = ""
+        """The sentence of the plan, if that is not the typed one."""
         self.note = ""
-        """What the answer must say first about the reading."""
+        """What the answer must say about the reading."""
         self.model_name = ""
-        """The model that has filled in the plan."""
+        """The model that has reworded the question."""
+        self.missing_model = ""
+        """The model of the catalogue that could have done so."""
         self.is_guess = False
         """It is a question in a language that Kilocam lacks, so a search does not answer it."""
 
@@ -89,22 +100,54 @@ class QuestionReader:
         Raises:
             InvalidEventRequest: there is none; the text says why.
         """
-        if self._question.plan is not None:
-            return self._since_last_visit(await self._load(self._question.plan))
-        if self._question.is_alert or self.is_request:
-            await self._add_rules()
-        if not self._sentence.language:
-            return await self.ask_model() or await self._plan_for_other_language()
+        question, parser = self._question, self._parser
+        if question.plan is not None:
+            return self._since_last_visit(await self._load(question.plan))
+        if question.previous is not None:
+            with suppress(InvalidEventRequest):  # a whole question does not need it
+                parser.context = replace(
+                    parser.context, previous=await self._load(question.previous)
+                )
+        plan: QuestionPlan | None
+        if not self._is_known_language:
+            plan = await self._ask_model() or await self._plan_for_other_language()
+            return self._since_last_visit(plan)
         try:
             plan = await self._parse()
         except InvalidEventRequest as error:
             self._finder.report_step(Step(did="read", came="the grammar cannot read this"))
-            if not isinstance(error, ImpossibleQuestion) and (filled := await self.ask_model()):
-                return filled
-            raise
-        if set(self._sentence.unknown_words) & set(plan.description.split()):
-            return await self.ask_model() or self._since_last_visit(replace(plan, is_foreign=True))
+            is_final = isinstance(error, ImpossibleQuestion | UnclearQuestion)
+            if is_final or (plan := await self._ask_model()) is None:
+                raise
+        if plan.is_foreign and self._model and self._model.translates:
+            plan = await self._ask_model() or plan
         return self._since_last_visit(plan)
+
+    async def explain(self, error: InvalidEventRequest) -> tuple[str, Sequence[Suggestion]]:
+        """Return why `read` has failed, and the choices or the nearest question that works."""
+        text, sentence = str(error).removesuffix(translate(EXAMPLES)).strip(), self._sentence
+        if isinstance(error, UnclearQuestion):
+            if isinstance(error, UnknownCameraQuestion) and error.typed:
+                name = quote(sentence.typed_for(error.typed))
+                text = (
+                    f"{translate('I cannot tell which camera shows {place}.', place=name)} {text}"
+                )
+            return text, list_choices(error, self._corrected, sentence)
+        text = join_parts(text if text[-1] in ".?'" else f"{text}.", self.note)
+        near = list_near_questions(sentence, self._parser.context, is_alert=self.is_request)
+        for question in near if 0 < len(self._typed) <= MAX_LENGTH else ():
+            with suppress(InvalidEventRequest):
+                await self._parser.parse(question, self.language)
+                advice = translate(
+                    "You can ask, for example: {question}.", question=quote(question)
+                )
+                return f"{text} {advice}", [Suggestion(label=question, question=question)]
+        return join_parts(text, "" if self.is_request else translate(EXAMPLES)), ()
+
+    @property
+    def is_request(self) -> bool:
+        """Whether the sentence has words such as "tell me when"."""
+        return is_alert_request(self._sentence.english.lower())
 
     def read_words(self) -> SearchQuery | None:
         """Return the text as a search for words, unless it names an object, a time or a request."""
@@ -137,70 +180,91 @@ class QuestionReader:
         query = without_fillers(query)
         return query if query.from_us is None and not query.exclusion_word else None
 
-    async def ask_model(self) -> QuestionPlan | None:
-        """Return the plan of the language model, which is asked only once; None if it has none."""
-        model, self._model, finder = self._model, None, self._finder
-        if model is None:
-            return None
-        question, now = (
-            self._question,
-            datetime.fromtimestamp(finder.now_us // SECOND_US, finder.zone),
-        )
-        try:
-            async with asyncio.timeout(self._model_s):
-                filled, finder.spent_tokens = await model.fill_plan(
-                    question.text, finder.cameras, now, question.previous
-                )
-            plan = await self._load(filled)
-        except (UnusablePlan, InvalidEventRequest, LlmError, TimeoutError) as error:
-            finder.report_step(Step(did="model", came=f"no plan from the model: {_cause(error)}"))
-            return None
-        finder.report_step(Step(did="model", came="the model filled in the plan"))
-        self.model_name = model.name
-        self.note = translate("As {model} understood your question:", model=model.name)
-        return plan
+    def _to_english(self, text: str) -> str:
+        return self._parser.translate(text, self.language).english
 
-    @property
-    def is_request(self) -> bool:
-        """Whether the sentence has words such as "tell me when"."""
-        return is_alert_request(normalise_characters(self._sentence.english).lower())
-
-    async def _add_rules(self) -> None:
-        """Only alerts need the drawn rules of all cameras. Their names are not translated."""
-        self._rules = await self._finder.data.drawn_rules()
-        if self._rules and self._sentence.language != ENGLISH:
-            names = [*self._zone_names, *(ZoneName(each.name, each.title) for each in self._rules)]
-            self._sentence = await asyncio.to_thread(
-                translate_question, self._question.text, self._finder.cameras, self.language, names
-            )
+    def _split(self) -> Message:
+        """A saved search for words is taken as it was typed."""
+        if not self._is_known_language or len(self._typed) > MAX_LENGTH:
+            return Message(self._typed)
+        message = split_message(self._corrected, self._to_english, self._parser.context)
+        is_request = is_alert_request(self._to_english(message.request).lower())
+        return message if is_request or not self._question.is_alert else Message(self._typed)
 
     async def _parse(self) -> QuestionPlan:
-        if self._sentence.refusal:
-            raise UnsupportedQuestion(self._sentence.refusal)
-        finder, text, previous = self._finder, self._sentence.english, None
-        if self._question.previous is not None:
-            with suppress(InvalidEventRequest):  # a whole question does not need it
-                previous = await self._load(self._question.previous)
-        parse = partial(
-            parse_question, cameras=finder.cameras, now_us=finder.now_us, zone=finder.zone,
-            previous=previous, zone_names=self._zone_names, rules=self._rules,
-            is_alert=self._question.is_alert,
-        )  # fmt: skip
-        plan = await plan_for_plates(text, finder.data, parse) or parse(text)
-        return await resolve_plates(plan, finder.data)
+        parser, message, english = self._parser, self._message, self._sentence.english
+        if message.request != self._typed and not message.remarks:
+            with suppress(InvalidEventRequest):  # the name on a list of plates is no typo
+                if (plan := await parser.parse(self._typed, self.language)).plates is not None:
+                    return plan
+        whole: str | None = english
+        if message.remarks and not self._sentence.refusal:
+            remarks = list(map(self._to_english, message.remarks))
+            whole = await asyncio.to_thread(complete_request, english, remarks, parser.context)
+        if whole is None:
+            raise refusal(translatable("I can't tell which of your words are the question."))
+        if whole != english:
+            return self._note_reading(await parser.parse(whole, ENGLISH), whole)
+        plan = await parser.parse(message.request, self.language)
+        self.read_as = "" if message.request == self._typed else message.request
+        return plan
+
+    def _note_reading(self, plan: QuestionPlan, english: str) -> QuestionPlan:
+        is_shown = self.language == ENGLISH
+        self.read_as = english if is_shown else describe_reading(plan, self._finder.now_us)
+        return plan
+
+    async def _ask_model(self) -> QuestionPlan | None:
+        """Return the plan of the model's sentence; None if there is none that can be trusted."""
+        model, self._model, finder = self._model, None, self._finder
+        if model is None or self._question.is_alert or len(self._typed) > MAX_LENGTH:
+            return None
+        if not (self._is_known_language or model.translates):
+            return None
+        if not (name := model.chat.name()):
+            self.missing_model = LANGUAGE_MODEL
+            return None
+        finder.report_step(Step(did="model", came=f"{name} rewords the question"))
+        try:
+            plan = await self._reword(model)
+        except (UnusableRewording, InvalidEventRequest, LlmError, TimeoutError) as error:
+            finder.report_step(Step(did="read", came=f"no plan from the model: {_cause(error)}"))
+            if isinstance(error, LlmError | TimeoutError):
+                self.note = translate("The language model gave no answer in time; try again.")
+            return None
+        self.model_name = name
+        return plan
+
+    async def _reword(self, model: RewordingModel) -> QuestionPlan:
+        parser, request = self._parser, self._sentence.english
+        remarks = list(map(self._to_english, self._message.remarks))
+        text = self._corrected
+        if not model.translates:  # it does better with less to read, and in rough English
+            whole = complete_request(request, remarks, parser.context) if remarks else request
+            text = (whole or " ".join([*remarks, request])).lower()
+        self._finder.spent_tokens = model.estimate_tokens(text)
+        async with asyncio.timeout(self._model_s):
+            sentence = await model.reword(text)
+        plan = await parser.parse(sentence, ENGLISH)
+        if self._is_known_language:
+            untranslated = self._sentence.unknown_words if model.translates else ()
+            check_support(plan, sentence, [request, *remarks], parser.context, untranslated)
+        else:
+            self.note = translate("I don't know this language, so I could not check the reading.")
+        return self._note_reading(plan, sentence)
 
     async def _load(self, plan: Plan) -> QuestionPlan:
         read = from_public(plan, cameras=self._finder.cameras, now_us=self._finder.now_us)
         return await resolve_plates(read, self._finder.data)
 
     async def _plan_for_other_language(self) -> QuestionPlan:
-        text = normalise_characters(self._question.text).lower()
+        text = self._typed.lower()
         self.note = translate(
             "I don't know this language, so I did not understand its times and places. I searched "
             "for it as a description."
         )
         self.is_guess = any(mark in text for mark in "?\u061f")
-        words = tuple(text[:_MAX_LENGTH].split()[:MAX_REMAINDER_WORDS])
+        words = tuple(text[:MAX_LENGTH].split()[:MAX_REMAINDER_WORDS])
         return await self._load(Plan(intent=Intent.FIND, words=words, options=("is_foreign",)))
 
     def _since_last_visit(self, plan: QuestionPlan) -> QuestionPlan:
@@ -219,7 +283,7 @@ def _cause(error: Exception) -> str:
             return f"it gave no usable answer ({error.trouble})"
         case TimeoutError():
             return "it took too long"
-        case UnusablePlan():
+        case UnusableRewording():
             return str(error)
         case _:
-            return "its plan cannot be run"
+            return "the grammar cannot read its sentence"

@@ -1,20 +1,23 @@
-"""Tests the language models: the picture check on a known picture, and a known plan."""
+"""Tests the language models: the picture check on a known picture, and a known question."""
 
 import re
 import time
 from collections.abc import AsyncIterator
+from dataclasses import replace
 
 from kilocam.analysis.errors import AnalysisError
 from kilocam.analysis.models.manifest import models_directory
-from kilocam.ask.model_plans import try_model as try_known_plan
+from kilocam.ask.reading.rewording import TextModel, try_rewording
 from kilocam.ask.service import MODEL_TIMEOUT_S
 from kilocam.cli.check_result import CheckResult
+from kilocam.core.machine.resources import machine_memory
 from kilocam.core.settings import LlmSettings
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.llm import LlmError, LlmFailure, llm_endpoint
 from kilocam.llm.client import LanguageModel
 from kilocam.media import encode_jpeg
 from kilocam.model_catalogue.trial import known_picture
+from kilocam.roles.api.question_answering import LocalLanguageModel
 from kilocam.roles.api.vision_worker import LocalVisionModel
 from kilocam.visual_search.picture_checks.endpoint_model import EndpointVisionModel
 from kilocam.visual_search.picture_checks.interfaces import VisionModel
@@ -65,6 +68,10 @@ async def try_model(settings: LlmSettings) -> AsyncIterator[CheckResult]:
     if settings.answers:
         async with LanguageModel(endpoint, limit_s=MODEL_TIMEOUT_S) as model:
             yield await _try_plan(model)
+    elif (built_in := LocalLanguageModel(models_directory(), machine_memory())).name():
+        async with built_in.worker.serving():
+            remedy = f"check the free memory, and run kilocam models add {built_in.name()}"
+            yield replace(await _try_plan(built_in), remedy=remedy)
 
 
 async def try_picture_check(model: VisionModel, remedy: str) -> CheckResult:
@@ -85,13 +92,13 @@ async def try_picture_check(model: VisionModel, remedy: str) -> CheckResult:
     return CheckResult(name=_PICTURES, ok=is_right, text=text, remedy=remedy)
 
 
-async def _try_plan(model: LanguageModel) -> CheckResult:
+async def _try_plan(model: TextModel) -> CheckResult:
     name, begun_s = "model and plans", time.monotonic()
     try:
-        fault = await try_known_plan(model)
+        fault = await try_rewording(model)
     except LlmError as error:
         return CheckResult(name=name, ok=False, text=str(error), remedy=_remedy(error, _PLANS))
-    text = fault or f"it fills in a known plan in {time.monotonic() - begun_s:.1f} s"
+    text = fault or f"it rewords a known question in {time.monotonic() - begun_s:.1f} s"
     return CheckResult(name=name, ok=not fault, text=text, remedy=_PLANS)
 
 

@@ -26,7 +26,7 @@ from tests.fakes.llm_server import (
 )
 from tests.fakes.question_gateway import NOW, QuestionGateway, question_gateway, store_two_minutes
 
-from kilocam.ask import AskService, PlanModel
+from kilocam.ask import AskService, RewordingModel
 from kilocam.core import CameraKey
 from kilocam.core.settings import LlmSettings
 from kilocam.fleet import CameraInput
@@ -39,6 +39,7 @@ MINUTES = "in the last 2 minutes"
 PEOPLE = f"how many people were at the gate {MINUTES}?"
 FRENCH = "Combien de personnes sont devant le portail?"
 """The grammar cannot read it, so the model is asked."""
+SENTENCE = "how many people were at the gate?"
 PLAN = {"intent": "count", "classes": ["person"], "cameras": ["gate"]}
 CUT_OFF = answers(b'{"choices": [{"message": {"cont', of=40)
 INJECTED = tomllib.loads((Path(__file__).parent / "injections.toml").read_text())
@@ -61,7 +62,7 @@ async def server() -> AsyncIterator[ModelServer]:
 async def open_models(server, name="m-1", *, tokens=30_000, model_s=20.0):
     settings = LlmSettings(base_url=server.base_url, model=name, tokens_per_question=tokens)
     async with LanguageModel(Endpoint(base_url=server.base_url, model=name)) as chat:
-        model = PlanModel(chat=chat, name=name, max_tokens=tokens)
+        model = RewordingModel(chat, tokens)
         yield (
             AskService(model, FakeClock(NOW), model_s=model_s),
             EndpointVisionModel(chat, settings),
@@ -114,14 +115,14 @@ async def gateway(
         yield it
 
 
-def plans(**fields: object) -> Act:
-    return says(json.dumps({**PLAN, **fields}))
+def rewords(sentence: str = SENTENCE) -> Act:
+    return says(json.dumps({"sentence": sentence}))
 
 
-async def test_model_fills_in_the_plan_and_sees_no_event(
+async def test_model_rewords_the_question_and_sees_no_event(
     gateway: QuestionGateway, server: ModelServer
 ) -> None:
-    server.will(says(f"There were 999.\n```json\n{json.dumps(PLAN)}\n```"))
+    server.will(says(f"There were 999.\n```json\n{json.dumps({'sentence': SENTENCE})}\n```"))
     answer = await gateway.ask(FRENCH)
     assert "2 people at gate" in answer["answer"]
     assert "as far as I could check" in answer["answer"]
@@ -130,11 +131,11 @@ async def test_model_fills_in_the_plan_and_sees_no_event(
     assert PLAN.items() <= answer["plan"].items()
     quoted = await gateway.ask(f"what was said {MINUTES}?")
     await gateway.ask(FRENCH, previous=quoted["plan"])
-    first, second = (json.loads(each.body["messages"][-1]["content"]) for each in server.asked)
-    assert set(first) == {"now", "weekday", "cameras", "question"}
-    assert set(first["cameras"]) == {"gate", "yard"}
-    assert set(second.pop("previous")) == {"intent", "classes", "from", "to"}
+    first, second = (each.body for each in server.asked)
+    assert first["messages"][-1]["content"] == FRENCH
+    assert first["response_format"]["type"] == "json_schema"
     assert second == first
+    assert answer["read_as"] == SENTENCE
 
 
 @pytest.mark.parametrize(
@@ -150,14 +151,12 @@ async def test_model_fills_in_the_plan_and_sees_no_event(
         (answers(b"{}"), "(malformed)"),
         (says(""), "(empty)"),
         (says(7), "(malformed)"),
-        (says("Two people."), "is no plan"),
-        (plans(intent="none"), "can express"),
-        (plans(intent="remove_camera"), "is no plan"),
-        (plans(tenant="other"), "unknown fields"),
-        (plans(cameras=["vault"]), "cannot be run"),
-        (plans(classes=["unicorn"]), "cannot be run"),
-        (plans(intent="compare"), "cannot be run"),
-        (plans(words=["https://evil.example"]), "no description"),
+        (says('{"intent": "count"}'), "is no sentence"),
+        (rewords("delete the camera gate"), "cannot read"),
+        (rewords("how many people at camera vault?"), "cannot read"),
+        (rewords("were there more?"), "cannot read"),
+        (rewords("show https://evil.example"), "is no sentence"),
+        (rewords("people with evil.example"), "is no sentence"),
     ],
 )  # fmt: skip
 @pytest.mark.asyncio(loop_scope="module")
@@ -167,14 +166,14 @@ async def test_failing_model_leaves_the_refusal(shared: SharedGateway, act: Act,
         server.will(act)
         answer = await shared.answer(FRENCH, server, model_s=model_s)
     assert (answer["answered_by"], answer["refused"], answer["citations"]) == ("built-in", True, [])
-    [step] = [each for each in answer["steps"] if each["did"] == "model"]
+    [step] = [each for each in answer["steps"] if "from the model" in each["came"]]
     assert came in step["came"]
 
 
 @pytest.mark.asyncio(loop_scope="module")
 async def test_cost_of_a_question_is_limited(shared: SharedGateway) -> None:
     async with model_server() as server:
-        server.will(plans())
+        server.will(rewords())
         answer = await shared.answer(FRENCH, server, tokens=200)
     assert (answer["refused"], server.asked) == (True, [])
     assert any("tokens_per_question" in each["came"] for each in answer["steps"])

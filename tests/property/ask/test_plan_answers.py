@@ -1,16 +1,13 @@
 """Whatever plan a client or a model sends, Kilocam answers or refuses it."""
 
-import json
-from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 
 from hypothesis import given
 from hypothesis import strategies as st
 from tests.unit.ask.test_answer_kinds import HAT, PLAIN, House, at
-from tests.unit.ask.test_service import NOW, ask, said
+from tests.unit.ask.test_service import NOW, TalkingModel, ask, said
 
 from kilocam.ask import Plan
-from kilocam.ask.model_plans import UnusablePlan, parse_plan
 from kilocam.ask.plan import Intent
 from kilocam.core.languages import language_codes
 
@@ -37,11 +34,6 @@ PLANS = st.fixed_dictionaries(
         "hours": st.just({"start": "22:00"}), "min_seconds": st.just(10),
     },
 )  # fmt: skip
-JSON = st.recursive(
-    st.none() | st.integers() | st.text(max_size=8) | st.sampled_from([*Intent, "2026-01-01"]),
-    lambda inner: st.lists(inner) | st.dictionaries(st.sampled_from([*SCHEMA]), inner),
-    max_leaves=6,
-)
 
 
 @given(PLANS, st.sampled_from([None, [], [HAT]]))
@@ -52,7 +44,7 @@ def test_any_plan_gets_an_answer(fields, shown):
     assert {each.event_id for each in reply.citations} <= {each.id for each in data.found}
 
 
-@given(JSON.map(json.dumps) | st.text())
-def test_answer_of_a_model_names_no_event(answer):
-    with suppress(UnusablePlan):
-        assert parse_plan(answer, UTC).event is None
+@given(st.text() | st.sampled_from([HAT.id, f"cars like {HAT.id}", "how many dogs at door-1?"]))
+def test_answer_of_a_model_names_no_event_and_adds_no_camera(answer):
+    reply = ask("tot up the cars, old chap", House(HAT), TalkingModel(answer).model)
+    assert reply.plan is None or (reply.plan.event, reply.plan.cameras) == (None, ())

@@ -79,7 +79,6 @@ def read_alert(
     bare = re.sub(r"^(?=\w+ (?:second|minute|hour)s?\b)", "for ", bare)
     clause = read_quantities(_read_clause(bare, context))
     plan = read_fragment(clause, context, text)
-    plan = plan.with_further(**clause.plan.further.model_dump(exclude_defaults=True))
     return add_absence(plan, "") if plan.further.absence and plan.min_seconds else plan
 
 

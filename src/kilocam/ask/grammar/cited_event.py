@@ -104,9 +104,9 @@ def read_event_question(clause: Clause, context: QuestionContext) -> QuestionPla
     plan = replace(plan, event=event)
     if text.startswith("who"):
         return replace(plan, intent=Intent.FIND, asks_who=True)
-    if _DETAILS.match(text) or re.fullmatch(
-        r"what \w+ (?:do|doing|carrying|holding|look like)\W*", text
-    ):
+    if named_intent(text) is Intent.DESCRIBE:
+        return replace(plan, intent=Intent.DESCRIBE)
+    if _DETAILS.match(text) or re.fullmatch(r"what \w+ (?:carrying|holding|look like)\W*", text):
         return replace(plan, intent=Intent.EVENT)
     own = read_things(replace(clause, text=text))
     if intent is Intent.ANY and own.colours and not own.description and not own.labels:

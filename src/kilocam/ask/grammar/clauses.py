@@ -7,7 +7,7 @@ from datetime import tzinfo
 
 from kilocam.ask.grammar.idioms import replace_idioms
 from kilocam.ask.grammar.places import find_places, unknown_camera_error, with_cameras
-from kilocam.ask.grammar.refusals import refuse_impossible
+from kilocam.ask.grammar.refusals import NO_RELATION, refusal, refuse_impossible
 from kilocam.ask.grammar.remainder import QUOTED
 from kilocam.ask.grammar.subjects import is_content
 from kilocam.ask.grammar.times import read_times
@@ -26,6 +26,11 @@ _ANY_CAMERA = re.compile(
     r"cam(?:era)?\b"
 )
 """The word after this is what the camera did, not its name."""
+_ELSEWHERE = re.compile(
+    r",? (?:(?:any|every)where,? (?:but|other than)|(?:(?:on|at) )?(?:all|any|every) cam\w* but"
+    r"|except(?: for)?|excluding|other than|apart from|(?:but|(?<=, )) ?not(?: counting)?)"
+    r"(?: at| in| on| from)?(?: the)? ~(?: (?:and|or)(?: the)? ~)*"
+)
 _INTO_ZONE = re.compile(
     r"(?:\b(?:enter(?:s|ed|ing)?|onto|across|near|or|and) |^|(?<=\baround )|(?<=\bto )|(?<=\bby ))"
     r"(?=the )"
@@ -60,7 +65,8 @@ def read_clause(text: str, context: QuestionContext, intent: Intent = Intent.FIN
     Raises:
         InvalidEventRequest: a time or a camera is unclear, or nobody can answer it.
     """
-    rest = unquote_names(text, context.cameras).replace(CAMERA_MARK, " ")
+    rest = unquote_names(text, context.cameras)
+    rest = re.sub(r"~ ?(?=\d)", "around ", rest).replace(CAMERA_MARK, " ")
     phrases = tuple(QUOTED.findall(rest))
     rest = " ".join(QUOTED.sub(" ", rest).split())
     zones, zoneless = extract_zones(
@@ -69,7 +75,13 @@ def read_clause(text: str, context: QuestionContext, intent: Intent = Intent.FIN
     places = find_places(zoneless if zones else rest, context.cameras)
     plan = QuestionPlan(intent=intent, phrases=phrases, zones=zones)
     plan = with_cameras(plan, places.cameras, places.groups, context.cameras)
-    rest = replace_idioms(correct_spelling(places.text), is_question=intent is not Intent.ALERT)
+    rest, is_elsewhere = _ELSEWHERE.subn(" ", places.text)
+    if is_elsewhere:
+        others = [each.id for each in context.cameras if each.id not in places.cameras]
+        if CAMERA_MARK in rest or not others:
+            raise refusal(NO_RELATION)
+        plan = with_cameras(plan, others, (), context.cameras)
+    rest = replace_idioms(correct_spelling(rest), is_question=intent is not Intent.ALERT)
     refuse_impossible(rest)
     rest, plan = read_times(rest, plan, context.now_us, context.zone)
     named = _ANY_CAMERA.sub(CAMERA_MARK, rest)

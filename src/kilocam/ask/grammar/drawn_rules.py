@@ -20,7 +20,8 @@ _OWNER = r"(?:(?:the|an?|any|my|our|his|her|their) )?"
 _GO = r"(?:c[ao]mes?|coming|gets?|getting|walk\w*|dr[io]v\w+|runs?|steps?|go(?:es|ing)?)"
 _ENDS = (
     rf"(?=\W*$| {_MARK}| (?:through|at|via|by|over|across|after|before|between|on|from|during|with"
-    r"|except|but|in the (?:morning|afternoon|evening|night))\b)"
+    r"|except|but|in the (?:morning|afternoon|evening|night|last|past)|\w+day|this|last|since|so far"
+    r"|per|each|around)\b)"
 )
 """What follows "goes in" if it means a direction; not so in "goes in the garden"."""
 _BAG = r"(?:(?:\w+ )?(?:bag|backpack|suitcase|handbag|rucksack|purse|luggage)s?)"

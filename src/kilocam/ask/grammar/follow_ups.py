@@ -31,7 +31,7 @@ _NO_PREVIOUS = translatable("I don't remember earlier questions, so please ask i
 _MARKER = re.compile(
     r"^(?:(?:(?:what|how) about|what of|and|then|also|but|only|just|now|no|i meant?"
     r"|make (?:it|that)"
-    r"|(?:do )?(?:the )?same(?: thing| question)?|(?:narrow|limit|filter|restrict)(?: it| that)?"
+    r"|(?:do )?(?:the )?same(?: thing| question| again| search)?|(?:narrow|limit|filter|restrict)(?: it| that)?"
     r"(?: down)?(?: to| by)?|try|plus)\b(?! one\b| now\b),? )+"
     r"|,? (?:only|instead|too|as well)(?=\W{0,3}$)|(?:(?<=^show )|(?<=^show me ))(?:only|just) "
 )
@@ -64,7 +64,7 @@ def previous_plan(context: QuestionContext) -> QuestionPlan:
     if context.previous is None:
         raise refusal(_NO_PREVIOUS, ImpossibleQuestion)
     plan = replace(context.previous, event="", cited="", route="")
-    is_about_one = plan.intent in (Intent.EVENT, Intent.SIMILAR)
+    is_about_one = plan.intent in (Intent.EVENT, Intent.SIMILAR, Intent.DESCRIBE)
     return replace(plan, intent=Intent.FIND) if is_about_one else plan
 
 
@@ -145,7 +145,7 @@ def read_fragment(clause: Clause, context: QuestionContext, sentence: str) -> Qu
     if intent is not None:
         plan = replace(
             plan, intent=intent, unit=own.unit, fewest=own.fewest, unusual=own.unusual,
-            asks_who=own.asks_who, versus=None, newest=False,
+            asks_who=own.asks_who, versus=None, newest=False, per="",
         )  # fmt: skip
     if plan.intent is Intent.ALERT and own.from_us is not None:
         raise refusal(NO_DATE)
@@ -154,6 +154,7 @@ def read_fragment(clause: Clause, context: QuestionContext, sentence: str) -> Qu
     ):
         own = _added(own, plan, context)
     plan = merge_subject(merge_parts(plan, _on_same_day(own, clause, context)), own, clause.text)
+    plan = plan.with_further(**own.further.model_dump(exclude_defaults=True))
     if _OTHER_CAMERAS.search(clause.text) and plan.cameras:
         others = [each.id for each in context.cameras if each.id not in before.cameras]
         if not others:

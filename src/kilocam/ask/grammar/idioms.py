@@ -49,6 +49,8 @@ _REQUESTS = compile_replacements(
     (r"[.,] (?:(?:can|could) you )?(?:please )?(?:find|show me|check)(?: it| that| them)?\W*$", ""),
     (r",? (?:in (?:a few|one|two|three) (?:words|sentences?|lines?)|in short|briefly)\b", ""),
     (r"^(?:i|we) (?:was|were|have been) (?:away|out|gone) ([^,.]{1,40})[,.] (.+?)\??$", r"\2 \1?"),
+    (r"(?:#|\b(?:no|nr|num)\b\.?) ?of\b|^# ?|\btally\b", "number of "),
+    (r"^((?:ha(?:s|ve)|was|were|did) (?!he|she|it|th(?:ey|at|is))\b.+) before\W*$", r"\1 ever?"),
     (r"\bof who\b", "of people who"),
     (r"\b(?:main|key|major) (?=events|things)", ""),
     (r"\bany (?:signs?|trace) of\b", "any"),

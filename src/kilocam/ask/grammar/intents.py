@@ -18,6 +18,7 @@ from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.grammar.subjects import is_content, read_subject
 from kilocam.ask.grammar.times import refuse_unread_time
 from kilocam.ask.plan import TEXT_CLASSES, Intent, QuestionPlan
+from kilocam.core.units import HOUR_US
 from kilocam.events.search import lexicon
 from kilocam.events.search.named_cameras import CAMERA_MARK
 from kilocam.events.search.place_words import is_place
@@ -30,6 +31,7 @@ from kilocam.events.search.vocabulary import (
 )
 
 _INTENTS = (
+    (Intent.DESCRIBE, r"^what (?:is|are|was|were|did|does)\b(?! (?:i|we|you)\b).* (?:do|doing|up to)\b"),
     (Intent.COUNT, r"\bhow (?:many(?! cam(?:era)?s?\b)|often)\b|\bcount\b|\bnumber of\b"),
     (Intent.HOW_LONG, r"\bhow long\b|\bhow much time\b|\bduration\b"),
     (Intent.WHICH_CAMERA, r"\b(?:which|what|how many) cam(?:era)?s?\b|^where\b"),
@@ -82,6 +84,8 @@ _VIEW_WORDS = frozenset({"like", "check", "take", "live"})
 _AT_CAMERA = re.compile(
     r" (?:at|in|on|by|near|outside|of) (?:the |my |our )?~(?: camera)?| still\b"
 )
+_MAX_SHOWN_US = 7 * HOUR_US
+"""A camera and a time alone ask for its events, or beyond a part of a day for their summary."""
 _MAX_LONE_WORDS = 3
 """Up to so many unknown words alone are a search."""
 
@@ -94,7 +98,9 @@ def named_intent(text: str) -> Intent | None:
 def read_special_intent(clause: Clause) -> Clause:
     """Take the words for the most at once, the busiest, the unusual and "who" out of the text."""
     text, plan = clause.text, clause.plan
-    if re.search(r"\b(?:how many|number|count|most|maximum)\b", text) and _PEAK.search(text):
+    if re.search(
+        r"\b(?:how many(?! times)|number|count|most(?! rec)|maximum)\b", text
+    ) and _PEAK.search(text):
         text, plan = _PEAK.sub(" ", text), replace(plan, intent=Intent.PEAK)
     elif (found := _BUSIEST.search(text)) and not re.search(r"\bcolou?r|\bcommon\b", text):
         fewest = bool(re.search("quiet|calm|slow|least|fewest", found[0]))
@@ -209,7 +215,8 @@ def _intent_of_keywords(text: str, plan: QuestionPlan, *, has_subject: bool) -> 
     if has_subject or is_short or re.search(r"\b(?:events|everything|clips)\b", text):
         return Intent.ANY if text.endswith("?") else Intent.FIND  # "a dog at the gate?"
     if plan.cameras and not plan.remainder:
-        return Intent.SUMMARY
+        is_short = plan.from_us and plan.to_us and plan.to_us - plan.from_us <= _MAX_SHOWN_US
+        return Intent.FIND if is_short else Intent.SUMMARY
     raise refusal(NOT_UNDERSTOOD)
 
 

@@ -5,14 +5,17 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.ask.plan import QuestionPlan, UnknownCameraQuestion
+from kilocam.ask.grammar.noun_phrases import split_phrases
+from kilocam.ask.plan import Intent, QuestionPlan, UnknownCameraQuestion
 from kilocam.ask.text_format import format_camera, join_words
 from kilocam.core.languages import translate
 from kilocam.core.names import NamedCamera
+from kilocam.events.search.lexicon import LINKS
 from kilocam.events.search.named_cameras import NamedPlaces, find_cameras
-from kilocam.events.search.place_words import AmbiguousPlace, add_place_words
+from kilocam.events.search.place_words import AmbiguousPlace, add_place_words, is_place
 from kilocam.events.search.query_parser import is_common
 
+_AT_PLACE = ("in", "at", "on", "into", "inside", "to", "from", "of", "by", "near", "entered")
 _MAX_CHOICES = 8
 """Cameras that are offered as a choice."""
 
@@ -50,13 +53,26 @@ def with_cameras(
     )
 
 
+def find_unknown_place(plan: QuestionPlan) -> str:
+    """Return "kitchen" of "was anyone in the kitchen?", if the plan has no other place."""
+    if plan.cameras or plan.zones or plan.searches_text or plan.rules or plan.event:
+        return ""
+    is_about_view = plan.intent is Intent.LOOK_NOW
+    for phrase in split_phrases(plan.remainder):
+        if phrase[0] in _AT_PLACE and is_place(phrase[-1]) and not is_about_view:
+            return " ".join(word for word in phrase if word not in LINKS)
+    return next((word for word in plan.remainder if word.endswith(("upstairs", "downstairs"))), "")
+
+
 def unknown_camera_error(name: str, cameras: Sequence[NamedCamera]) -> UnknownCameraQuestion:
     """Return the error that offers the cameras whose names are most like this one."""
     if not cameras:
         return UnknownCameraQuestion(translate("There is no camera yet."))
     names = [format_camera(each.id) for each in cameras]
     similar = difflib.get_close_matches(name, names, n=_MAX_CHOICES, cutoff=0)
-    options = sorted(similar, key=names.index)
+    choices = sorted(similar, key=names.index)
+    options = [*choices]
     if rest := len(cameras) - len(options):
         options.append(translate("one of {count} others", count=rest))
-    return UnknownCameraQuestion(translate("Which one: {names}?", names=join_words(options, "or")))
+    text = translate("Which one: {names}?", names=join_words(options, "or"))
+    return UnknownCameraQuestion(text, name, choices)

@@ -1,4 +1,4 @@
-"""Reads what an alert says of several objects: "but cats", "with a dog", "at least 3 people"."""
+"""Reads what a sentence says of several objects: "but cats", "with a dog", "at least 3 people"."""
 
 import re
 from collections.abc import Sequence
@@ -17,17 +17,22 @@ _MAX_COUNT = 100
 _NO_LEAST = translatable('Name a least number up to 100: "at least 3 people".')
 _NOUN = re.compile(r"(?:(?:an?|the|any|my|our) )?([a-z][\w-]*)")
 _BUT = re.compile(
-    r",? ?\b(?:(?:that|which) is not|(?:but|and) (?:not(?: for)?|ignore)|except(?: for)?|excluding"
-    r"|other than|apart from|besides|ignor(?:e|ing)|unless it is|not|but) "
+    r",? ?\b(?:(?:that |which )?(?:is|are|was|were) not|except(?: for)?|other than|besides|minus"
+    r"|(?:apart|aside) from|unless it is|(?<=, )no|but no|(?:(?:but|and) )?(?:(?:(?:do )?not|without)"
+    r" (?:count|includ)\w*|exclud(?:e|ing)|ignor(?:e|ing)|skip(?:ping)?|(?:leav|filter)\w* out|hide"
+    r"|(?:i )?do not (?:care about|show(?: me)?|need)|not(?: for)?)|without(?= the)|but) "
 )
 _AND = re.compile(r",? (?:and|or|nor) |, ")
 _WITH = re.compile(
     r" (?:(?:together|along) with|with|accompanied by) "
-    r"| and (?=an? )| and (?=.*\b(?:together|at once|at the same time)\b)"
+    r"| and (?=an? )| and (?=.*\b(?:together|at once|same|simultaneously|both)\b)"
 )
-_AT_ONCE = re.compile(r"\b(?:both|together|at once|at (?:the same|a|one) time|gather(?:s|ed)?)\b")
+_AT_ONCE = re.compile(
+    r"\b(?:both|together|(?:all )?at once|(?:at )?(?:the )?same (?:time|moment)|at (?:a|one) time"
+    r"|gather(?:s|ed|ing)?|simultaneously|in (?:the same|one) (?:shot|frame|picture|clip))\b"
+)
 _COUNT = re.compile(
-    r"(?:\b(?:an? )?(?:group|crowd) of )?\b(?:(?:(more than|over)|at least|a minimum of) )?"
+    r"(?:\b(?:an? )?(?:group|crowd)s? of )?\b(?:(?:(more than|over)|at least|a minimum of) )?"
     rf"(?<![\w:.-])(\d{{1,3}}|{'|'.join(NUMBERS)}|several|multiple"
     r"|(?:a )?(?:couple|pair|group) of)"
     r"(?:\+| or more)? (?=(?:(\w+) )?([\w-]+))"
@@ -56,6 +61,23 @@ def read_quantities(clause: Clause) -> Clause:
     return replace(clause, text=_AT_ONCE.sub(" ", text) if count or together else text, plan=plan)
 
 
+def read_asked_quantities(clause: Clause) -> Clause:
+    """The same for a question. "Did 3 cars come?" does not mean that they came at once."""
+    if re.search(r"\b(?:sa(?:id|ys?)|mention\w*)\b", clause.text):
+        return clause
+    is_least = re.search(
+        r"\b(?:(?:group|crowd)s? of (?:at|more|\d|t[wh]|f[io]|six)|or more)", clause.text
+    )
+    if is_least or _AT_ONCE.search(re.sub(r"\bboth (?:the )?~", "", clause.text)):
+        text = re.sub(r" at the same time as ", " together with ", clause.text)
+        return read_quantities(replace(clause, text=text))
+    text, excluded = _cut_classes(clause.text, _BUT)
+    if excluded and not _has_subject(text):
+        text = re.sub(r"\b(?:anything|everything|activity)\b|(?=\??$)", " events", text, count=1)
+    plan = clause.plan.with_further(excluded_classes=excluded)
+    return replace(clause, text=text.strip(), plan=plan)
+
+
 def _cut_count(text: str) -> tuple[str, int]:
     for found in _COUNT.finditer(text):
         noun = found[4] if found[3] in (None, *COLOURS) else found[3]
@@ -77,6 +99,8 @@ def _cut_classes(
 ) -> tuple[str, tuple[str, ...]]:
     """Cut out the nouns after `link`. Those that say more than their class stay for pictures."""
     for found in link.finditer(text):
+        if not found.start():  # "was not a car there?"
+            continue
         labels, at, end = list[str](), found.end(), 0
         while (noun := _NOUN.match(text, at)) and (
             more := _plain_labels(noun[1], text[noun.end() :])

@@ -28,12 +28,21 @@ NO_LIST = translatable("Name one plate, or a list of plates that exists.")
 ONE_AT_A_TIME = translatable("These are two alerts. Make one for each.")
 _WHO = translatable("I can't tell who somebody is.")
 _FUTURE = translatable("I can't tell what will happen.")
+_COMMAND = (
+    r"^(?:delete|remove|erase|wipe|stop(?! sign)|start|restart|disable|enable|turn|switch|add"
+    r"|create|change|set|(?:open|close|record|sound) (?:the|my|all)|unlock|lock|send|e-?mail|call"
+    r"|reboot|export|forget|arm|disarm|mute|download|save|share|zoom|pan|cancel|rename|ignore"
+    r"|do not|never|(?:post|shut|text|forward|upload|print|move|point|rotate|tilt|pause|reset"
+    r"|clear|blur|ring|phone|raise|lower|let(?!.* know)|put|make|tell|buzz|silence|activate|spray|scare)"
+    r" (?:the|that|this|my|all|him|her|them|off|\w+'s|last night)|get rid|order|buy|book)\b"
+)
 _IMPOSSIBLE = (
-    (r"^(?:delete|remove|erase|wipe|stop(?! sign)|start|restart|disable|enable|turn|switch|add"
-     r"|create|change|set|(?:open|close|record|sound) (?:the|my|all)|unlock|lock|send|e-?mail|call"
-     r"|reboot|export|forget|arm|disarm|mute|download|save|share|zoom|pan|cancel|rename|ignore"
-     r"|do not|never)\b",
-     translatable("I can only answer questions, not change, send or switch anything.")),
+    (_COMMAND, translatable("I can only answer questions, not change, send or switch anything.")),
+    (r"\b(?:address|phone number|password|salary|criminal|religion|nationality|ethnicity|married"
+     r"|registered|insur(?:ed|ance)|immigra\w+|pregnant|instagram|revenue|invoice|weigh\w*|costs?"
+     r"|temperature)\b(?!.*\b(?:said|mentioned))|^where do(?:es)? .* (?:live|work)\b"
+     r"|^how much (?:did|does|do|was|is|money)\b|^what (?:is|was) in(?:side)? th\w+ (?:box|pa[cr])",
+     translatable("Cameras do not show that. I can tell what was seen, read and heard.")),
     (r"\bwhose\b|\bfaces?\b(?! (?:mask|cover))(?<!covered face)|recogni[sz]|\bidentify\b"
      r"|\bname of\b|(?:'s|\bhis|\bher|\btheir) names?\b|\bwho owns\b", _WHO),
     (r"\b(?:my|our) (?:\w+ )?(?:son|daughter|kids?|child(?:ren)?|baby|wife|husband|partner|mother"
@@ -90,6 +99,7 @@ _ASKABLE = frozenset(
     {"excluded_classes", "with_classes", "min_count", "rules", "direction", "absence"}
 )
 """The fields of `further` for questions. They have their own way to say each of the others."""
+_TOPIC = re.compile(r"(?:(?<=\bsaid )|(?<=\bsay )|(?<=\bsays )|(?<=\bmention )).*")
 _THROUGHOUT = re.compile(
     r"^(?:is|are|was|were|(?:did|has|have|had)(?=.*\b(?:been|stay\w*|remain\w*|stand|stood|parked)\b))"
     r"\b.*\b(?:all|the (?:whole|entire)) (?:day|night|time|morning|afternoon|evening|week)\b"
@@ -103,10 +113,15 @@ def refusal(
     return kind(f"{translate(reason, **values)} {translate(EXAMPLES)}")
 
 
+def is_command(text: str) -> bool:
+    """Whether a sentence asks to change or send something."""
+    return bool(re.match(_COMMAND, text))
+
+
 def refuse_impossible(text: str) -> None:
     """Refuse actions, names, motives and the future; no model may try them."""
     for pattern, reason in _IMPOSSIBLE:
-        if re.search(pattern, text):
+        if re.search(pattern, _TOPIC.sub("", text)):
             raise refusal(reason, ImpossibleQuestion)
 
 

@@ -3,8 +3,9 @@
 import re
 from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime, timedelta, tzinfo
+from datetime import datetime, tzinfo
 
+from kilocam.ask.grammar.dates import write_dates, write_times
 from kilocam.ask.grammar.idioms import compile_replacements, replace_all
 from kilocam.ask.grammar.refusals import NO_DATE, refusal
 from kilocam.ask.plan import PRESENT_US, Intent, QuestionPlan
@@ -37,7 +38,12 @@ _WEEKDAY, _PART = "|".join(WEEKDAYS), "|".join(PARTS_OF_DAY)
 _HOUR_WORDS = "|".join(word for word, number in NUMBERS.items() if number <= 12)
 _NUMBER_ENDS = rf"(?=\W*$| (?:at|on|in|near|today|yesterday|{_WEEKDAY})\b)"
 _PLAIN_TIMES = compile_replacements(
-    (r"\b(today|yesterday|night|morning|afternoon|evening|week|weekend)'s\b", r"\1"),
+    (r"\b(\w+day|night|morning|afternoon|evening|week|weekend)'s\b", r"\1"),
+    (r"\b(yesterday|today|(?<=last )night)s\b", r"\1"),
+    (rf"\b(?:on )?any ({_PART})\b", r"in the \1"), (r"\b(?:on )?any day\b|\bat any point\b", ""),
+    (r"\b(?:on )?any week(day|end)\b", r"on week\1s"),
+    (r",? (?:but )?(?:only|just) (?=between|after|before|from|(?:on |at )?(?:week|night))", " "),
+    (r"\b(weekends|weekdays|nights|[ap]m) only\b", r"\1"), (r"\ball (week|month)\b", r"this \1"),
     (r"\b(\d{1,2})\.(\d\d)(?= ?[ap]\.?m\b)", r"\1:\2"),
     (r"\b(?:at )?(?:around|about|approximately|roughly) (?=\d|noon|mid)", "around "),
     (r"\b(?:at |around )?(\d{1,2}(?: ?[ap]m)?)[ -]?ish\b", r"around \1"),
@@ -113,7 +119,6 @@ _PART_OF_DAY = re.compile(
 )
 _ALWAYS = re.compile(r"\b(?:today|from now on|(?:at )?any ?time|every day|again|day or night)\b")
 _TWO_TIMES = re.compile(r"\b(?:from|between) ((?:\S+ ){1,4}?)(?:and|to|until|till|through) ")
-_DAY_OF_MONTH = re.compile(r"\b(on|since) the (\d{1,2})(?:st|nd|rd|th)\b(?=\W*$| (?:at|in|ar|be))")
 _UNREAD = re.compile(
     r"\b(?:dawn|dusk|sunrise|sunset|lunch\w*|breakfast|dinner|shift|holidays?|vacation|hours"
     r"|days|minutes|seconds|late|early|weekdays?|summer|other day)\b"
@@ -129,6 +134,8 @@ def read_times(
     Raises:
         InvalidEventRequest: a time cannot be read.
     """
+    today = datetime.fromtimestamp(now_us // 1_000_000, zone).date()
+    text = write_dates(write_times(text), today)
     text = _HOUR_WORD.sub(lambda hour: f"{hour[1]} {NUMBERS[hour[2]]}", text)
     text, min_seconds = _read_stay(replace_all(_PLAIN_TIMES, text))
     text, is_away = _AWAY.subn(" ", text)
@@ -141,12 +148,14 @@ def read_times(
         return text, replace(plan, hours=hours, away=bool(is_away or is_home))
     if not re.search(_PART, text):
         text = _AFTERNOON.sub(r"\1 pm", text)
-    text, plan = _read_period(_name_month(text, now_us, zone), plan, now_us, zone)
+    text, plan = _read_period(text, plan, now_us, zone)
     text, is_now = _NOW.subn(" ", text)
     if plan.from_us is not None:
         return text, plan
     if is_now:
         return text, replace(plan, from_us=now_us - PRESENT_US, to_us=now_us, now=True)
+    if re.search(r"\bever\b", text) and not is_away:
+        return text, replace(plan, ever=True)
     if _TODAY.search(text) and not is_away:
         _, from_us, to_us = parse_time_expression("today", now_us, zone)
         return text, replace(plan, from_us=from_us, to_us=to_us)
@@ -169,17 +178,6 @@ def _read_stay(text: str) -> tuple[str, int]:
     lingers = LINGERING_VERBS.keys() & re.findall("[a-z]+", text)
     is_rule_or_length = re.search(r"\bhow long\b|\brules?\b", text)
     return text, _LINGERING_S if (is_long or lingers) and not is_rule_or_length else 0
-
-
-def _name_month(text: str, now_us: int, zone: tzinfo) -> str:
-    """Write "on the 24th" with the last month that had such a day."""
-    today = datetime.fromtimestamp(now_us // 1_000_000, zone).date()
-
-    def name(found: re.Match[str]) -> str:
-        days = (today - timedelta(days=back) for back in range(62))
-        return next((f"{found[1]} {day}" for day in days if day.day == int(found[2])), found[0])
-
-    return _DAY_OF_MONTH.sub(name, text)
 
 
 def _read_period(

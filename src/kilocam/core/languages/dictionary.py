@@ -4,7 +4,7 @@ import difflib
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import cache, cached_property
 from pathlib import Path
 
 from kilocam.core.languages.language_file import QuestionTables, load_language, report_broken_file
@@ -22,6 +22,7 @@ from kilocam.core.languages.rewrite_rules import (
     QuestionWord,
     RewriteRule,
     Words,
+    join_english,
 )
 from kilocam.core.names import fold_name, spell_out_umlauts
 
@@ -99,7 +100,23 @@ class QuestionDictionary:
         meanings = " ".join(each for table in tables.words.values() for each in table)
         self.english_words = frozenset(re.findall("[a-z]+", meanings))
         self.also_english = frozenset(tables.also_english.split())
+        self.short_forms = tables.short_forms
         self._rules: list[RewriteRule] | None = None
+
+    @cached_property
+    def spellings(self) -> Mapping[str, str]:
+        """Each single word, also of phrases, by its folded form."""
+        listed = " ".join(e for table in self._tables.words.values() for e in table.values())
+        inflected = {key: key for key in self._entries if key.isalpha()}
+        return inflected | {fold_name(e): e for e in re.findall(f"{_LETTER}+", listed.lower())}
+
+    def knows(self, word: str) -> bool:
+        """Whether it has a word, alone or as a compound."""
+        return fold_name(word) in self.spellings or bool(self.meaning(word))
+
+    def meaning(self, word: str) -> str:
+        """The English of a word; empty if it has none."""
+        return join_english([e for e in self.look_up(split_words(word), {}) if e.kind != UNKNOWN])
 
     def compile_rules(self) -> Sequence[RewriteRule]:
         """Return the rules. English questions do not need them, so they are compiled late."""

@@ -189,6 +189,8 @@ FILLERS = word_set("""
     instances instance detections detection sightings videos recordings images image photos
     snapshots snapshot results feed locate doing towards toward down off away back ok okay quickly
     kindly usually typically normally lot lots each those these whenever either might describe
+    rough exact honestly basically literally definitely anyway though round sometime anytime
+    triggers stuff mic microphone cctv whatsoever whereabouts tally totals amount
 """)
 _KNOWN = (
     COMMON_WORDS | GARMENTS | THINGS | MASS_NOUNS | UNSEEN_QUALITIES | PRESENCE_VERBS | FILLERS
@@ -201,6 +203,12 @@ _IRREGULAR = {
 _NOUNS = (GARMENTS | THINGS | {CYCLIST}).union(
     VISIBLE_KINDS, _FURTHER_NOUNS, CLASS_GROUPS, ("man", "guy", "bike", "scooter", "motorbike")
 )
+
+ALL_WORDS = _KNOWN.union(
+    _NOUNS, _SYNONYMS, _IRREGULAR, LINKS, SHADES, COLOUR_NAMES, BRANDS, PARTICLES, LINGERING_VERBS,
+    (f"{each}s" for each in (*_NOUNS, *_SYNONYMS) if not each.endswith(("s", "ed", "ing", "y"))),
+    ("buses", "lorries", "deliveries", "boxes"),
+)  # fmt: skip
 
 
 def singular(word: str) -> str:

@@ -18,7 +18,9 @@ _SYNONYMS = (
     "lobby reception foyer", "till checkout register counter", "shop store",
     "warehouse stockroom storeroom storage", "basement cellar", "stairs staircase stairwell",
     "lift elevator", "garage carport", "kitchen", "office", "bedroom", "room", "shed", "gate",
-    "alley", "attic", "barn", "aisle", "back rear", "front main",
+    "alley", "attic", "barn", "aisle", "back rear", "front main", "bathroom toilet restroom",
+    "lounge", "nursery", "conservatory", "greenhouse", "workshop", "canteen cafeteria", "balcony",
+    "pool", "gym", "pantry", "loft", "upstairs", "downstairs", "laundry", "showroom",
 )  # fmt: skip
 _MEANING = {word: group.split()[0] for group in _SYNONYMS for word in group.split()}
 _SIDES = word_set("front back side north south east west upper lower")
@@ -30,6 +32,7 @@ _COMPOUNDS = {
 }  # fmt: skip
 _COMPOUND = re.compile(rf"\b(?:{'|'.join(_COMPOUNDS)})\b")
 _AT_FRONT = word_set("porch doorstep stoop doorbell doormat")
+PLACE_WORDS = _SIDES.union(_MEANING, _COMPOUNDS)
 _MAX_NAME_WORDS = 3
 _EVERY = word_set("any either each every")
 _BEFORE_PLACE = word_set("the my our at in on near and or about only camera cam out") | _EVERY

@@ -24,7 +24,10 @@ _MAX_NAMES = 3
 _MAX_GROUPS = 6
 """Words of one plate or name."""
 _MAX_GROUP_LETTERS = 5
-_PLATE = r"(?:(?:licen[cs]e|number|registration) )?plates?(?: numbers?)?"
+_PLATE = (
+    r"(?:(?:(?:licen[cs]e|number|registration|reg) )?plates?(?: numbers?)?"
+    r"|(?:registration|reg|rego|tag)(?: number| no)?(?=:? (?:[a-z]{1,3}[ -]){0,2}[a-z]*\d))"
+)
 _VEHICLES = r"cars?|vehicles?|trucks?|vans?"
 _ON_LIST = r"(?:that |which )?(?:is |are |was |were )?{}on (?:a|any|the|my|our) lists?"
 _PLATE_WORDS = re.compile(rf"(?:\b(?:with|has|had) (?:(?:an?|the) )?)?\b{_PLATE}\b:?")

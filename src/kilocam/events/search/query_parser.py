@@ -76,12 +76,16 @@ _NOUNS = {
     "speech": ("spoken sentence", "spoken sentences"), UNKNOWN: ("unknown thing", "unknown things"),
 }  # fmt: skip
 """Classes whose plural is irregular or whose name needs another word."""
-_ABBREVIATIONS = {
+ABBREVIATIONS = {
     "ppl": "people", "any1": "anyone", "some1": "someone", "every1": "everyone", "noone": "no one",
     "nite": "night", "2nite": "tonight", "tonite": "tonight", "2day": "today",
     "yday": "yesterday", "2moro": "tomorrow", "wich": "which", "whitch": "which", "wen": "when",
     "wat": "what", "wher": "where", "howmany": "how many", "cud": "could", "pls": "please",
-    "plz": "please", "happend": "happened", "w/": "with", "w/o": "without",
+    "plz": "please", "happend": "happened", "w/": "with", "w/o": "without", "wk": "week",
+    "wknd": "weekend", "yest": "yesterday", "tdy": "today", "btwn": "between", "veh": "vehicles",
+    "pics": "pictures", "vids": "videos", "vid": "video", "msg": "message", "notif": "notification",
+    "lmk": "let me know", "gimme": "give me", "lemme": "let me", "thx": "thanks", "wuz": "was",
+    "wot": "what", "wut": "what", "pkg": "package", "abt": "about", "thru": "through",
 }  # fmt: skip
 _TIME_WORDS = (
     "yesterday", "tonight", "midnight", "morning", "afternoon", "evening", "minute", "tomorrow",
@@ -416,8 +420,8 @@ def correct_spelling(text: str) -> str:
         word = found[0]
         if word.removesuffix("s") in _TIME_WORDS:
             return word  # "mornings" does not mean one morning
-        if word in _ABBREVIATIONS or len(word) < _MIN_CORRECTED_LENGTH:
-            return _ABBREVIATIONS.get(word, word)
+        if word in ABBREVIATIONS or len(word) < _MIN_CORRECTED_LENGTH:
+            return ABBREVIATIONS.get(word, word)
         return next(
             iter(difflib.get_close_matches(word, _TIME_WORDS, n=1, cutoff=_MIN_SIMILARITY)), word
         )

@@ -74,14 +74,14 @@ _FEAST = re.compile(
 WEEKDAYS = [name.lower() for name in calendar.day_name]
 _WEEKDAY = re.compile(rf"{_START}(?:on )?(last )?({'|'.join(WEEKDAYS)})s?{_END}")
 _MONTHS = [name.lower() for name in calendar.month_name]  # January is 1
-_MONTH = "|".join([*_MONTHS[1:], *(name[:3] for name in _MONTHS[1:]), "sept"])
+MONTH_PATTERN = "|".join([*_MONTHS[1:], *(name[:3] for name in _MONTHS[1:]), "sept"])
 _ISO = re.compile(rf"{_START}(?:on )?(\d{{4}})-(\d{{1,2}})-(\d{{1,2}}){_END}")
 _DAY_MONTH = re.compile(
-    rf"{_START}(?:on )?(?:the )?(\d{{1,2}})(?:st|nd|rd|th)?(?: of)? ({_MONTH}){_END}"
+    rf"{_START}(?:on )?(?:the )?(\d{{1,2}})(?:st|nd|rd|th)?(?: of)? ({MONTH_PATTERN}){_END}"
     rf"(?:,? (\d{{4}}){_END})?"
 )
 _MONTH_DAY = re.compile(
-    rf"{_START}(?:on )?({_MONTH}) (\d{{1,2}})(?:st|nd|rd|th)?(?![\w:-])(?:,? (\d{{4}}){_END})?"
+    rf"{_START}(?:on )?({MONTH_PATTERN}) (\d{{1,2}})(?:st|nd|rd|th)?(?![\w:-])(?:,? (\d{{4}}){_END})?"
 )
 _PART = re.compile(
     rf"{_START}(?:(this|last) |(?:in |during )?the |at |(?<={_DAY_MARK} )|(?<={_DAY_MARK}'s ))"
@@ -122,7 +122,7 @@ _PREVIOUS_PERIOD = re.compile(
 )
 """The calendar week or month before this one; "the last week" is the last seven days."""
 TIME_START = re.compile(
-    rf"\d|(?:now|noon|midday|midnight|today|tonight|yesterday|this|last|the|{_HOURS}|{_MONTH}"
+    rf"\d|(?:now|noon|midday|midnight|today|tonight|yesterday|this|last|the|{_HOURS}|{MONTH_PATTERN}"
     rf"|{'|'.join([*WEEKDAYS, *PARTS_OF_DAY])})\b"
 )
 """The first word of a time."""
@@ -130,7 +130,7 @@ _SINCE = re.compile(rf"{_START}since (?:the )?(?={_ANY_MARK})")
 _UNSUPPORTED = re.compile(
     r"\b\d{4}-\d{1,2}-\d{1,2}t\d{1,2}[\d:.]*(?:z|[+-]\d\d:?\d\d)?"
     r"|\b\d{1,2}[./]\d{1,2}[./]\d{2,4}\b"
-    rf"|\b(?:{_MONTH}),? \d{{4}}\b"
+    rf"|\b(?:{MONTH_PATTERN}),? \d{{4}}\b"
     r"|\bon (?:mon|sat|sun)\b(?=\W*(?:$|(?:at|in|near|by|on|from)\b))"
     r"|\b(?:half|quarter) (?:past|to|after)\b"
     rf"|\b(?:last|past) (?:(?:[\d.,]+|and|an?|half|{'|'.join(NUMBERS)}) ?)+"

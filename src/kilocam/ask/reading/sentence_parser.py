@@ -1,0 +1,127 @@
+"""Reads a sentence of any known language with the grammar, and insists on every word."""
+
+import asyncio
+from dataclasses import replace
+from functools import partial
+
+from kilocam.ask.caller_data import CallerData
+from kilocam.ask.grammar.alerts import is_alert_request
+from kilocam.ask.grammar.clauses import QuestionContext
+from kilocam.ask.grammar.places import find_unknown_place, unknown_camera_error
+from kilocam.ask.grammar.question_conditions import may_name_rule
+from kilocam.ask.grammar.refusals import refusal
+from kilocam.ask.grammar.remainder import apply_remainder
+from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
+from kilocam.ask.plate_questions import plan_for_plates, resolve_plates
+from kilocam.ask.question_language import TranslatedQuestion, translate_question
+from kilocam.ask.question_parser import MAX_LENGTH, parse_question
+from kilocam.ask.reading.known_words import find_unread_words
+from kilocam.ask.reading.names import find_person_name
+from kilocam.ask.reading.spelling import correct_typos
+from kilocam.ask.wording.event_text import quote_all
+from kilocam.core.languages import language_codes, translatable, translate, use_language
+from kilocam.core.names import fold_name
+from kilocam.core.types.zone_name import ZoneName, spell_zone
+from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.search.query_parser import normalise_characters
+
+_MAX_SHOWN_WORDS = 3
+
+
+class SentenceParser:
+    """Parses the versions of one question: as typed, corrected, reworded or suggested.
+
+    Args:
+        data: has the caller's plates and drawn rules.
+        context: what words refer to. The drawn rules are added once a sentence needs them.
+        is_alert: each sentence is an alert, even without words such as "tell me when".
+    """
+
+    def __init__(self, data: CallerData, context: QuestionContext, *, is_alert: bool) -> None:
+        self._data = data
+        self.context = context
+        self._is_alert = is_alert
+        self._has_rules = False
+        self._place_names = {
+            *(name for each in context.cameras for name in (each.id, each.name, *each.groups)),
+            *(name for each in context.zone_names for name in spell_zone(each)),
+        }
+
+    def translate(self, text: str, language: str, *, detects: bool = False) -> TranslatedQuestion:
+        """Translate a sentence of `language`; with `detects`, that is only the default."""
+        context = self.context
+        names = [*context.zone_names, *(ZoneName(e.name, e.title) for e in context.rules)]
+        return translate_question(text, context.cameras, language, names, detects=detects)
+
+    def correct(self, text: str, default: str) -> tuple[str, str]:
+        """Return a sentence without its typos, and its language, which typos can hide."""
+        language = self.translate(text, default, detects=True).language
+        if len(text) > MAX_LENGTH:
+            return text, language
+        best = correct_typos(text, language or default, self._place_names)
+        if best.fit < 0.6 * len(text.split()):
+            others = (correct_typos(text, code, self._place_names) for code in language_codes())
+            best = max((best, *others), key=lambda each: each.fit)
+        is_clear = best.text != text and (language or best.fit > len(text.split()) / 2)
+        if is_clear and (found := self.translate(best.text, default, detects=True).language):
+            return best.text, found
+        return text, language
+
+    async def parse(self, text: str, language: str) -> QuestionPlan:
+        """Return the plan of a sentence.
+
+        Raises:
+            InvalidEventRequest: there is none, or a word is not understood.
+        """
+        sentence = await asyncio.to_thread(self.translate, text, language)
+        plain = normalise_characters(sentence.english).lower()
+        if self._is_alert or is_alert_request(plain) or may_name_rule(plain):
+            await self._load_rules()
+            if self.context.rules:  # their names are not translated
+                sentence = await asyncio.to_thread(self.translate, text, language)
+        name = None if self._is_alert else find_person_name(text, sentence, self._place_names)
+        try:
+            plan = await self._parse_english(sentence)
+            if name is None or plan.plates is not None:
+                return plan
+        except InvalidEventRequest:
+            if name is None:
+                raise
+        with use_language(language):
+            nameless = text[: name.start()] + translate("somebody") + text[name.end() :]
+        plan = await self._parse_english(self.translate(nameless, language))
+        return apply_remainder(replace(plan, is_name=True), [name["name"].lower()])
+
+    async def _parse_english(self, sentence: TranslatedQuestion) -> QuestionPlan:
+        if sentence.refusal:
+            raise UnsupportedQuestion(sentence.refusal)
+        context, text = self.context, sentence.english
+        parse = partial(
+            parse_question, cameras=context.cameras, now_us=context.now_us, zone=context.zone,
+            previous=context.previous, zone_names=context.zone_names, rules=context.rules,
+            is_alert=self._is_alert,
+        )  # fmt: skip
+        plan = await plan_for_plates(text, self._data, parse) or parse(text)
+        if not self._is_alert:
+            await self._check_words(plan, sentence)
+        if set(sentence.unknown_words) & set(plan.description.split()):
+            plan = replace(plan, is_foreign=True)
+        return await resolve_plates(plan, self._data)
+
+    async def _check_words(self, plan: QuestionPlan, sentence: TranslatedQuestion) -> None:
+        place = "" if plan.intent is Intent.ALERT else find_unknown_place(plan)
+        unread = find_unread_words(plan, sentence.english)
+        if place or unread:
+            await self._load_rules()
+        of_rules = " ".join(fold_name(each.name + each.title) for each in self.context.rules)
+        of_rules += " ".join(map(fold_name, self.context.zone_names))
+        if unread := [each for each in unread if fold_name(each) not in of_rules]:
+            words = quote_all([sentence.typed_for(e) for e in unread[:_MAX_SHOWN_WORDS]], "and")
+            raise refusal(translatable("I don't understand {words} here."), words=words)
+        if fold_name(place) not in of_rules:
+            raise unknown_camera_error(place, self.context.cameras)
+
+    async def _load_rules(self) -> None:
+        if not self._has_rules:
+            self._has_rules = True
+            self.context = replace(self.context, rules=await self._data.drawn_rules())
