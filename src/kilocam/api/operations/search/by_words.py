@@ -37,6 +37,7 @@ from kilocam.ask.text_format import join_parts
 from kilocam.ask.wording.event_text import quote_all
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, current_language, translate, use_language
+from kilocam.core.types.analysis_results import SPEECH
 from kilocam.events import (
     TEXT_AND_AUDIO_CLASSES,
     AccessFilter,
@@ -60,10 +61,19 @@ from kilocam.events.public_event import (
     known_plates_out,
     snapshot_url,
 )
-from kilocam.events.search.event_search import EventSearch
+from kilocam.events.search.event_search import MAX_PAGE_SIZE, EventSearch
 from kilocam.events.search.facets import facets_of_events
+from kilocam.events.search.near_speech import (
+    SpokenWords,
+    describe_said_words,
+    find_near_speech,
+    find_said_words,
+)
 from kilocam.events.search.silent_regions import describe_silent_regions
+from kilocam.events.search.vocabulary import COLOURS
 from kilocam.fleet import Role
+
+_NEAR_SCORE = 0.5
 
 
 class SearchOperations(OperationSet):
@@ -137,6 +147,9 @@ class _SearchRun:
         in_texts = known and answer.unmatched_words and not answer.phrases
         if in_texts and (by_plate := await plates.search_texts(given.query, wanted, context)):
             return _plate_results(by_plate, given, names, zone or UTC, self._inquiry)
+        if near := await self._find_near_speech(answer, english, wanted, context):
+            with use_language(language):
+                return _near_results(answer, near, given, context, self._inquiry)
         by_pictures = answer.pictures is not None and answer.pictures.decides
         facets = None
         if given.facets and by_pictures:
@@ -159,8 +172,10 @@ class _SearchRun:
                 for each in page.items
             )
         good = {each.event.id for each in answer.pictures.good} if answer.pictures else set()
+        unknown = [] if good else [e for e in answer.unmatched_words if e not in COLOURS]
+        said = await find_said_words(self._list_events, effective, unknown)
         with use_language(language):
-            note = _note(answer, _describe_missing(self._inquiry, effective.cameras))
+            note = _note(answer, _describe_missing(self._inquiry, effective.cameras), list(said))
             note = join_parts(note, "" if by_pictures else describe_unapplied(english))
         return ResultList(
             pictures=_pictures(answer, names),
@@ -173,6 +188,37 @@ class _SearchRun:
             incidents=[_incident(each, names) for each in group_incidents(found)],
             facets=_facets(facets) if facets else None,
         )
+
+    async def _find_near_speech(
+        self, answer: SearchResult, text: str, only: EventFilter, context: QueryContext
+    ) -> list[Event]:
+        """Transcripts with all words but one, unless something else matches as well."""
+        missing_count = len(set(answer.words) - answer.matched_words)
+        has_objects = any(each.event.label != SPEECH for each in answer.found[:1])
+        if (
+            answer.wanted is None
+            or (answer.found and missing_count <= has_objects)
+            or (answer.pictures and answer.pictures.good and answer.pictures.judges)
+            or (only.labels and SPEECH not in only.labels)
+            or not (answer.phrases or set(answer.words) - COLOURS)
+        ):
+            return []
+        tenant = self._inquiry.caller.tenant
+        query = await self._events.parse_query(tenant, text, context, only.cameras)
+        if TEXT_AND_AUDIO_CLASSES.isdisjoint(query.labels):
+            query = replace(query, words=(*query.class_words, *query.words))
+        elif SPEECH not in query.labels:
+            return []
+        spoken = SpokenWords(query.words, [" ".join(each.runs) for each in query.phrases])
+        return await find_near_speech(self._list_events, answer.wanted, spoken)
+
+    async def _list_events(self, wanted: EventFilter) -> Sequence[Event]:
+        caller = self._inquiry.caller
+        page = await self._events.events(
+            caller.tenant, wanted, limit=MAX_PAGE_SIZE,
+            access_filter=access_filter(caller, self._cameras.redact_events),
+        )  # fmt: skip
+        return page.items
 
     async def _find_in_any_language(
         self, caller: Caller, given: Search, wanted: EventFilter, context: QueryContext
@@ -229,9 +275,11 @@ def _describe_missing(inquiry: Inquiry, cameras: Sequence[str]) -> str:
     return describe_silent_regions(inquiry.missing_regions(cameras), without_plates)
 
 
-def _note(answer: SearchResult, missing: str) -> str:
+def _note(answer: SearchResult, missing: str, said: Sequence[str]) -> str:
     if not missing:
-        return describe_picture_matches(answer) or describe_search_limits(answer)
+        unknown = replace(answer, words=tuple(each for each in answer.words if each not in said))
+        limits = describe_picture_matches(answer) or describe_search_limits(unknown)
+        return join_parts(limits, describe_said_words(said))
     # A word that is in no result may be in an event there.
     rest = describe_picture_matches(answer, is_partial=True)
     if not rest and answer.found and answer.unmatched_words:
@@ -265,10 +313,16 @@ def _pictures(answer: SearchResult, names: Mapping[str, str]) -> PicturesOut | N
 
 
 def _result(
-    event: Event, score: float, names: Mapping[str, str], *, by_picture: bool = False
+    event: Event,
+    score: float,
+    names: Mapping[str, str],
+    *,
+    by_picture: bool = False,
+    near_match: bool = False,
 ) -> ResultOut:
     return ResultOut(
         by_picture=by_picture,
+        near_match=near_match,
         score=score,
         kind=event.label if event.label in TEXT_AND_AUDIO_CLASSES else "event",
         label=event.label,
@@ -289,6 +343,34 @@ def _result(
         plate=event.plate,
         known_plates=known_plates_out(event),
         plate_match=event.plate_match,
+    )
+
+
+def _near_results(
+    answer: SearchResult, near: Sequence[Event], given: Search, context: QueryContext,
+    inquiry: Inquiry,
+) -> ResultList:  # fmt: skip
+    """One page: the near matches, and then the results that have fewer of the words."""
+    assert answer.wanted is not None
+    names, ids = {each.id: each.name for each in context.cameras}, {each.id for each in near}
+    score = max((each.score for each in answer.found), default=_NEAR_SCORE)
+    found = [SearchMatch(event=each, score=score, matched=frozenset()) for each in near]
+    found = [*found, *(each for each in answer.found if each.event.id not in ids)][: given.limit]
+    events = [each.event for each in found]
+    facets = facets_of_events(events, context.zone or UTC, whole=len(found) < given.limit)
+    heard = " ".join(each.text for each in near)
+    return ResultList(
+        pictures=_pictures(replace(answer, found=tuple(found)), names),
+        items=[_result(e.event, e.score, names, near_match=e.event.id in ids) for e in found],
+        unmatched=[e for e in answer.unmatched_words if SpokenWords([e]).count_mistakes(heard)],
+        note=join_parts(
+            _describe_missing(inquiry, answer.wanted.cameras),
+            translate("A near match: one word differs, and may have been misheard."),
+        ),
+        start=_time(answer.wanted.from_us),
+        end=_time(answer.wanted.to_us),
+        incidents=[_incident(each, names) for each in group_incidents(found)],
+        facets=_facets(facets) if given.facets else None,
     )
 
 

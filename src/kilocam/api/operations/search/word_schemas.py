@@ -84,6 +84,9 @@ class ResultOut(PlateOut):
     by_picture: Annotated[
         bool, Field(description="A model found that its picture fits the query. Check it.")
     ] = False
+    near_match: Annotated[
+        bool, Field(description="Its transcript lacks one word, which may have been misheard.")
+    ] = False
 
 
 class PicturesOut(ProgressOut):
