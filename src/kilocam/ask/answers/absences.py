@@ -69,7 +69,7 @@ async def answer_absence(finder: EventFinder, plan: QuestionPlan, _limit_s: floa
     details = translate("A parked thing counts only when it arrives.") if has_parked else ""
     if not seen:
         text = translate(
-            "I can't tell. No {things} were found{where}, but not all was seen: {times}.",
+            "I can't tell: no {things} were found{where}, but not all was seen ({times}).",
             things=things, where=describe_scope(found)["where"],
             times=name_times([Occasion(each, ()) for each in quiet]),
         )  # fmt: skip

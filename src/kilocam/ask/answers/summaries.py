@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import date, datetime, timedelta, tzinfo
+from itertools import pairwise
 
 from kilocam.ask.answers.camera_status import describe_fault
 from kilocam.ask.answers.condition_checks import is_excluded, is_wanted
@@ -19,12 +20,10 @@ from kilocam.ask.text_format import (
     format_period,
     format_range,
     join_parts,
-    join_words,
 )
 from kilocam.ask.types import Reply, SummarySection
 from kilocam.ask.wording.answer_text import format_answer, sort_by_time
 from kilocam.ask.wording.event_text import (
-    at_camera,
     describe_event,
     describe_object,
     name_class,
@@ -35,10 +34,12 @@ from kilocam.core.languages import capitalise, translate, translate_count
 from kilocam.core.types.analysis_results import SPEECH
 from kilocam.core.units import SECOND_US
 from kilocam.events.search.clock_times import local_time_us
-from kilocam.events.search.incidents import Incident, group_incidents
+from kilocam.events.search.incidents import QUIET_US, Incident, group_incidents
 from kilocam.events.types import Event, EventFilter, SearchMatch
 from kilocam.reports.digest.anomalies import MIN_DAYS, describe_anomaly
 from kilocam.reports.digest.daily_digest import DigestAnomaly, EventCounts
+from kilocam.reports.story.facts import NO_PATH, ObjectPath, StoryFacts, is_weak
+from kilocam.reports.story.sentences import StoryClause, join_clauses, tell_story
 
 BLINDING_FAULTS = ("frozen", "black", "covered")
 """Faults with which a camera is recorded, but shows nothing."""
@@ -212,42 +213,66 @@ def _describe_totals(found: PlanResult, counts: Sequence[EventCounts]) -> Summar
 async def _find_incidents(
     finder: EventFinder, found: PlanResult, wanted: EventFilter, counts: Sequence[EventCounts]
 ) -> SummarySection | None:
-    """An incident is as rare as its rarest class is at its camera in the period."""
+    """An incident is as rare as its rarest class is at its camera in the period.
+
+    A weak detection is rare because it is a mistake, so it counts least.
+    """
     totals = {(e.camera, e.label): total_count([e]) for e in counts if e.label != SPEECH}
     events = {each.id: each for each in found.events}
     for camera, label in () if found.has_all else sorted(totals, key=totals.__getitem__)[:_SHOWN]:
         rare = replace(wanted, cameras=(camera,), labels=(label,))
         events |= {each.id: each for each in (await finder.data.events(rare, newest_only=True))[0]}
     matches = [
-        SearchMatch(event=each, score=1 / totals[each.camera, each.label], matched=frozenset())
+        SearchMatch(
+            event=each,
+            score=0 if is_weak(each) else 1 / totals[each.camera, each.label],
+            matched=frozenset(),
+        )
         for each in events.values()
         if (each.camera, each.label) in totals and each.start_us >= (found.from_us or 0)
     ]
     matches.sort(key=lambda each: (-each.score, -each.event.score))
-    shown = sorted(_varied(group_incidents(matches))[:_SHOWN], key=lambda each: each.start_us)
+    incidents = _varied(group_incidents(matches))
+    sure = [each for each in incidents if not is_weak(each.best)]
+    shown = sorted((sure or incidents)[:_SHOWN], key=lambda each: each.start_us)
     if not shown:
         return None
+    paths = await finder.data.paths([each.best for each in shown])
+    stories = [_tell(finder, found, each, paths.get(each.best.id, NO_PATH)) for each in shown]
     return SummarySection(
         kind="incidents",
-        text=translate("The rarest incidents: {list}.", list="; ".join(map(_describe, shown))),
+        text=join_parts(translate("The rarest incidents:"), *map(join_clauses, stories)),
         events=[event for each in shown for event in _examples(each)],
+        stories=stories,
     )
 
 
 def _examples(incident: Incident) -> list[Event]:
     """Return its rarest event, and the best ones of further classes."""
     by_label = {incident.best.label: incident.best}
-    for event in sorted(incident.events, key=lambda each: -each.score):
+    for event in sorted(incident.events, key=lambda each: (is_weak(each), -each.score)):
         by_label.setdefault(event.label, event)
     return list(by_label.values())[:_CLASSES_OF_INCIDENT]
 
 
-def _describe(incident: Incident) -> str:
-    counts = Counter(each.label for each in incident.events)
-    labels = [each.label for each in _examples(incident)]
-    what = join_words([f"{counts[each]} {name_class(each, counts[each])}" for each in labels])
-    when = format_range(incident.start_us, incident.end_us)
-    return f"{at_camera(what, incident.best.camera)}, {when}"
+def _tell(
+    finder: EventFinder, found: PlanResult, incident: Incident, path: ObjectPath
+) -> list[StoryClause]:
+    """Return place and time, and then the story with the first words that were said."""
+    best = incident.best
+    spoken = [
+        each
+        for each in found.events
+        if (each.label, each.camera) == (SPEECH, best.camera)
+        and incident.start_us - QUIET_US <= each.start_us <= incident.end_us + QUIET_US
+    ]
+    pairs = pairwise(sorted(incident.events, key=lambda each: (each.label, each.start_us)))
+    several = {a.label for a, b in pairs if a.label == b.label and b.start_us < a.end_us}
+    facts = StoryFacts(events=(*_examples(incident), *spoken[-1:]), path=path, several=(*several,))
+    head = f"{format_camera(best.camera)}, {format_range(incident.start_us, incident.end_us)}:"
+    if not best.shows_object:  # such as a sign, or the report of another system
+        head += f" {capitalise(name_class(best.label))}."
+    return [StoryClause(head, best, incident.start_us), *tell_story(facts, finder.now_us)]
 
 
 def _varied(incidents: Iterable[Incident]) -> list[Incident]:

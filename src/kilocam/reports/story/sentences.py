@@ -93,7 +93,8 @@ def _tell_arrival(main: Event, path: ObjectPath) -> Iterator[StoryClause]:
 
 
 def _tell_stay(main: Event, path: ObjectPath, now_us: int) -> Iterator[StoryClause]:
-    length_us, thing = main.end_us - main.start_us, _noun(main.label)
+    length_us = main.end_us - main.start_us
+    thing = translate("object") if main.is_unknown_thing else _noun(main.label)
     is_gone = now_us - main.end_us > _GONE_US
     if length_us >= SECOND_US:
         text = translate(

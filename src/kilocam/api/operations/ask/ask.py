@@ -45,6 +45,7 @@ from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, parse_language
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
+from kilocam.reports.story.public_story import StoryOut, story_out
 
 MAX_QUESTIONS, MAX_QUESTIONS_PER_CALLER = 8, 2
 """Largest number of questions at once, of all callers and of one."""
@@ -137,6 +138,9 @@ class SectionOut(ApiModel):
     ]
     text: str
     event_ids: Annotated[list[str], Field(description="Its citations.")]
+    stories: Annotated[
+        tuple[StoryOut, ...], Field(description="The incidents with which `text` ends.")
+    ] = ()
 
 
 class CurrentPictureOut(ApiModel):
@@ -427,7 +431,12 @@ def _out(reply: Reply, steps: list[Step], timezone: str) -> AskOut:
         missing_model=reply.missing_model,
         unknown_things=reply.unknown_things,
         sections=tuple(
-            SectionOut(kind=each.kind, text=each.text, event_ids=[e.id for e in each.events])
+            SectionOut(
+                kind=each.kind,
+                text=each.text,
+                event_ids=[e.id for e in each.events],
+                stories=tuple(map(story_out, each.stories)),
+            )
             for each in reply.sections
         ),
         pictures=tuple(map(_picture, reply.pictures)),
