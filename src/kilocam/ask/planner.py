@@ -11,6 +11,7 @@ from kilocam.ask.answers.comparisons import compare_counts, find_busiest
 from kilocam.ask.answers.conditions import choose_condition_answer, resolve_conditions
 from kilocam.ask.answers.counts import is_countable
 from kilocam.ask.answers.event_finder import EventFinder
+from kilocam.ask.answers.misheard_speech import add_misheard_speech, find_spoken_words
 from kilocam.ask.answers.pictures import answer_by_pictures, judge_pictures, look_now
 from kilocam.ask.answers.single_events import answer_about_event, with_neighbour
 from kilocam.ask.answers.summaries import BLINDING_FAULTS, summarise
@@ -66,6 +67,7 @@ async def run_plan(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -
         plan = await with_neighbour(finder, plan)
     answer = _OWN_ANSWERS.get(plan.intent, answer_about_event if plan.event else _answer_events)
     reply = await (choose_condition_answer(plan) or answer)(finder, plan, pictures_s)
+    reply = await add_misheard_speech(finder, plan, reply)
     if plan.asks_who:
         text = join_parts(translate("I can't tell who somebody is."), reply.answer)
         return replace(reply, answer=text, refused=True)
@@ -171,7 +173,9 @@ async def _describe_without_words(finder: EventFinder, found: PlanResult) -> Rep
         # Dogs are recognised, but not whether one is with a person.
         names_class = plan.description and any(map(class_of, plan.words))
         unknown = (plan.description,) if names_class else plan.words
-        text = describe_unmatched_words(others, unknown) + text
+        said = await find_spoken_words(finder, plan)
+        similar = list({each.id: each for each in (*similar, *said.values())}.values())
+        text = describe_unmatched_words(others, unknown, list(said)) + text
         return replace(finder.make_reply(found, text, similar), refused=True)
     # No event fits the rest of the question either, so the answer is "none".
     found = await finder.with_coverage(others)

@@ -19,6 +19,7 @@ from kilocam.ask.wording.event_text import at_camera, describe_classes, quote, q
 from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core.languages import ENGLISH, current_language, name_colours, translate
 from kilocam.events.search.lexicon import CYCLIST
+from kilocam.events.search.near_speech import describe_said_words
 from kilocam.events.search.query_parser import labels_of_class, normalise_characters
 from kilocam.events.search.vocabulary import CLOTHING_WORDS, COLOURS
 from kilocam.events.types import Event, EventFilter, SearchResult
@@ -27,12 +28,13 @@ _MIN_SIMILARITY = 0.6
 """Similarity of a word with one or two wrong letters."""
 
 
-def describe_unmatched_words(others: PlanResult, words: Sequence[str]) -> str:
+def describe_unmatched_words(others: PlanResult, words: Sequence[str], said: Sequence[str]) -> str:
     """Say that no text contains `words`, and what was found without them.
 
     Args:
         others: events that match the rest of the question.
         words: words that are no class, colour, camera or time.
+        said: those of them that a transcript has.
     """
     if others.is_partial:
         return translate("I can't tell.")
@@ -42,6 +44,9 @@ def describe_unmatched_words(others: PlanResult, words: Sequence[str]) -> str:
         else "I can't recognise {words}, and no sign, speech or caption mentions it.",
         words=quote_all(words),
     )
+    if said:
+        unchecked = translate("I can't check the pictures for {words}.", words=quote_all(words))
+        unknown = join_parts(unchecked if others.plan.labels else "", describe_said_words(said))
     rest = translate(
         "Without it I found {matches}."
         if others.has_all
