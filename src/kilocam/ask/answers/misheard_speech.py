@@ -11,7 +11,6 @@ from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.text_format import format_clock, join_parts
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.event_text import at_camera, quote
-from kilocam.ask.wording.headline import Doubt, mark_doubt
 from kilocam.core.languages import translate
 from kilocam.core.types.analysis_results import SPEECH
 from kilocam.events.search.lexicon import LINKS
@@ -49,7 +48,7 @@ async def add_misheard_speech(finder: EventFinder, plan: QuestionPlan, reply: Re
         return replace(reply, answer=answer, citations=(*reply.citations, *more))
     text = translate("Perhaps. {answer}", answer=text) if plan.intent is Intent.ANY else text
     return Reply(
-        answer=join_parts(text, mark_doubt(Doubt.READING, note)), citations=finder.data.cite(shown),
+        answer=join_parts(text, note), headline=text, doubt=note, citations=finder.data.cite(shown),
         coverage=reply.coverage, cameras=reply.cameras,
     )  # fmt: skip
 
