@@ -1,7 +1,8 @@
 """The picture check on behalf of a caller: models see only what the caller may see."""
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
 
 from kilocam.api.camera_lookup import CameraLookup, hides_picture
 from kilocam.api.catalogue import Caller
@@ -16,6 +17,8 @@ from kilocam.visual_search.picture_checks.interfaces import PermittedPictures
 from kilocam.visual_search.picture_checks.questions import MIN_CONTRAST
 from kilocam.visual_search.picture_checks.service import PictureCheckService
 from kilocam.visual_search.picture_checks.types import (
+    ActionCaption,
+    ActionRequest,
     PictureModels,
     PictureRequest,
     PictureResult,
@@ -52,14 +55,15 @@ class PictureChecks:
             FleetNotFound: the caller may not see the camera of an event.
             Problem: the caller's masks have changed meanwhile.
         """
-        cameras = {event.camera for event in request.events}
-        viewed = [each for each in cameras if not caller.for_camera(each).operates(each)]
-        views = await asyncio.gather(*(self._cameras.view(caller, each) for each in viewed))
-        masked = {key.camera: view for key, view in views if view.hidden}
-        pictures = self._pictures(caller.tenant, request.events, masked)
-        result = await self._service.check(pictures, request, report)
-        await asyncio.gather(*(self._cameras.check_view(caller, *each) for each in views))
-        return result
+        async with self._permitted(caller, request.events) as pictures:
+            return await self._service.check(pictures, request, report)
+
+    async def caption_action(
+        self, caller: Caller, event: Event, request: ActionRequest
+    ) -> ActionCaption:
+        """Let the vision model say what the object of an event is doing; raises like `check`."""
+        async with self._permitted(caller, [event]) as pictures:
+            return await self._service.caption_action(pictures, event, request)
 
     async def check_event(
         self, tenant: str, event: Event, description: str, limit_s: float
@@ -93,6 +97,17 @@ class PictureChecks:
         await self._cameras.check_view(caller, key, view)
         return (answer or None) if view.hidden else answer, at_us
 
+    @asynccontextmanager
+    async def _permitted(
+        self, caller: Caller, events: Sequence[Event]
+    ) -> AsyncIterator[PermittedPictures]:
+        cameras = {event.camera for event in events}
+        viewed = [each for each in cameras if not caller.for_camera(each).operates(each)]
+        views = await asyncio.gather(*(self._cameras.view(caller, each) for each in viewed))
+        masked = {key.camera: view for key, view in views if view.hidden}
+        yield self._pictures(caller.tenant, events, masked)
+        await asyncio.gather(*(self._cameras.check_view(caller, *each) for each in views))
+
     def _pictures(
         self, tenant: str, events: Sequence[Event], masked: Mapping[str, ViewOptions]
     ) -> PermittedPictures:
@@ -107,5 +122,11 @@ class PictureChecks:
             key, view = CameraKey(tenant, event.camera), views.get(event.id, UNALTERED_VIEW)
             return (await self._playback.crop(key, event.best_us, event.box, view))[0]
 
+        async def scene(camera: str, at_us: int) -> ObjectCrop:
+            key, view = CameraKey(tenant, camera), masked.get(camera, UNALTERED_VIEW)
+            return (await self._playback.crop(key, at_us, WHOLE_PICTURE, view))[0]
+
         masks = {id_: view.masks for id_, view in views.items()}
-        return PermittedPictures(tenant=tenant, crop=crop, masks=masks, masked_cameras=masked)
+        return PermittedPictures(
+            tenant=tenant, crop=crop, scene=scene, masks=masks, masked_cameras=masked
+        )

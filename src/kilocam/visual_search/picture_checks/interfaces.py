@@ -52,6 +52,8 @@ class PermittedPictures:
     tenant: str
     crop: Callable[[Event], Awaitable["ObjectCrop"]]
     """Cuts an event's object out of its best picture; raises `KilocamError` or `OSError`."""
+    scene: Callable[[str, int], Awaitable["ObjectCrop"]]
+    """The same for the whole picture of a camera at a time."""
     masks: Mapping[str, str] = field(default_factory=dict)
     """By id of the events whose crops may have a hidden part: the name of the masks."""
     masked_cameras: Collection[str] = ()

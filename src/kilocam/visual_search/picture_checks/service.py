@@ -11,13 +11,14 @@ from dataclasses import dataclass, field
 from kilocam.core import KilocamError
 from kilocam.core.cache import Cache
 from kilocam.core.failures import LastingFailure
-from kilocam.core.languages import translate
+from kilocam.core.languages import translate, translate_term
 from kilocam.core.units import MINUTE_US
 from kilocam.database import TenantDatabase
 from kilocam.events.types import Event
 from kilocam.llm import LlmError
 from kilocam.visual_search.embeddings.description_search import TextModel
 from kilocam.visual_search.embeddings.on_demand import MAX_UNREADABLE, OnDemandEmbeddings
+from kilocam.visual_search.picture_checks.actions import caption_action
 from kilocam.visual_search.picture_checks.interfaces import PermittedPictures, VisionModel
 from kilocam.visual_search.picture_checks.questions import (
     MAX_DESCRIPTION_LENGTH,
@@ -27,6 +28,8 @@ from kilocam.visual_search.picture_checks.questions import (
 )
 from kilocam.visual_search.picture_checks.ranking import EventRanking, PictureScore
 from kilocam.visual_search.picture_checks.types import (
+    ActionCaption,
+    ActionRequest,
     PictureModels,
     PictureRequest,
     PictureResult,
@@ -112,6 +115,18 @@ class PictureCheckService:
                 (yes,) = await self.vision.ask(jpeg, [word_question(question)])
                 return read_answer(yes)
         return None
+
+    async def caption_action(
+        self, pictures: PermittedPictures, event: Event, request: ActionRequest
+    ) -> ActionCaption:
+        """Let the vision model say what the object of an event is doing."""
+        if not self.vision.name():
+            return ActionCaption(problem="missing")
+        problems: list[str] = []
+        with suppress(TimeoutError), _noting_failure(problems):
+            async with asyncio.timeout(request.limit_s):
+                return await caption_action(self.vision, pictures, event, request)
+        return ActionCaption(problem="failed" if problems else "late")
 
     def _can_ask(self, text: str) -> bool:
         return len(text) <= MAX_DESCRIPTION_LENGTH and bool(self.vision.name())
@@ -247,7 +262,10 @@ def _noting_failure(problems: list[str]) -> Iterator[None]:
             failure = LastingFailure("task_failing", "models", "checking pictures")
             failure.report(f"{error}; run kilocam doctor", valid_s=_FAILURE_VALID_S)
         problems.append(
-            translate("the model gave no usable answer ({reason})", reason=error.trouble)
+            translate(
+                "the model gave no usable answer ({reason})",
+                reason=translate_term("model", error.trouble, error.trouble),
+            )
             if isinstance(error, LlmError)
             else translate("a model does not work; run kilocam doctor")
         )

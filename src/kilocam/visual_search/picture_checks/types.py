@@ -60,3 +60,24 @@ class PictureModels:
 
     text_image: str = ""
     vision: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ActionRequest:
+    """What is the object of an event doing?"""
+
+    limit_s: float
+    language: str
+    spent_tokens: int = 0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ActionCaption:
+    """A sentence of the vision-language model, or why there is none."""
+
+    text: str = ""
+    language: str = ""
+    model: str = ""
+    picture_count: int = 0
+    problem: str = ""
+    """The model is `missing`, `outdated`, `late` or has `failed`; a `limit`; a poor `picture`."""
