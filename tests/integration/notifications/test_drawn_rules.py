@@ -85,6 +85,8 @@ async def test_messages_say_what_happened(api):
         texts = {
             json.loads(body)["text"].split(" · gate")[0] for _, body in receiver.received["/chat"]
         }
+        stories = [json.loads(e)["text"].splitlines()[1] for _, e in receiver.received["/chat"]]
+    assert any('went in through "door"' in each for each in stories)
     assert texts == {
         "Person · Went in at door", "Person · Loitering: stay", "Crowd: full",
         "Backpack · Left object: bag",
