@@ -30,6 +30,8 @@ from kilocam.fleet.rules import CameraZone
 from kilocam.reports.digest.daily_digest import Digest, EventCounts
 from kilocam.reports.story.facts import ObjectPath
 from kilocam.visual_search.picture_checks.types import (
+    ActionCaption,
+    ActionRequest,
     PictureModels,
     PictureRequest,
     PictureResult,
@@ -209,6 +211,14 @@ class CallerData(Protocol):
         self, request: PictureRequest, report: ReportProgress
     ) -> PictureResult:
         """What these models say of some events."""
+        ...
+
+    async def caption_action(self, event: Event, request: ActionRequest) -> ActionCaption:
+        """What the vision model says that the object of an event is doing."""
+        ...
+
+    def classifies_sounds(self) -> bool:
+        """Whether the cameras of the question are known to have the model for sounds."""
         ...
 
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:

@@ -12,6 +12,7 @@ from kilocam.ask.text_format import (
 )
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.event_text import quote
+from kilocam.ask.wording.question_words import english_or
 from kilocam.core.languages import translate, translate_count, translate_term
 from kilocam.events.types import Event
 
@@ -66,4 +67,4 @@ def _describe_camera(camera: CameraState) -> str:
     if camera.since_us:
         text += " " + translate("since {time}", time=format_clock_with_zone(camera.since_us))
     is_down = camera.reason and camera.state != "recording"
-    return f"{text}, {quote(camera.reason)}" if is_down else text
+    return english_or(f"{text}, {quote(camera.reason)}", text) if is_down else text

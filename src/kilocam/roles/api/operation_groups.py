@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Protocol, TypeVar
 
 from kilocam.alerts.checker import EventJudge
+from kilocam.analysis.models.manifest import has_sound_model, models_directory
 from kilocam.api import ApiServices, Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.operations.accounts.sign_in_links import SignInLinkOperations
@@ -176,6 +177,7 @@ async def event_operations(
         similarity=similarity, backfills=backfills, hits=hits,
         paths=PathLookup(stores.database, stores.regions),
         playback=stores.playback, digests=digests, searches=stores.searches, pictures=pictures,
+        has_sound_model=lambda: has_sound_model(models_directory()),
     )  # fmt: skip
     asking = AskOperations(
         answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of, queries=queries

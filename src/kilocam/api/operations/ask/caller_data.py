@@ -60,6 +60,8 @@ from kilocam.notifications.rules import RuleConditions
 from kilocam.reports.digest.daily_digest import Digest, EventCounts
 from kilocam.reports.story.facts import ObjectPath
 from kilocam.visual_search.picture_checks.types import (
+    ActionCaption,
+    ActionRequest,
     PictureModels,
     PictureRequest,
     PictureResult,
@@ -381,6 +383,15 @@ class PermittedData:
         """What these models say of some events."""
         with self._request(), child_span("check pictures"):
             return await self._reads.check_pictures(request, report)
+
+    async def caption_action(self, event: Event, request: ActionRequest) -> ActionCaption:
+        """What the vision model says that the object of an event is doing."""
+        with self._request(), child_span("caption action"):
+            return await self._reads.caption_action(event, request)
+
+    def classifies_sounds(self) -> bool:
+        """Whether the cameras of the question are known to have the model for sounds."""
+        return self._reads.classifies_sounds()
 
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:
         """A model's answer about the newest picture, None if it is unsure, and the time."""

@@ -1,6 +1,6 @@
 """What answers read beside events, from the data of this Kilocam alone."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 from kilocam.alerts.saved_searches import SavedSearchStore
@@ -33,6 +33,8 @@ from kilocam.fleet.rules import load_rule_titles
 from kilocam.playback import Playback
 from kilocam.reports.digest.daily_digest import EventCounts
 from kilocam.visual_search.picture_checks.types import (
+    ActionCaption,
+    ActionRequest,
     PictureModels,
     PictureRequest,
     PictureResult,
@@ -56,6 +58,7 @@ class AnswerSources:
     digests: DigestOperations
     searches: SavedSearchStore
     pictures: PictureChecks
+    has_sound_model: Callable[[], bool] = bool
 
 
 class LocalReads:
@@ -151,6 +154,14 @@ class LocalReads:
     ) -> PictureResult:
         """What these models say of some events."""
         return await self._sources.pictures.check(self._caller, request, report)
+
+    async def caption_action(self, event: Event, request: ActionRequest) -> ActionCaption:
+        """What the vision model says that the object of an event is doing."""
+        return await self._sources.pictures.caption_action(self._caller, event, request)
+
+    def classifies_sounds(self) -> bool:
+        """Whether the cameras of the question are known to have the model for sounds."""
+        return self._sources.has_sound_model() and not any(map(self.inquiry.region_of, self.cameras))
 
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:
         """A model's answer about the newest picture, None if it is unsure, and the time."""

@@ -11,6 +11,7 @@ from kilocam.alerts.types import Alert
 from kilocam.api.catalogue import Nothing
 from kilocam.api.operations.ask.reads import LocalReads
 from kilocam.api.operations.ask.shared_reads import (
+    ActionOfEvent,
     CamerasInTime,
     CountsBetween,
     PicturesToCheck,
@@ -32,6 +33,8 @@ from kilocam.events.search.event_search import EventSearch
 from kilocam.events.search.merging import merge_zone_names
 from kilocam.reports.digest.daily_digest import EventCounts
 from kilocam.visual_search.picture_checks.types import (
+    ActionCaption,
+    ActionRequest,
     PictureModels,
     PictureRequest,
     PictureResult,
@@ -171,6 +174,16 @@ class RegionalReads(LocalReads):
         except Problem:
             self._caller.silent_regions.add(region.name)
             return PictureResult(unchecked_count=len(starts))
+
+    @override
+    async def caption_action(self, event: Event, request: ActionRequest) -> ActionCaption:
+        if (region := self.inquiry.region_of(event.camera)) is None:
+            return await super().caption_action(event, request)
+        sent = ActionOfEvent(request, {event.id: event.start_us})
+        try:
+            return await self._shared.action.at(self._caller, region, sent)
+        except Problem:  # a region of release 0.3.0 lacks this call
+            return ActionCaption(problem="failed")
 
     @override
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:

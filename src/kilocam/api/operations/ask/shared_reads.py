@@ -20,7 +20,13 @@ from kilocam.events import Event, EventFilter, HitCount, ResultPage, RuleHit
 from kilocam.events.rules.stays import Stay
 from kilocam.fleet import FleetNotFound
 from kilocam.reports.digest.daily_digest import EventCounts
-from kilocam.visual_search.picture_checks.types import PictureModels, PictureRequest, PictureResult
+from kilocam.visual_search.picture_checks.types import (
+    ActionCaption,
+    ActionRequest,
+    PictureModels,
+    PictureRequest,
+    PictureResult,
+)
 
 _Visit = tuple[tuple[str, str], Sequence[Stay]]
 
@@ -58,6 +64,14 @@ class PicturesToCheck:
     request: PictureRequest
     starts: Mapping[str, int]
     """`start_us` of each event, by its id."""
+
+
+@dataclass(frozen=True, slots=True)
+class ActionOfEvent:
+    """A request, and its one event as in `PicturesToCheck`."""
+
+    request: ActionRequest
+    starts: Annotated[Mapping[str, int], Field(max_length=1)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,6 +123,9 @@ class SharedReads:
         self.pictures = share(
             "ask_pictures", PicturesToCheck, PictureResult, self._check, longest_s=ASK_TIMEOUT_S
         )
+        self.action = share(
+            "ask_action", ActionOfEvent, ActionCaption, self._caption, longest_s=ASK_TIMEOUT_S
+        )
         self.look_now = share(
             "ask_now", QuestionAboutNow, tuple[bool | None, int],
             lambda caller, e: reads(caller).look_now(e.camera, e.question, e.limit_s),
@@ -141,6 +158,13 @@ class SharedReads:
         limit_s = min(given.request.limit_s, ASK_TIMEOUT_S)
         request = replace(given.request, events=events, limit_s=limit_s)
         return await self._reads(caller).check_pictures(request, None)
+
+    async def _caption(self, caller: Caller, given: ActionOfEvent) -> ActionCaption:
+        events = [each for each in await self._events(caller, given.starts) if each.shows_object]
+        if not events:
+            return ActionCaption(problem="picture")
+        request = replace(given.request, limit_s=min(given.request.limit_s, ASK_TIMEOUT_S))
+        return await self._reads(caller).caption_action(events[0], request)
 
     async def _events(self, caller: Caller, starts: Mapping[str, int]) -> Sequence[Event]:
         events = await self.sources.events.events_by_id(caller.tenant, starts)
