@@ -10,6 +10,7 @@ from kilocam.api.operations.search.similarity import SimilarityOperations
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.core import SystemClock
+from kilocam.enrichments.strong_look.crop_classifier import CropClassifier
 from kilocam.events import HybridSearch, SimilarityIndex
 from kilocam.installation.installation import Installation
 from kilocam.llm import llm_endpoint
@@ -64,7 +65,7 @@ async def picture_searches(
         )  # fmt: skip
         async with missing.serving(), nearest.copying(), AsyncExitStack() as stack:
             vision = await _open_vision_model(installation, stack, is_first=is_first)
-            checks = PictureCheckService(database, workers, missing, vision)
+            checks = PictureCheckService(database, workers, missing, vision, CropClassifier.load())
             yield hybrid, similarity, PictureChecks(checks, stores.cameras, stores.playback)
 
 

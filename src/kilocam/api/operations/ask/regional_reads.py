@@ -211,6 +211,8 @@ def _merge_checks(events: Sequence[Event], by_region: dict[str, PictureResult]) 
         likely=tuple(each for each in events if each.id in likely),
         clearest=next((each for each in events if clearest == {each.id}), None),
         rejected_count=rejected_count,
+        rejected_ids=tuple(id_ for each in parts for id_ in each.rejected_ids),
+        unsure_ids=tuple(id_ for each in parts for id_ in each.unsure_ids),
         unchecked_count=len(events) - len(confirmed) - len(likely) - rejected_count,
         unclear_count=sum(each.unclear_count for each in parts),
         sent_count=sum(each.sent_count for each in parts),
