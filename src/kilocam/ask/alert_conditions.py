@@ -14,7 +14,13 @@ from kilocam.ask.grammar.noun_phrases import find_subjects, split_words
 from kilocam.ask.grammar.refusals import NO_LIST
 from kilocam.ask.plan import NO_CONDITION, Intent, QuestionPlan, UnusableAlert, group_labels
 from kilocam.ask.text_format import join_parts
-from kilocam.ask.wording.event_text import quote, quote_all
+from kilocam.ask.wording.event_text import quote_all
+from kilocam.ask.wording.question_words import (
+    english_or,
+    quote_description,
+    quote_words,
+    translate_back,
+)
 from kilocam.core.languages import translate
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.core.types.object_classes import KIND_OF
@@ -53,7 +59,12 @@ class AlertReading:
 
 
 def condition_of_plan(
-    plan: QuestionPlan, timezone: str, *, has_vision_model: bool, regions: Collection[str] = ()
+    plan: QuestionPlan,
+    timezone: str,
+    *,
+    has_vision_model: bool,
+    regions: Collection[str] = (),
+    has_sound_model: bool = False,
 ) -> AlertReading:
     """Return the condition of a plan; `regions` are those of its groups that cameras do not have.
 
@@ -65,7 +76,7 @@ def condition_of_plan(
         plan = replace(plan, phrases=(*plan.phrases, plan.plate_words.lower()), plate_words="")
     if problem := _unsupported_part(plan) or _impossible_match(plan):
         raise UnusableAlert(problem)
-    note, missing_model = _describe_limits(plan), ""
+    note, missing_model = _describe_limits(plan, has_sound_model=has_sound_model), ""
     if plan.description and (plan.further.absence or not has_vision_model):
         missing_model = "" if plan.further.absence else VISION_MODEL
         plan, unchecked = _without_description(plan)
@@ -77,7 +88,8 @@ def condition_of_plan(
     except ValidationError:
         raise UnusableAlert(translate("The plan has too many words.")) from None
     except InvalidField as error:
-        raise UnusableAlert(f"{error.field}: {error}") from error
+        text = english_or(f"{error.field}: {error}", translate("This alert cannot be saved."))
+        raise UnusableAlert(text) from error
     return AlertReading(condition, plan, note, missing_model)
 
 
@@ -89,15 +101,21 @@ def are_words_meant(query: SearchQuery, plan: QuestionPlan | None, error: Except
     return not has_more and (not plan.labels or EVENT_WORDS.issuperset(query.words))
 
 
-def condition_of_words(query: SearchQuery, text: str) -> AlertReading:
+def condition_of_words(
+    query: SearchQuery, text: str, *, has_sound_model: bool = False
+) -> AlertReading:
     """Return the condition of a search for words: "parcel at gate"."""
     plan = QuestionPlan(
         intent=Intent.ALERT, labels=query.labels, cameras=query.cameras, zones=query.zones,
         words=query.words, remainder=tuple(search_words(query, text).split()),
         phrases=tuple(" ".join(each.runs) for each in query.phrases),
     )  # fmt: skip
-    note = _describe_limits(plan)
-    is_text = plan.phrases or not lexicon.TEXT_AND_AUDIO_CLASSES.isdisjoint(plan.labels)
+    note = _describe_limits(plan, has_sound_model=has_sound_model)
+    is_text = (
+        plan.phrases
+        or sound_words(plan)
+        or not lexicon.TEXT_AND_AUDIO_CLASSES.isdisjoint(plan.labels)
+    )
     if plan.labels and COLOURS.issuperset(plan.words):
         note = translate("Each of these colours counts for each of these objects.")
     elif not (note or is_text or _plate(plan) or {*plan.words} <= EVENT_WORDS):
@@ -149,11 +167,14 @@ def _listed_plates(plan: QuestionPlan) -> dict[str, object]:
 def _without_description(plan: QuestionPlan) -> tuple[QuestionPlan, str]:
     """Keep the classes of "a pickup" or "a person with a bag"; return also what is not checked."""
     text = translate(
-        'Only a vision model can check for "{description}". Add one with "{command}".',
-        description=plan.description, command=f"kilocam models add {VISION_MODEL}",
+        'Only a vision model can check for {description}. Add one with "{command}".',
+        description=quote_description(plan.description),
+        command=f"kilocam models add {VISION_MODEL}",
     )  # fmt: skip
     if plan.further.absence:
-        text = translate("An absence cannot be told of {words}.", words=quote(plan.description))
+        text = translate(
+            "An absence cannot be told of {words}.", words=quote_description(plan.description)
+        )
     words = split_words(plan.description)
     nouns = [at for at, word in enumerate(words) if word not in lexicon.LINKS | COLOURS]
     last = max(find_subjects(words), default=len(words))
@@ -167,19 +188,25 @@ def _without_description(plan: QuestionPlan) -> tuple[QuestionPlan, str]:
     return replace(plan, description="", words=()), text
 
 
-def _describe_limits(plan: QuestionPlan) -> str:
+def describe_missing_sounds() -> str:
+    """Say how to get the model for sounds."""
+    return translate('Sounds are only found after "{command}".', command="kilocam setup --sounds")
+
+
+def _describe_limits(plan: QuestionPlan, *, has_sound_model: bool) -> str:
     moves = [e for e in plan.motion if e not in lexicon.PRESENCE_VERBS and not e.startswith("mov")]
     is_checked = plan.description or plan.min_seconds
     left_out = [*(plan.looks if plan.searches_text else ()), *(() if is_checked else moves)]
     signals = [word for word in _words(plan) if word in SIGNAL_LABELS and not plan.labels]
-    sounds = translate('Sounds are only found after "{command}".', command="kilocam setup --sounds")
+    sounds = "" if has_sound_model else describe_missing_sounds()
+    signal, unseen = quote_words(signals[:1]), quote_words([plan.unseen])
     parts = (
-        ("sound" in plan.labels or _sound_words(plan)) and sounds,
-        signals and not _sound_words(plan)
-        and translate("Only cameras that report {words} give this alert.", words=quote(signals[0])),
-        plan.unseen and translate("One picture cannot show {words}.", words=quote(plan.unseen)),
+        ("sound" in plan.labels or sound_words(plan)) and sounds,
+        signals and not sound_words(plan)
+        and translate("Only cameras that report {words} give this alert.", words=signal),
+        plan.unseen and translate("One picture cannot show {words}.", words=unseen),
         plan.away and translate("It fires at home and away. Choose the mode in the alert."),
-        left_out and translate("I left out {words}.", words=quote_all(left_out, "and")),
+        left_out and translate("I left out {words}.", words=quote_words(left_out, "and")),
     )  # fmt: skip
     return join_parts(*(each for each in parts if isinstance(each, str)))
 
@@ -216,12 +243,12 @@ def _impossible_match(plan: QuestionPlan) -> str:
         )
     if _plate(plan):
         return ""
-    is_text = plan.searches_text or _sound_words(plan)
+    is_text = plan.searches_text or sound_words(plan)
     if words and not is_text and (has_objects or not EVENT_WORDS.issuperset(words)):
         return translate(
             'This alert would never fire, because I cannot recognise "{words}". Put spoken or '
             "written words in quotation marks.",
-            words=" ".join(words),
+            words=" ".join(translate_back(words)),
         )
     needs_object = plan.colours or plan.zones or plan.description or plan.further.rules
     if (has_text or (plan.searches_text and not has_objects)) and (
@@ -239,10 +266,10 @@ def _words(plan: QuestionPlan) -> tuple[str, ...]:
     if plan.description:
         return ()
     words = (each.strip("-") for each in " ".join(plan.words).replace('"', " ").lower().split())
-    return _sound_words(plan) or tuple(each for each in words if each not in ("", "or"))
+    return sound_words(plan) or tuple(each for each in words if each not in ("", "or"))
 
 
-def _sound_words(plan: QuestionPlan) -> tuple[str, ...]:
+def sound_words(plan: QuestionPlan) -> tuple[str, ...]:
     """The words that the name of a sound has: of "the doorbell rings" only "doorbell"."""
     if plan.labels not in ((), ("sound",)):
         return ()

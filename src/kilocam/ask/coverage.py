@@ -23,7 +23,13 @@ from kilocam.ask.text_format import (
 )
 from kilocam.ask.types import CameraCoverage, CoverageGap
 from kilocam.core import Gap, Span
-from kilocam.core.languages import translate, translate_count, translate_noun
+from kilocam.core.languages import (
+    ENGLISH,
+    current_language,
+    translate,
+    translate_count,
+    translate_noun,
+)
 from kilocam.core.spans import merge_spans
 from kilocam.core.types.analysis_results import SPEECH, TEXT
 from kilocam.core.types.object_classes import UNKNOWN
@@ -115,17 +121,23 @@ async def find_coverage(
         coverage = await _find_camera_coverage(
             data, camera, from_us, to_us, (added_us or {}).get(camera, 0)
         )
-        problems = [coverage.problem]
+        problems, unanalysed = [coverage.problem], list[Span]()
         if analysis := analysed.get(camera):
             problems.append(describe_disabled_classes(analysis.disabled, labels, from_us, to_us))
             if uses_pictures:
-                problems.append(_describe_unanalysed_footage(analysis, coverage))
+                unanalysed = _find_unanalysed_footage(analysis, coverage)
+                problems.append(_describe_unanalysed_footage(unanalysed))
+            unanalysed += _find_disabled_times(analysis.disabled, labels or (), coverage)
         problems.append(_describe_unanalysed_audio(unanalysed_audio, coverage))
         outcomes = dict(windows.get(camera, {}))
         found.append(
             replace(
                 coverage, looked=outcomes.pop("looked", 0), skipped=outcomes,
                 problem="; ".join(filter(None, problems)),
+                unanalysed_us=sum(
+                    measure_recorded_us(each.start_us, each.end_us, coverage.gaps)
+                    for each in merge_spans(unanalysed)
+                ),
             )
         )  # fmt: skip
     return tuple(found)
@@ -140,9 +152,9 @@ async def _find_camera_coverage(
     try:
         footage = await data.footage(camera, checked_us, to_us)
     except ToolRefused as error:
-        return replace(
-            coverage, problem=translate("its footage could not be checked: {error}", error=error)
-        )
+        problem = translate("its footage could not be checked")
+        reason = f": {error}" if current_language() == ENGLISH else ""
+        return replace(coverage, problem=problem + reason)
     gaps = [
         CoverageGap(start_us=gap.start_us, end_us=gap.end_us, cause=str(gap.cause))
         for gap in footage.gaps
@@ -238,13 +250,31 @@ def describe_disabled_classes(
     return f"{text}; {remedy}" if _WORD_CLASSES.isdisjoint(names) else text
 
 
-def _describe_unanalysed_footage(analysis: AnalysisCoverage, coverage: CameraCoverage) -> str:
-    """Describe footage that waits for analysis or was never offered; empty if there is little."""
+def _find_disabled_times(
+    disabled: Sequence[DisabledClassSpan], labels: Collection[str], coverage: CameraCoverage
+) -> list[Span]:
+    """The times in which these classes were switched off; none if one of them never was."""
+    times = [
+        (each.label, max(each.start_us, coverage.start_us), min(each.end_us, coverage.end_us))
+        for each in disabled
+        if each.label in labels
+    ]
+    if {label for label, start, end in times if start < end} != set(labels):
+        return []
+    return [Span(start_us=start, end_us=end) for _, start, end in times if start < end]
+
+
+def _find_unanalysed_footage(analysis: AnalysisCoverage, coverage: CameraCoverage) -> list[Span]:
+    """Footage that waits for analysis or was never offered; none if there is little."""
     spans = _unanalysed_spans(analysis.missing_windows, coverage)
     if analysis.windows.last_look_us is not None:
         since_us = max(analysis.windows.last_look_us, coverage.start_us)
         if measure_recorded_us(since_us, coverage.end_us, coverage.gaps) > _NORMAL_LOOK_LAG_US:
             spans = merge_spans([*spans, Span(start_us=since_us, end_us=coverage.end_us)])
+    return spans
+
+
+def _describe_unanalysed_footage(spans: Sequence[Span]) -> str:
     if not spans:
         return ""
     return translate("footage from {ranges} is not analysed yet", ranges=_describe_ranges(spans))

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.text_format import (
     format_camera,
     format_day_and_time,
@@ -56,11 +57,34 @@ def is_complete(found: Sequence[CameraCoverage], cameras: int) -> bool:
     return bool(found) and len(found) == cameras and all(map(_is_complete, found))
 
 
+def is_unrecorded(found: Sequence[CameraCoverage], cameras: int) -> bool:
+    """Whether no camera has any footage of the time."""
+    return 0 < len(found) == cameras and all(map(_has_no_footage, found))
+
+
+def is_mostly_unseen(found: Sequence[CameraCoverage]) -> bool:
+    """Whether over half of the time, since each camera first recorded, has escaped analysis."""
+    return 2 * sum(map(_unseen_share, found)) > len(found)
+
+
+def _unseen_share(each: CameraCoverage) -> float:
+    if _has_no_footage(each):
+        return 1.0
+    gaps = join_gaps(each.gaps)
+    start_us = gaps.pop(0).end_us if _describe_start(each) else each.start_us
+    unseen_us = sum(map(_length_us, gaps)) + each.unanalysed_us
+    return min(1.0, unseen_us / max(1, each.end_us - start_us))
+
+
 def describe_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
     """Describe in sentences what is missing behind "none was seen"; empty if nothing is."""
+    return mark_doubt(Doubt.COVERAGE, _describe_missing(found, cameras))
+
+
+def _describe_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
     if not cameras:
         return translate("No camera was recording then.")
-    if len(found) == cameras and all(map(_has_no_footage, found)):
+    if is_unrecorded(found, cameras):
         if cameras > _MAX_NAMED:
             return translate("Nothing was recorded then.")
         where = join_words([format_camera(each.camera) for each in found], "or")

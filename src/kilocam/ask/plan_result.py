@@ -4,9 +4,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from kilocam.ask.coverage import UnanalysedAudio
-from kilocam.ask.coverage_text import describe_missing, is_complete
+from kilocam.ask.coverage_text import describe_missing, is_complete, is_mostly_unseen, is_unrecorded
 from kilocam.ask.plan import QuestionPlan
 from kilocam.ask.types import CameraCoverage
+from kilocam.core.languages import translate
 from kilocam.events.types import Event
 
 MAX_CITATIONS = 10
@@ -36,11 +37,30 @@ class PlanResult:
     """An earlier part of the answer has said what is missing."""
     is_partial: bool = False
     """A region did not answer, so every number is a minimum."""
+    is_judged: bool = False
+    """A model has chosen the events by their pictures."""
 
     @property
     def is_complete(self) -> bool:
         """Whether the time is fully recorded and analysed."""
         return not self.is_partial and is_complete(self.coverage, self.cameras)
+
+    @property
+    def is_unrecorded(self) -> bool:
+        """Whether there is no footage of the time at all."""
+        return self.from_us is not None and is_unrecorded(self.coverage, self.cameras)
+
+    @property
+    def blind_text(self) -> str:
+        """The sentence that comes before a denial if too little was seen for one; else empty."""
+        if self.is_unrecorded:
+            return translate(
+                "Nothing was recorded{where}{when}, so I can't tell.",
+                where=f" {self.where}".rstrip(), when=f" {self.when}".rstrip(),
+            )  # fmt: skip
+        if self.from_us is not None and is_mostly_unseen(self.coverage):
+            return translate("Most of that time was not recorded or not analysed, so I can't tell.")
+        return ""
 
     @property
     def missing_text(self) -> str:

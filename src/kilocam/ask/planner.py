@@ -1,18 +1,28 @@
 """Runs the plan of a question on the caller's data, and words the answer.
 
-Texts from cameras are only quoted. Models only say which pictures fit a description.
+Texts from cameras are only quoted. So is a model's sentence about a picture.
 """
 
 from dataclasses import replace
 
+from kilocam.ask.alert_conditions import describe_missing_sounds, sound_words
+from kilocam.ask.answers.actions import describe_action
 from kilocam.ask.answers.alert_proposals import propose_alert
 from kilocam.ask.answers.camera_status import answer_camera_status, describe_fault
+from kilocam.ask.answers.class_checks import ClassCheck
 from kilocam.ask.answers.comparisons import compare_counts, find_busiest
 from kilocam.ask.answers.conditions import choose_condition_answer, resolve_conditions
 from kilocam.ask.answers.counts import is_countable
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.misheard_speech import add_misheard_speech, find_spoken_words
-from kilocam.ask.answers.pictures import answer_by_pictures, judge_pictures, look_now
+from kilocam.ask.answers.names_and_states import refuse_past_state, resolve_name
+from kilocam.ask.answers.pictures import (
+    answer_by_pictures,
+    can_judge,
+    describe_only_objects,
+    judge_pictures,
+    look_now,
+)
 from kilocam.ask.answers.single_events import answer_about_event, with_neighbour
 from kilocam.ask.answers.summaries import BLINDING_FAULTS, summarise
 from kilocam.ask.answers.unknown_things import add_unknown_things
@@ -22,6 +32,7 @@ from kilocam.ask.answers.unmatched_words import (
 )
 from kilocam.ask.coverage import find_coverage
 from kilocam.ask.coverage_text import describe_missing
+from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.ask.plate_questions import describe_plates
@@ -31,13 +42,18 @@ from kilocam.ask.text_format import (
     join_parts,
     join_words,
 )
-from kilocam.ask.types import Reply
+from kilocam.ask.types import BUILT_IN, Reply
 from kilocam.ask.wording.answer_text import format_answer, format_pending_answer
-from kilocam.ask.wording.event_text import describe_classes, quote_all
+from kilocam.ask.wording.event_text import describe_classes
+from kilocam.ask.wording.match_text import describe_scope
+from kilocam.ask.wording.question_words import (
+    quote_words,
+)
 from kilocam.core.ids import EventSource
 from kilocam.core.languages import translate, translate_count
-from kilocam.core.types.analysis_results import SPEECH
+from kilocam.core.types.analysis_results import SOUND, SPEECH
 from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
+from kilocam.core.types.object_classes import DETECTOR_LABELS
 from kilocam.events.search.lexicon import class_of
 from kilocam.events.types import Event, EventFilter
 
@@ -58,7 +74,7 @@ async def run_plan(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -
         UnsupportedQuestion: it cannot be answered after all.
         ToolRefused: data could not be read.
     """
-    plan = await resolve_conditions(finder, plan)
+    plan = await resolve_name(finder, await resolve_conditions(finder, plan))
     if plan.intent is Intent.CAMERAS:
         return answer_camera_status(plan, finder.cameras)
     if plan.intent is Intent.COVERAGE:
@@ -66,12 +82,30 @@ async def run_plan(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -
     if plan.event and plan.route and plan.intent in (Intent.FIRST, Intent.LAST):
         plan = await with_neighbour(finder, plan)
     answer = _OWN_ANSWERS.get(plan.intent, answer_about_event if plan.event else _answer_events)
+    answer = _answer_action if plan.intent is Intent.DESCRIBE else answer
     reply = await (choose_condition_answer(plan) or answer)(finder, plan, pictures_s)
     reply = await add_misheard_speech(finder, plan, reply)
     if plan.asks_who:
         text = join_parts(translate("I can't tell who somebody is."), reply.answer)
-        return replace(reply, answer=text, refused=True)
+        return replace(reply, answer=text, headline="", refused=True)
     return reply
+
+
+async def _answer_action(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
+    if plan.event:
+        return await describe_action(finder, await finder.data.event(plan.event), limit_s)
+    labels = plan.labels or (() if plan.text else DETECTOR_LABELS)
+    last = await _answer_events(
+        finder, replace(plan, intent=Intent.LAST, labels=labels, one=False), limit_s
+    )
+    if last.refused or len(last.citations) <= len(last.unknown_things):
+        return last
+    event = await finder.data.event(last.citations[0].event_id)
+    reply = await describe_action(finder, event, limit_s, facts=last.answer)
+    return replace(
+        last, answer=reply.answer, missing_model=reply.missing_model,
+        by=last.by if reply.by == BUILT_IN else reply.by,
+    )  # fmt: skip
 
 
 async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -> Reply:
@@ -79,15 +113,21 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
     if plan.intent is Intent.SUMMARY and is_general and is_countable(plan) and not plan.now:
         return await summarise(finder, plan)
     found = found_by_plan = await finder.find(plan)
+    check = ClassCheck(finder, pictures_s)
     if not found.events:
+        refuse_past_state(plan)
         found = await _find_in_texts(finder, found)
     if label := _external_class(found):  # no doubt is left, and no picture could add anything
         found = await finder.with_coverage(found, found.events)
         plan = replace(plan, labels=(label,), words=(), description="", unseen="", is_name=False)
         found = replace(found, plan=plan)
-    elif judged := await judge_pictures(finder, found_by_plan, pictures_s):
+    elif judged := await judge_pictures(finder, found_by_plan, pictures_s, keeps_unsure=True):
         reply = answer_by_pictures(finder, judged, found.events if plan.words else ())
-        return await add_unknown_things(finder, judged.matches, reply)
+        if judged.matches.events:
+            return await add_unknown_things(finder, judged.matches, reply)
+        return await check.check_no(
+            replace(judged.matches, plan=plan), reply, judged.candidates.events
+        )
     if not found.has_all and plan.intent is Intent.FIRST:
         raise UnsupportedQuestion(
             translate(
@@ -100,8 +140,12 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
         newest = sorted(found.events, key=lambda each: (each.end_us, each.id))[-1:]
         found = replace(found, events=newest, has_all=True)
     _refuse_several(found)
-    reply = await _describe_events(finder, await finder.with_coverage(found, found.events))
-    reply = await add_unknown_things(finder, found, reply)
+    found = await finder.with_coverage(found, found.events)
+    reply = await _describe_events(finder, found)
+    if found.events:
+        reply = await check.check_yes(found, await add_unknown_things(finder, found, reply))
+    else:
+        reply = await check.check_no(found, reply)
     if plan.description and (found.events or reply.refused):
         return replace(reply, missing_model=await _find_missing_model(finder, plan))
     return reply
@@ -139,6 +183,10 @@ def _refuse_several(found: PlanResult) -> None:
 
 async def _describe_events(finder: EventFinder, found: PlanResult) -> Reply:
     plan, events = found.plan, found.events
+    if not events and found.is_unrecorded:
+        return finder.make_reply(found, *format_answer(found))
+    if not events and sound_words(plan):
+        return await _describe_no_sound(finder, found)
     if not events and plan.words and not plan.searches_text:
         return await _describe_without_words(finder, found)
     answer, cited = format_pending_answer(found) if finder.awaits_audio else format_answer(found)
@@ -150,6 +198,23 @@ async def _describe_events(finder: EventFinder, found: PlanResult) -> Reply:
     return replace(finder.make_reply(found, answer, cited), refused=finder.awaits_audio)
 
 
+async def _describe_no_sound(finder: EventFinder, found: PlanResult) -> Reply:
+    """A sound has a short name: "siren" for "a police siren", which it may be."""
+    plan = replace(found.plan, labels=(SOUND,), words=sound_words(found.plan))
+    others = " ".join(each for each in found.plan.words if each not in plan.words)
+    found = await finder.find_again(found, plan)
+    text, cited = format_answer(found)
+    if cited:
+        note = translate("I left out {words}.", words=quote_words([others]))
+        return finder.make_reply(found, join_parts(text, mark_doubt(Doubt.READING, note)), cited)
+    if not finder.data.classifies_sounds():
+        note = mark_doubt(Doubt.READING, describe_missing_sounds())
+        text = join_parts(translate("I can't tell."), note)
+        return replace(finder.make_reply(found, text, ()), refused=True)
+    note = translate("Sounds are missed if they are quiet, or if a camera has no good microphone.")
+    return finder.make_reply(found, join_parts(text, mark_doubt(Doubt.METHOD, note)), ())
+
+
 async def _describe_foreign_speech(finder: EventFinder, found: PlanResult) -> str:
     """Words that no transcript has may have been said in another language."""
     if found.plan.labels and SPEECH not in found.plan.labels:
@@ -159,13 +224,22 @@ async def _describe_foreign_speech(finder: EventFinder, found: PlanResult) -> st
     )
     if not any(each.is_foreign_speech for each in speech.events):
         return ""
-    return translate("There was speech in another language, so this is not proven.")
+    text = translate("There was speech in another language, so this is not proven.")
+    return mark_doubt(Doubt.UNCHECKED, text)
 
 
 async def _describe_without_words(finder: EventFinder, found: PlanResult) -> Reply:
     """Answer a question with words that no text contains and no model has judged."""
     plan = found.plan
     others = await finder.find_again(found, replace(plan, words=()))
+    has_model = plan.description and can_judge(await finder.data.picture_models(), plan)
+    if has_model and not (plan.labels or any(each.shows_object for each in others.events)):
+        text = translate(
+            "I can't tell: there is no picture to check{where}{when}.", **describe_scope(found)
+        )
+        more, similar = await find_similar_spelling(finder.data, found)
+        text = join_parts(text, describe_only_objects(), found.missing_text) + more
+        return replace(finder.make_reply(found, text, similar), refused=True)
     if others.events or not plan.labels:
         text, similar = "", list[Event]()
         if not plan.labels:
@@ -175,11 +249,13 @@ async def _describe_without_words(finder: EventFinder, found: PlanResult) -> Rep
         unknown = (plan.description,) if names_class else plan.words
         said = await find_spoken_words(finder, plan)
         similar = list({each.id: each for each in (*similar, *said.values())}.values())
+        if plan.labels and plan.description and plan.intent is Intent.ANY:
+            similar += others.events  # the user can look at the candidates
         text = describe_unmatched_words(others, unknown, list(said)) + text
         return replace(finder.make_reply(found, text, similar), refused=True)
     # No event fits the rest of the question either, so the answer is "none".
     found = await finder.with_coverage(others)
-    words = quote_all(plan.words)
+    words = quote_words(plan.words)
     text = join_parts(format_answer(found)[0], translate("I left out {words}.", words=words))
     return finder.make_reply(found, text, ())
 

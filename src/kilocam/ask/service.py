@@ -16,13 +16,22 @@ from kilocam.ask.alert_conditions import (
 from kilocam.ask.answers.alert_proposals import read_condition
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.caller_data import MAX_READS, CallerData, OpenData, ToolRefused, TooManyCalls
-from kilocam.ask.model_plans import PlanModel
-from kilocam.ask.plan import EXAMPLES, QuestionPlan, UnknownCameraQuestion
+from kilocam.ask.headline import (
+    Doubt,
+    collect_marks,
+    divide_reply,
+    mark_doubt,
+)
+from kilocam.ask.plan import EXAMPLES, QuestionPlan
 from kilocam.ask.planner import run_plan
 from kilocam.ask.public_plan import to_public
 from kilocam.ask.question_reader import QuestionReader
+from kilocam.ask.reading.rewording import RewordingModel
 from kilocam.ask.text_format import join_parts, use_camera_names, use_timezone
 from kilocam.ask.types import BUILT_IN, Question, Reply, ReportStep, Step
+from kilocam.ask.wording.question_words import (
+    english_or,
+)
 from kilocam.ask.wording.region_text import add_silent_regions
 from kilocam.core import Clock, SystemClock
 from kilocam.core.languages import ENGLISH, current_language, translate, use_language
@@ -41,7 +50,7 @@ class AskService:
     """Answers questions with the data that a caller may see.
 
     Args:
-        model: fills in the plans that the grammar cannot.
+        model: rewords what the grammar does not understand.
         clock, zone: define what "today" is, unless a question has a zone of its own.
         language: of answers, if neither the sentence nor the client tells.
         limit_s, model_s: seconds for the whole answer, and for each model's part.
@@ -50,7 +59,7 @@ class AskService:
 
     def __init__(
         self,
-        model: PlanModel | None = None,
+        model: RewordingModel | None = None,
         clock: Clock | None = None,
         *,
         zone: tzinfo = UTC,
@@ -83,14 +92,18 @@ class AskService:
             report_step(step)
 
         data = open_data(report, MAX_READS)
+
+        def finish(reply: Reply) -> Reply:
+            return divide_reply(add_silent_regions(reply, data.silent_regions(), without_plates))
+
         try:
-            with child_span("answer question"):
+            with child_span("answer question"), collect_marks():
                 async with (
                     asyncio.timeout(self._limit_s),
                     self._open(question, data, report) as (reader, finder),
                 ):
                     language = reader.language
-                    reply = await self._answer(reader, finder)
+                    return finish(await self._answer(reader, finder))
         except (TimeoutError, TooManyCalls):
             with use_language(language):
                 reply = _refusal(
@@ -99,8 +112,7 @@ class AskService:
                         "a class or a shorter time."
                     )
                 )
-        with use_language(language):
-            return add_silent_regions(reply, data.silent_regions(), without_plates)
+                return finish(reply)
 
     async def read_alert(self, question: Question, open_data: OpenData) -> AlertReading:
         """Return the condition that `ask` proposes for a sentence or a plan; it reads no events.
@@ -128,7 +140,9 @@ class AskService:
                     raise InvalidEventRequest(
                         join_parts(_without_examples(error), silent)
                     ) from error
-            return condition_of_words(words, question.text)
+            return condition_of_words(
+                words, question.text, has_sound_model=data.classifies_sounds()
+            )
 
     @asynccontextmanager
     async def _open(
@@ -155,20 +169,16 @@ class AskService:
         try:
             plan = await reader.read()
         except InvalidEventRequest as error:
-            text, examples = str(error), translate(EXAMPLES)
-            if reader.is_request:
-                return _refusal(_without_examples(error))
-            if examples in text or isinstance(error, UnknownCameraQuestion):
-                return _refusal(text)
-            return _refusal(f"{text.rstrip('.')}. {examples}")
+            text, suggestions = await reader.explain(error)
+            return replace(
+                _refusal(text), suggestions=tuple(suggestions), missing_model=reader.missing_model
+            )
         reply = await self._run(plan, finder)
-        has_unknown_words = reply.refused and plan.words and not reply.citations
-        if has_unknown_words and not reply.unchecked and (filled := await reader.ask_model()):
-            reply = await self._run(filled, finder)
         return replace(
             reply,
-            answer=join_parts(reader.note, reply.answer),
+            answer=join_parts(reply.answer, mark_doubt(Doubt.GUESS, reader.note)),
             refused=reply.refused or reader.is_guess,
+            read_as=reader.read_as,
             by=reader.model_name if reader.model_name and reply.by == BUILT_IN else reply.by,
         )
 
@@ -188,7 +198,9 @@ class AskService:
             is_silent = error.status == 503 and finder.data.silent_regions()
             if (error.status >= 500 and not is_silent) or error.status in (401, 403, 429):
                 raise
-            reply = _refusal(str(error))
+            reply = _refusal(
+                english_or(str(error), translate("That is gone, or cannot be read now."))
+            )
         cited = reply.citations[0].event_id if reply.citations else ""
         language = current_language()
         public = to_public(replace(plan, cited=cited)).model_copy(update={"language": language})

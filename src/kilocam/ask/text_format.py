@@ -1,7 +1,7 @@
 """Formats numbers, times, cameras and lists for answers, in the time zone of the question."""
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from datetime import UTC, datetime, time, timedelta, tzinfo
@@ -59,6 +59,11 @@ def use_camera_names(cameras: Sequence[NamedCamera]) -> Iterator[None]:
 def format_camera(camera: str) -> str:
     """Return the name for a camera's id; the id is added if another camera has the same name."""
     return _names.get({}).get(camera, camera)
+
+
+def shown_camera_names() -> Iterable[str]:
+    """The names that `format_camera` gives in place of ids."""
+    return _names.get({}).values()
 
 
 def format_clock(at: int, *, seconds: bool = True) -> NounPhrase:

@@ -13,6 +13,7 @@ from kilocam.reports.story.sentences import StoryClause
 
 BUILT_IN = "built-in"
 """Author of answers without a language model."""
+Verdict = Literal["", "yes", "no", "cannot tell"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -108,6 +109,8 @@ class CameraCoverage:
     skipped: Mapping[str, int] = field(default_factory=dict)
     """Skipped windows by reason."""
     problem: str = ""
+    unanalysed_us: int = 0
+    """Footage that waits for analysis, or in which the classes were switched off."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -129,7 +132,7 @@ class Reply:
     """The sentence that answers; empty if `answer` is not divided."""
     doubt: str = ""
     """The main reason why it may be wrong or incomplete."""
-    verdict: Literal["", "yes", "no", "cannot tell"] = ""
+    verdict: Verdict = ""
     """Of a question for yes or no."""
     read_as: str = ""
     """The sentence that was answered, if it was corrected or reworded."""

@@ -15,7 +15,7 @@ from kilocam.ask import (
     CameraRule,
     CameraState,
     Citation,
-    PlanModel,
+    RewordingModel,
     Question,
     RecordedFootage,
     Reply,
@@ -97,6 +97,11 @@ class FakeData:
     async def picture_models(self) -> PictureModels:
         return PictureModels()
 
+    has_sound_model = False
+
+    def classifies_sounds(self) -> bool:
+        return self.has_sound_model
+
     drawn: Sequence[CameraZone] = ()
 
     async def drawn_rules(self) -> Sequence[CameraZone]:
@@ -145,9 +150,12 @@ class TalkingModel:
     def __init__(self, answer: str = "Yes.") -> None:
         self.answer = answer
         self.requests: list[str] = []
-        self.model = PlanModel(chat=self, name="m", max_tokens=30_000)
+        self.model = RewordingModel(self, 30_000)
 
-    async def complete(self, instructions: str, text: str, max_tokens: int) -> str:
+    def name(self) -> str:
+        return "m"
+
+    async def complete(self, prompt, text: str) -> str:
         self.requests.append(text)
         return self.answer
 
@@ -171,7 +179,7 @@ def person(id_: str, start_s: int, end_s: int, colour: str = "red") -> Event:
 def ask(
     question: str,
     tools: FakeData,
-    model: PlanModel | None = None,
+    model: RewordingModel | None = None,
     tell: ReportStep = lambda _: None,
     model_s: float = 40.0,
     **more: Any,
@@ -184,7 +192,7 @@ def ask(
 def test_model_answer_none_is_qualified_if_a_camera_was_not_checked(
     cameras: int, proven: bool
 ) -> None:
-    chat = TalkingModel('{"intent": "any", "classes": ["dog"]}')
+    chat = TalkingModel("was there a dog?")
     reply = ask("Y avait-il un chien?", FakeData(cameras), chat.model)
     assert reply.by == "m"
     assert ("not checked" not in reply.answer) is proven

@@ -7,12 +7,15 @@ from kilocam.alerts.condition import Condition
 from kilocam.ask.alert_conditions import AlertReading, condition_of_plan
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.pictures import describe_check, judge_pictures
+from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import NO_CONDITION, QuestionPlan
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import join_parts
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.alert_text import describe_proposal
-from kilocam.ask.wording.event_text import quote
+from kilocam.ask.wording.question_words import (
+    quote_description,
+)
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.units import SECOND_US
 from kilocam.events.search.clock_times import local_time_us
@@ -27,7 +30,13 @@ async def read_condition(finder: EventFinder, plan: QuestionPlan) -> AlertReadin
     finder.data.focus(plan.cameras or finder.names)
     has_model = bool(plan.description and (await finder.data.picture_models()).vision)
     regions = {each.region for each in finder.cameras}
-    return condition_of_plan(plan, str(finder.zone), has_vision_model=has_model, regions=regions)
+    return condition_of_plan(
+        plan,
+        str(finder.zone),
+        has_vision_model=has_model,
+        regions=regions,
+        has_sound_model=finder.data.classifies_sounds(),
+    )
 
 
 async def propose_alert(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
@@ -39,11 +48,12 @@ async def propose_alert(finder: EventFinder, plan: QuestionPlan, limit_s: float)
     reading = await read_condition(finder, plan)
     plan, condition = reading.plan, reading.condition
     shown = replace(plan, words=(), labels=plan.candidate_labels) if plan.description else plan
-    parts = [describe_proposal(shown, condition), reading.note]
+    parts = [describe_proposal(shown, condition), mark_doubt(Doubt.READING, reading.note)]
     if plan.description:
         parts.insert(1, translate(
             "{model} checks each picture for {description}.",
-            model=(await finder.data.picture_models()).vision, description=quote(plan.description),
+            model=(await finder.data.picture_models()).vision,
+            description=quote_description(plan.description),
         ))  # fmt: skip
     if plan.further == NO_CONDITION:
         trial = await _try_yesterday(finder, plan, limit_s)

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.caller_data import ToolRefused
+from kilocam.ask.headline import Doubt, mark_doubt, mark_verdict
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.ask.text_format import (
@@ -17,15 +18,16 @@ from kilocam.ask.text_format import (
     join_parts,
     join_words,
 )
-from kilocam.ask.types import CurrentPicture, Reply, Step
+from kilocam.ask.types import BUILT_IN, CurrentPicture, Reply, Step
 from kilocam.ask.wording.answer_text import count_present, format_answer
-from kilocam.ask.wording.event_text import describe_event
+from kilocam.ask.wording.event_text import describe_event, list_events
 from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.events.search.lexicon import CYCLIST
+from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event
-from kilocam.visual_search.picture_checks.types import PictureRequest, PictureResult
+from kilocam.visual_search.picture_checks.types import PictureModels, PictureRequest, PictureResult
 
 _NEED_ONE = frozenset({Intent.ANY, Intent.FIRST, Intent.LAST})
 _LISTED = frozenset({Intent.ANY, Intent.COUNT, Intent.FIND, Intent.SUMMARY})
@@ -38,18 +40,25 @@ class JudgedEvents:
 
     candidates: PlanResult
     result: PictureResult
+    may_be_hidden: bool = False
+    """What is asked for may lie outside the pictures, so they cannot deny it."""
+
+    @property
+    def unsure(self) -> list[Event]:
+        """The candidates that the vision model takes for possible."""
+        return [each for each in self.candidates.events if each.id in self.result.unsure_ids]
 
     @property
     def matches(self) -> PlanResult:
         """The events that show the description, newest first, as if it were one of their fields."""
         events = sorted(self.result.confirmed or self.result.likely, key=lambda e: -e.start_us)
-        return replace(self.candidates, events=events)
+        return replace(self.candidates, events=events, is_judged=True)
 
     @property
     def model(self) -> str:
         """The model whose result counts."""
         is_guess = self.result.likely and not self.result.confirmed
-        return self.result.models[0 if is_guess else -1]
+        return self.result.models[0 if is_guess else -1] if self.result.models else BUILT_IN
 
     @property
     def open_count(self) -> int:
@@ -58,9 +67,12 @@ class JudgedEvents:
 
 
 async def judge_pictures(
-    finder: EventFinder, found: PlanResult, limit_s: float
+    finder: EventFinder, found: PlanResult, limit_s: float, *, keeps_unsure: bool = False
 ) -> JudgedEvents | None:
-    """Let models check the description of a plan; None if they decide nothing."""
+    """Let models check the description of a plan.
+
+    Returns None without a model or candidate, and unless `keeps_unsure`, if they decide nothing.
+    """
     plan = found.plan
     if plan.labels == (CYCLIST,) and not found.events and not plan.description:
         # A cyclist who stops, or whom the camera follows, has the track of a parked bicycle.
@@ -68,26 +80,52 @@ async def judge_pictures(
     if not plan.description:
         return None
     models = await finder.data.picture_models()
-    if not (models.text_image or (models.vision and not plan.is_foreign)):
+    if not can_judge(models, plan):
         return None
     candidates = await _find_candidates(finder, found, plan)
     if not candidates.events or (plan.intent is Intent.FIRST and not candidates.has_all):
         return None
-    result = await check_pictures(finder, plan, candidates.events, limit_s)
+    result = await check_pictures(
+        finder, plan, candidates.events, limit_s, keeps_unsure=keeps_unsure
+    )
     if result is None:
         return None
-    judged = JudgedEvents(candidates=await finder.with_coverage(candidates), result=result)
-    if not (result.confirmed and _needs_one(plan)):
+    judged = JudgedEvents(
+        candidates=await finder.with_coverage(candidates),
+        result=result,
+        may_be_hidden=_may_be_hidden(found.plan, candidates.events),
+    )
+    if result.unchecked_count < len(candidates.events) and not (
+        result.confirmed and _needs_one(plan)
+    ):
         can_confirm = models.vision and not plan.is_foreign
         finder.unchecked_count += result.unchecked_count - result.unclear_count
         finder.unchecked_count += len(result.likely) if can_confirm else 0
     return judged
 
 
+def can_judge(models: PictureModels, plan: QuestionPlan) -> bool:
+    """Whether one of these models can read the description of a plan."""
+    return bool(models.text_image or (models.vision and not plan.is_foreign))
+
+
+def _may_be_hidden(plan: QuestionPlan, candidates: Sequence[Event]) -> bool:
+    """The crop of a bicycle has no helmet, and that of a person seldom has the dog."""
+    seen = {each.label for each in candidates}
+    has_each = plan.together and all(seen & set(stored_labels(each)) for each in plan.together)
+    is_rider = CYCLIST in plan.labels and plan.description
+    return bool(has_each or is_rider or plan.unseen or not plan.labels)
+
+
 async def check_pictures(
-    finder: EventFinder, plan: QuestionPlan, events: Sequence[Event], limit_s: float
+    finder: EventFinder,
+    plan: QuestionPlan,
+    events: Sequence[Event],
+    limit_s: float,
+    *,
+    keeps_unsure: bool = False,
 ) -> PictureResult | None:
-    """Check these events, and report the progress; None if no model has seen any."""
+    """Check these events, and report the progress; for None see `judge_pictures`."""
     total = len(events)
 
     def report(result: PictureResult) -> None:
@@ -110,7 +148,7 @@ async def check_pictures(
         finder.report_step(Step(did="model", came=result.problem))
     if result.unchecked_count == total:
         finder.unchecked_count += total - result.unclear_count
-        return None
+        return result if keeps_unsure else None
     return result
 
 
@@ -128,6 +166,8 @@ async def _find_candidates(
     finder: EventFinder, found: PlanResult, plan: QuestionPlan
 ) -> PlanResult:
     found = await finder.find_again(found, replace(plan, words=(), labels=plan.candidate_labels))
+    if not found.events and plan.labels == (CYCLIST,):
+        found = await finder.find_again(found, replace(found.plan, labels=("bicycle",)))
     if not found.events and set(found.plan.colours) <= set(found.plan.description.split()):
         # Stored colours are wrong in bad light, so the model gets a try.
         found = await finder.find_again(found, replace(found.plan, colours=()))
@@ -151,7 +191,7 @@ def answer_by_pictures(
         text, cited = format_answer(matches)
         text = join_parts(text, others_text, describe_check(judged))
     else:
-        cited = list(matches.events[:MAX_CITATIONS])
+        cited = list(matches.events or _unconfirmed(judged))[:MAX_CITATIONS]
         text = join_parts(_list_matches(judged), _describe_checked(judged), matches.missing_text)
     if others := [each for each in mentions if each not in cited][: MAX_CITATIONS - len(cited)]:
         listed = "; ".join(map(describe_event, others))
@@ -172,39 +212,73 @@ def _choose_one(judged: JudgedEvents) -> tuple[Event, str]:
 
 def describe_check(judged: JudgedEvents) -> str:
     """Say which model has chosen the events of an answer, and among how many."""
-    chosen = translate("{model} has judged the pictures, and may be wrong.", model=judged.model)
-    return join_parts(chosen, _describe_checked(judged))
+    return join_parts(describe_model(judged.model), _describe_checked(judged))
+
+
+def describe_model(model: str) -> str:
+    """Say that an answer depends on a model."""
+    text = translate("{model} has judged the pictures, and may be wrong.", model=model)
+    return mark_doubt(Doubt.MODEL, text)
+
+
+def _unconfirmed(judged: JudgedEvents) -> list[Event]:
+    """The candidates that the user should look at if none is a match, the most hopeful first."""
+    found = judged.candidates
+    if judged.may_be_hidden and found.plan.labels and found.plan.intent is Intent.ANY:
+        ruled_out = set[str]()
+    elif judged.open_count:
+        ruled_out = set(judged.result.rejected_ids)
+    else:
+        return []
+    left = (each for each in found.events if each.id not in ruled_out)
+    return sorted(left, key=lambda each: each.id not in judged.result.unsure_ids)
+
+
+def _describe_no_match(judged: JudgedEvents) -> str:
+    found, result = judged.candidates, judged.result
+    rejected = translate_count(
+        result.rejected_count,
+        "The one picture that was checked does not show what you asked for, according to "
+        "{model}, which may be wrong.",
+        "None of {count} pictures shows what you asked for, according to {model}, which may be "
+        "wrong.",
+        model=judged.model,
+    )
+    if not (events := _unconfirmed(judged)):
+        is_proof = found.has_all and not (found.is_partial or judged.may_be_hidden)
+        return join_parts(found.blind_text, mark_verdict("no", rejected) if is_proof else rejected)
+    is_late = result.unchecked_count > result.unclear_count
+    reason = translate(
+        "Not all pictures are checked yet." if is_late else "The pictures do not show it clearly."
+    )
+    return join_parts(
+        translate(
+            "I can't tell: I found {matches}, but could not confirm what you asked for.",
+            matches=describe_matches(found, len(found.events)),
+        ),
+        mark_doubt(Doubt.UNCHECKED, reason), list_events(events),
+        rejected if result.rejected_count else "",
+    )  # fmt: skip
 
 
 def _list_matches(judged: JudgedEvents) -> str:
     plan, events = judged.matches.plan, judged.matches.events
     if not events:
-        return translate_count(
-            judged.result.rejected_count,
-            "The one picture that was checked does not show what you asked for, according to "
-            "{model}, which may be wrong.",
-            "None of {count} pictures shows what you asked for, according to {model}, which may be "
-            "wrong.",
-            model=judged.model,
-        )
-    listed = "; ".join(map(describe_event, events[:MAX_CITATIONS]))
+        return _describe_no_match(judged)
+    rest = join_parts(describe_model(judged.model), list_events(events))
     if plan.unseen or not judged.result.confirmed:
-        return translate_count(
+        text = translate_count(
             len(events),
-            "Perhaps. {count} event looks like it, according to {model}: {events}.",
-            "Perhaps. {count} events look like it, according to {model}: {events}.",
-            model=judged.model,
-            events=listed,
+            "Perhaps. {count} event looks like it.",
+            "Perhaps. {count} events look like it.",
         )
+        return join_parts(text, rest)
     text = translate_count(
         len(events),
-        "At least {count} event shows what you asked for, according to {model}, which may be "
-        "wrong: {events}.",
-        "At least {count} events show what you asked for, according to {model}, which may be "
-        "wrong: {events}.",
-        model=judged.model,
-        events=listed,
+        "At least {count} event shows what you asked for.",
+        "At least {count} events show what you asked for.",
     )
+    text = join_parts(text, rest)
     if plan.present:
         count = count_present(judged.matches)
         if not count:  # no "no": an unchecked one may be there
@@ -223,17 +297,19 @@ def _describe_checked(judged: JudgedEvents) -> str:
             count=total - judged.open_count,
         )
     ]
-    if judged.open_count:
+    if 0 < judged.open_count < total:
         parts.append(translate("The others may show it too."))
     if not found.has_all:
         parts.append(translate("Older events were not checked."))
     if not found.plan.labels:
-        parts.append(
-            translate(
-                "I only check pictures of people, vehicles, animals and bags that were found."
-            )
-        )
+        parts.append(describe_only_objects())
     return join_parts(*parts)
+
+
+def describe_only_objects() -> str:
+    """Say that a thing without a class is only found beside an object."""
+    text = translate("I only check pictures of people, vehicles, animals and bags that were found.")
+    return mark_doubt(Doubt.MODEL, text)
 
 
 async def look_now(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
@@ -263,13 +339,16 @@ async def look_now(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> R
         text = translate("{camera} has no current picture.", camera=format_camera(camera))
         return replace(shown, answer=text, pictures=())
     if is_so is None:
-        return shown
+        text = translate(
+            "I can't tell: {model} gave no clear answer. See for yourself.", model=model
+        )
+        return replace(shown, answer=text)
     checked = translate(
         "Only the picture of {camera} at {time} was checked.",
         camera=format_camera(camera), time=format_clock(at_us),
     )  # fmt: skip
     return Reply(
-        answer=join_parts(describe_verdict(model, is_so=is_so), checked),
+        answer=join_parts(describe_verdict(model, is_so=is_so), mark_doubt(Doubt.MODEL, checked)),
         coverage=checked,
         by=model,
         pictures=(CurrentPicture(camera=camera, at_us=at_us),),
@@ -279,5 +358,5 @@ async def look_now(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> R
 def describe_verdict(model: str, *, is_so: bool) -> str:
     """Word a model's answer about one picture."""
     if is_so:
-        return translate("Probably yes, according to {model}.", model=model)
-    return translate("Probably not, according to {model}.", model=model)
+        return mark_verdict("yes", translate("Probably yes, according to {model}.", model=model))
+    return mark_verdict("no", translate("Probably not, according to {model}.", model=model))

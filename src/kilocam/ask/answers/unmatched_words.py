@@ -12,11 +12,16 @@ from kilocam.ask.caller_data import CallerData, ToolRefused
 from kilocam.ask.grammar.clauses import Clause
 from kilocam.ask.grammar.quantities import read_quantities
 from kilocam.ask.grammar.remainder import QUOTED
+from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import Intent, QuestionPlan, UnusableAlert
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import format_clock, join_parts, join_words
-from kilocam.ask.wording.event_text import at_camera, describe_classes, quote, quote_all
+from kilocam.ask.wording.event_text import at_camera, describe_classes, quote
 from kilocam.ask.wording.match_text import describe_matches
+from kilocam.ask.wording.question_words import (
+    quote_description,
+    quote_words,
+)
 from kilocam.core.languages import ENGLISH, current_language, name_colours, translate
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.near_speech import describe_said_words
@@ -38,14 +43,16 @@ def describe_unmatched_words(others: PlanResult, words: Sequence[str], said: Seq
     """
     if others.is_partial:
         return translate("I can't tell.")
+    is_description = list(words) == [others.plan.description]
+    quoted = quote_description(words[0]) if is_description else quote_words(words)
     unknown = translate(
         "I can't recognise {words}, and no sign, speech or caption has all of your words."
         if others.plan.labels or len(words) > 1
         else "I can't recognise {words}, and no sign, speech or caption mentions it.",
-        words=quote_all(words),
+        words=quoted,
     )
     if said:
-        unchecked = translate("I can't check the pictures for {words}.", words=quote_all(words))
+        unchecked = translate("I can't check the pictures for {words}.", words=quoted)
         unknown = join_parts(unchecked if others.plan.labels else "", describe_said_words(said))
     rest = translate(
         "Without it I found {matches}."
@@ -53,7 +60,7 @@ def describe_unmatched_words(others: PlanResult, words: Sequence[str], said: Seq
         else "Without it I found at least {matches}.",
         matches=describe_matches(others, len(others.events)),
     )
-    return f"{unknown} {rest}"
+    return f"{unknown} {mark_doubt(Doubt.READING, rest)}"
 
 
 def describe_search_limits(answer: SearchResult) -> str:
@@ -63,7 +70,7 @@ def describe_search_limits(answer: SearchResult) -> str:
     colours = [word for word in answer.unmatched_words if word in COLOURS]
     clothes = CLOTHING_WORDS if current_language() == ENGLISH else ()
     names = [
-        (word if word.endswith("s") else f"{word}s") if word in clothes else quote(word)
+        (word if word.endswith("s") else f"{word}s") if word in clothes else quote_words([word])
         for word in answer.unmatched_words
         if word not in colours
     ]

@@ -4,7 +4,9 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.ask.plan import Intent, is_present
+from kilocam.ask.doubtful_classes import is_doubtful
+from kilocam.ask.headline import Doubt, mark_doubt, mark_verdict
+from kilocam.ask.plan import PRESENT_US, Intent, is_present
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.ask.text_format import (
     format_camera,
@@ -19,6 +21,7 @@ from kilocam.ask.wording.event_text import (
     at_camera,
     describe_event,
     describe_subject,
+    list_events,
     name_class,
     quote_event,
 )
@@ -46,6 +49,9 @@ from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event
 
 _MAX_TIMES = 6
+_MAX_SURE_AT_ONCE = 3
+"""Among more objects, tracks are lost and overlap, so their number is no lower bound."""
+_MAX_QUOTES_FIRST = 2
 _VALID_FOR_NEWEST = frozenset({Intent.FIND, Intent.LAST, Intent.COUNT})
 """Answers of these intents are right even if only the newest events were read, or they say so."""
 _CITED_IN_ORDER = frozenset({Intent.ANY, Intent.COUNT, Intent.FIND, Intent.SUMMARY, Intent.WHEN})
@@ -89,10 +95,12 @@ def format_answer(found: PlanResult) -> tuple[str, list[Event]]:
     if found.is_partial and found.plan.intent is not Intent.WHICH_CAMERA:
         text = capitalise(text)
     more = []
+    if _is_doubted(found, cited):
+        doubt = translate("The detector may be mistaken, and no other model has confirmed it.")
+        more.append(mark_doubt(Doubt.UNCHECKED, doubt))
     if not found.has_all and found.plan.intent not in _VALID_FOR_NEWEST:
-        more.append(
-            translate("These are only the newest: there are too many to go through them all.")
-        )
+        doubt = translate("These are only the newest: there are too many to go through them all.")
+        more.append(mark_doubt(Doubt.UNCHECKED, doubt))
     if found.plan.present:
         count = count_present(found)
         if found.plan.intent is Intent.COUNT:
@@ -138,16 +146,34 @@ def _with_missing(found: PlanResult, *parts: str) -> str:
 def _answer_none(found: PlanResult) -> str:
     if found.is_partial:
         return translate("I can't tell.")
+    if found.is_unrecorded and not found.events:
+        return found.blind_text
     scope = describe_scope(found if found.cameras else replace(found, when=""))
     thing = describe_subject(found.plan, 1)
     none = _NO_NEIGHBOUR if found.plan.neighbour else _NONE_FOUND[detection_verb(found)]
-    parts = [_with_missing(found, translate(none, thing=thing, **scope))]
+    text, doubts = translate(none, thing=thing, **scope), []
     if not found.has_all:
-        parts.append(translate("I could go through the newest events only, so this is not proven."))
+        doubts.append(
+            translate("I could go through the newest events only, so this is not proven.")
+        )
+    elif found.cameras:
+        text = mark_verdict("no", text)
     if found.from_us is None:
         start = format_clock(found.checked_us[0])
-        parts.append(translate("I checked back to {time}, so this is not proven.", time=start))
-    return " ".join([*parts, *describe_word_limits(found.plan)])
+        doubts.append(translate("I checked back to {time}, so this is not proven.", time=start))
+    plan = replace(found.plan, looks=(), body_styles=())  # nothing was there to recognise
+    return join_parts(
+        found.blind_text, text, found.missing_text,
+        *(mark_doubt(Doubt.COVERAGE, each) for each in doubts),
+        *describe_word_limits(plan, has_matches=False),
+    )  # fmt: skip
+
+
+def _is_doubted(found: PlanResult, events: Sequence[Event]) -> bool:
+    """Whether the detector may have mistaken each of these matches."""
+    if found.plan.present and count_present(found):
+        events = [each for each in events if is_present(each, found.to_us)]
+    return bool(events) and not found.is_judged and all(is_doubtful(found.plan, e) for e in events)
 
 
 def _at_least(amount: str, *, is_exact: bool) -> str:
@@ -178,13 +204,17 @@ def _answer_peak(found: PlanResult) -> tuple[str, list[Event]]:
         if now > most:
             most, at_us = now, step_us
     together = [each for each in found.events if each.start_us <= at_us <= each.end_us]
+    amount, note = _at_least(str(most), is_exact=found.has_all and found.is_complete), ""
+    if most > _MAX_SURE_AT_ONCE:
+        amount = translate("About {count}", count=most)
+        note = translate("In a group, one can be hidden or count twice.")
     text = translate(
         "{amount} at once, from {time} on. In all there were {matches}.",
-        amount=_at_least(str(most), is_exact=found.has_all and found.is_complete),
+        amount=amount,
         time=format_clock(at_us),
         matches=describe_matches(found, len(found.events)),
     )
-    return _with_missing(found, text), together
+    return _with_missing(found, text, mark_doubt(Doubt.MODEL, note)), together
 
 
 def _describe_shares(found: PlanResult) -> list[str]:
@@ -202,12 +232,17 @@ def _answer_any(found: PlanResult) -> tuple[str, list[Event]]:
     # A sign that does not change is not read again.
     elif is_gone and plan.class_names != ("text",) and not found.is_partial:
         text = translate("None now. Earlier: {answer}", answer=text)
+        text = text if _ends_unseen(found) else mark_verdict("no", text)
         text = translate("Perhaps {answer!l}", answer=text) if plan.is_uncertain else text
-    elif is_gone or plan.is_uncertain:
+    elif is_gone or plan.is_uncertain or _is_doubted(found, found.events):
         text = translate("Perhaps. {answer}", answer=text)
     else:
         text = translate("Yes. {answer}", answer=text)
     return _with_missing(found, text) if has_several else text, list(found.events)
+
+
+def _ends_unseen(found: PlanResult) -> bool:
+    return any(e.gaps and e.gaps[-1].end_us > found.to_us - PRESENT_US for e in found.coverage)
 
 
 def _describe_each_class(found: PlanResult) -> str:
@@ -318,7 +353,9 @@ def _answer_how_long(found: PlanResult) -> tuple[str, list[Event]]:
             total=format_length(all_us), matches=describe_matches(found, len(found.events)),
             length=format_length(longest_us), event=describe_event(longest),
         )  # fmt: skip
-    note = translate("That is from the first to the last picture that shows it.")
+    note = mark_doubt(
+        Doubt.METHOD, translate("That is from the first to the last picture that shows it.")
+    )
     others = [each for each in found.events if each.id != longest.id]
     return _with_missing(
         found, _at_least(text, is_exact=not (is_text or found.is_partial)), note
@@ -356,11 +393,13 @@ def _answer_quote(found: PlanResult) -> tuple[str, list[Event]]:
     with_text = [each for each in found.events if quote_event(each)]
     shown = with_text[:MAX_CITATIONS]
     quotes = [f"{at_camera(format_clock(e.start_us), e.camera)}: {quote_event(e)}" for e in shown]
+    first, rest = ("; ".join(e) for e in (quotes[:_MAX_QUOTES_FIRST], quotes[_MAX_QUOTES_FIRST:]))
+    matches, more = describe_matches(found, len(found.events)), len(with_text) - len(shown)
     text = join_parts(
-        f"{describe_matches(found, len(found.events))}.",
-        translate("The newest {count}:", count=len(shown)) if len(with_text) > len(shown) else "",
-        f"{'; '.join(quotes)}.",
-        translate("Words may be misread or misheard."),
+        f"{matches}: {first}." if first else f"{matches}.",
+        translate("Before that: {event}.", event=rest) if rest else "",
+        translate("And {count} more.", count=more) if more else "",
+        mark_doubt(Doubt.METHOD, translate("Words may be misread or misheard.")),
     )
     return text, shown
 
@@ -380,7 +419,9 @@ def _answer_find(found: PlanResult) -> tuple[str, list[Event]]:
     part = translate(
         "The newest {count}:" if from_us is None else "The first {count}:", count=len(shown)
     )
-    head = f"{matches}:" if len(shown) == len(events) else f"{matches}. {part}"
+    if 1 < len(shown) == len(events):
+        return f"{matches}. {list_events(shown)}", shown
+    head = f"{matches}:" if len(events) == 1 else f"{matches}. {part}"
     return f"{head} {'; '.join(map(describe_event, shown))}.", shown
 
 

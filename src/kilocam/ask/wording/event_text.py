@@ -6,7 +6,7 @@ Text from cameras only appears in quotation marks, and is shortened.
 from collections.abc import Iterator, Sequence
 from typing import Literal
 
-from kilocam.ask.plan import Intent, QuestionPlan
+from kilocam.ask.plan import TEXT_CLASSES, Intent, QuestionPlan
 from kilocam.ask.text_format import (
     describe_hours,
     format_camera,
@@ -15,8 +15,20 @@ from kilocam.ask.text_format import (
     join_first,
     join_words,
 )
-from kilocam.core.languages import NounPhrase, add_colours, join_all, translate, translate_noun
+from kilocam.ask.wording.question_words import (
+    translate_back,
+)
+from kilocam.core.languages import (
+    NounPhrase,
+    add_colours,
+    capitalise,
+    join_all,
+    translate,
+    translate_noun,
+    translate_term,
+)
 from kilocam.core.languages.formats import quote as quote  # noqa: PLC0414
+from kilocam.core.types.analysis_results import SOUND
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.core.types.zone_name import ZoneName
 from kilocam.core.units import SECOND_US
@@ -25,7 +37,7 @@ from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST
 from kilocam.events.search.query_parser import class_noun
 from kilocam.events.types import Event
 
-_MAX_PLACES = 10
+_MAX_PLACES = _MAX_LISTED = 10
 _NOUNS = {*CLASS_GROUPS, CYCLIST, "event", *FAULT_LABELS, *SIGNAL_LABELS} - {"doorbell"}
 """Other classes name the system that sent the event."""
 
@@ -55,11 +67,16 @@ def describe_subject(plan: QuestionPlan, many: int) -> NounPhrase:
     classes = describe_classes(plan, many)
     text: str = classes
     plate = plan.plate_description if plan.plates else ""
-    for detail in filter(None, (plate, quote_all([*plan.words, *plan.phrases], "and"))):
+    for detail in filter(None, (plate, quote_all([*searched_words(plan), *plan.phrases], "and"))):
         text = translate("{thing} with {detail}", thing=text, detail=detail)
     if zones := sorted(plan.zones):
         text = translate("{thing} in zone {zones}", thing=text, zones=join_all(zones, either=True))
     return NounPhrase(add_limits(text, plan), classes.form)
+
+
+def searched_words(plan: QuestionPlan) -> Sequence[str]:
+    """Its words for the user. Those of speech and signs were not translated."""
+    return translate_back(plan.words) if TEXT_CLASSES.isdisjoint(plan.labels) else plan.words
 
 
 def add_limits(text: str, plan: QuestionPlan) -> str:
@@ -117,6 +134,12 @@ def describe_event(event: Event) -> str:
     return translate("{what}, from {range}", what=describe_object(event), range=times)
 
 
+def list_events(events: Sequence[Event]) -> str:
+    """Describe the first events in one sentence; empty if there is none."""
+    listed = "; ".join(map(describe_event, events[:_MAX_LISTED]))
+    return f"{capitalise(listed)}." if listed else ""
+
+
 def describe_object(event: Event) -> str:
     """Describe class, colours and camera, or quote the text."""
     what: str = add_colours(name_class(event.label), event.colours, worn=event.label == "person")
@@ -131,4 +154,6 @@ def quote_event(event: Event) -> str:
     """Quote what was said or read; empty for an object."""
     if event.is_foreign_speech:
         return translate("speech in another language")
+    if event.label == SOUND and event.text:
+        return quote(translate_term("sound", event.text, event.text))
     return quote(event.text) if event.text else ""

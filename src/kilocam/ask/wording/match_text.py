@@ -3,10 +3,14 @@
 from collections.abc import Mapping
 
 from kilocam.ask.coverage import AUDIO_CLASSES
+from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import QuestionPlan
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import format_camera, join_parts
-from kilocam.ask.wording.event_text import describe_subject, name_class, quote_all
+from kilocam.ask.wording.event_text import describe_subject, name_class, quote_all, searched_words
+from kilocam.ask.wording.question_words import (
+    quote_words,
+)
 from kilocam.core.languages import NounPhrase, capitalise, translatable, translate, translate_noun
 
 MAX_SHARES = 12
@@ -42,11 +46,10 @@ def detection_verb(found: PlanResult) -> str:
     return "read" if labels == {"text"} else "seen"
 
 
-def describe_word_limits(plan: QuestionPlan) -> list[str]:
+def describe_word_limits(plan: QuestionPlan, *, has_matches: bool = True) -> list[str]:
     """Say which words were only searched in texts, and which were left out."""
     unseen = (plan.unseen,) if plan.unseen else ()
     notes = (
-        (plan.words, translatable("I looked for {words} in signs, speech and captions.")),
         (plan.motion, translatable("I can't tell how something moved, so I left out {words}.")),
         (
             plan.looks,
@@ -55,7 +58,14 @@ def describe_word_limits(plan: QuestionPlan) -> list[str]:
         (plan.body_styles, translatable("I can't recognise {words}.")),
         (unseen, translatable("One picture cannot show {words}, so I left it out.")),
     )
-    return [translate(note, words=quote_all(words)) for words, note in notes if words]
+    texts = [translate(note, words=quote_words(words)) for words, note in notes if words]
+    if plan.words and plan.labels != ("sound",):
+        words = quote_all(searched_words(plan))
+        texts.insert(
+            0, translate("I looked for {words} in signs, speech and captions.", words=words)
+        )
+    matters = has_matches and (plan.is_uncertain or plan.description)
+    return [mark_doubt(Doubt.READING, each) for each in texts] if matters else texts
 
 
 def repeat_clause(found: PlanResult) -> str:
@@ -70,7 +80,8 @@ def repeat_clause(found: PlanResult) -> str:
 
 def repeat_note(found: PlanResult) -> str:
     """Return `repeat_clause` as a sentence."""
-    return f"{capitalise(clause)}." if (clause := repeat_clause(found)) else ""
+    clause = repeat_clause(found)
+    return mark_doubt(Doubt.METHOD, f"{capitalise(clause)}.") if clause else ""
 
 
 def describe_shares(classes: Mapping[str, int], cameras: Mapping[str, int]) -> list[str]:

@@ -3,6 +3,7 @@
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
+from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import Intent
 from kilocam.ask.text_format import join_parts
 from kilocam.ask.types import Reply, SummarySection
@@ -18,6 +19,7 @@ def add_silent_regions(
     """Name the regions in a reply. One that has found nothing becomes "I can't tell"."""
     if not (note := describe_silent_regions(regions, without_plates)):
         return reply
+    note = mark_doubt(Doubt.REGION, note)
     reply = replace(reply, coverage=join_parts(note, reply.coverage), missing_model="")
     needs_events = reply.plan is not None and reply.plan.intent not in _WITHOUT_EVENTS
     has_matches = len(reply.citations) > len(reply.unknown_things)
@@ -26,8 +28,9 @@ def add_silent_regions(
         advice = translate("Ask again later, or name other cameras.") if may_answer else ""
         text = join_parts(translate("I can't tell."), note, advice)
         return replace(
-            reply, answer=text, refused=True, sections=(), citations=(), unknown_things=()
-        )
+            reply, answer=text, refused=True, sections=(), citations=(), unknown_things=(),
+            headline="", doubt="", verdict="",
+        )  # fmt: skip
     if not reply.sections:
         return replace(reply, answer=join_parts(reply.answer, note))
     gaps = join_parts(note, *(each.text for each in reply.sections if each.kind == "gaps"))

@@ -12,7 +12,7 @@ from kilocam.visual_search.picture_checks.types import ActionCaption, ActionRequ
 
 MAX_SCENES = 3
 MAX_CAPTION_LENGTH = 300
-_SHORT_QUESTION = "What is the {thing} doing? Answer in one sentence."
+_SHORT_QUESTION = "What is the {thing} doing?"
 _LONG_QUESTION = (
     "The first picture shows a {thing} close up. Any others show the whole scene, in order of "
     "time. Say what this {thing} is doing, in one sentence of at most 20 words, in the language "
@@ -30,7 +30,8 @@ async def caption_action(
         thing="thing" if event.label == UNKNOWN else event.label, language=language
     )
     most = model.max_pictures([question], request.spent_tokens)
-    if most == 0:
+    most = 1 + MAX_SCENES if most is None else most - request.sent_count
+    if most <= 0:
         return ActionCaption(problem="limit")
     try:
         crop = await pictures.crop(event)
@@ -39,7 +40,7 @@ async def caption_action(
     if crop.object_pixels < MIN_OBJECT_PIXELS or crop.contrast < MIN_CONTRAST:
         return ActionCaption(problem="picture")
     jpegs = [crop.jpeg]
-    scene_count = MAX_SCENES if most is None else min(MAX_SCENES, most - 1)
+    scene_count = min(MAX_SCENES, most - 1)
     for at_us in () if model.is_small else _spread_times(event, scene_count):
         with suppress(KilocamError, OSError):
             jpegs.append((await pictures.scene(event.camera, at_us)).jpeg)

@@ -4,6 +4,7 @@ from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Protocol
 
+from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.events.types import Event
 
 if TYPE_CHECKING:
@@ -42,6 +43,19 @@ class VisionModel(Protocol):
 
     def keep_loaded(self) -> None:
         """Begin to load the model, and keep it in memory for a while."""
+        ...
+
+
+class ObjectClassifier(Protocol):
+    """Tells classes apart by the embeddings of one text-image model."""
+
+    @property
+    def model(self) -> str:
+        """Its reference."""
+        ...
+
+    def classify(self, crop: EmbeddingOutcome) -> dict[str, float] | None:
+        """The probability of each label, except those of bags; the rest to 1 is scenery."""
         ...
 
 

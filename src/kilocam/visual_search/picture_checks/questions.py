@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from typing import Self
 
 from kilocam.core.languages import capitalise
+from kilocam.events.search.vocabulary import COLOURS
+from kilocam.visual_search.picture_checks.opposites import RIVALS, opposite_description
 
 MAX_DESCRIPTION_LENGTH = 300
 MAX_ABSENT = 0.2
@@ -30,7 +32,7 @@ _ANYBODY = re.compile(
     r"(?:person|people|(?:some|any)(?:one|body)|(?:worker|employee|visitor)s?)(?= |$)"
 )
 """A picture does not tell these apart."""
-_SOMEBODY = re.compile(r"an? (?:\w+ )?(?:person|man|woman|child|boy|girl)\b")
+_SOMEBODY = re.compile(r"an? (?:\w+ )?(?:person|man|woman|child|boy|girl|cyclist)\b")
 _WITHOUT = re.compile(r"(?:^| (?:and |or |but )?)without ")
 _NEXT_THING = re.compile(r",? (?:and|n?or) |, ")
 _NEXT_DETAIL = re.compile(
@@ -45,6 +47,8 @@ class PictureConditions:
 
     shown: str
     absent: tuple[str, ...] = ()
+    is_strict: bool = False
+    """The opposite is asked too, and a weak "no" is none. An alert has to decide without that."""
 
     @classmethod
     def parse(cls, description: str) -> Self:
@@ -63,12 +67,30 @@ class PictureConditions:
         return "" if self.shown == _PERSON else self.shown
 
     @property
+    def label(self) -> str:
+        """The class or group, if a strict check asks for nothing else."""
+        noun = self.shown.partition(" ")[2]
+        return noun if self.is_strict and not self.absent and noun in RIVALS else ""
+
+    @property
     def questions(self) -> tuple[str, ...]:
         """For the vision-language model."""
         # "Is this" means the person in the middle. A package may be anywhere in the crop.
-        start = "is this" if _SOMEBODY.match(self.shown) else _ANYWHERE
-        texts = (f"{start} {self.shown}", *(f"{_ANYWHERE} {each}" for each in self.absent))
+        noun = " ".join(each for each in self.shown.split()[1:] if each not in COLOURS)
+        is_in_middle = _SOMEBODY.match(self.shown) or (self.is_strict and noun in RIVALS)
+        texts = (
+            f"{'is this' if is_in_middle else _ANYWHERE} {self.shown}",
+            *(f"{_ANYWHERE} {each}" for each in self.absent),
+            *(f"is this {each}" for each in self._opposites),
+        )
         return tuple(map(word_question, texts))
+
+    @property
+    def _opposites(self) -> tuple[str, ...]:
+        if self.label:
+            return RIVALS[self.label]
+        opposite = opposite_description(self.shown) if self.is_strict else ""
+        return (opposite,) if opposite else ()
 
     def can_judge(self, object_pixels: int, contrast: float) -> bool:
         """Whether the picture of an object is good enough for a verdict."""
@@ -77,10 +99,15 @@ class PictureConditions:
 
     def verdict(self, answers: Sequence[float]) -> bool | None:
         """Whether a picture fits, by the probabilities of "yes" for `questions`; None: unsure."""
-        shown, *absent = answers
+        shown, *absent = answers[: 1 + len(self.absent)]
+        is_opposite = any(each > UNSURE for each in answers[1 + len(self.absent) :])
         if any(each > UNSURE for each in absent):
             return False
-        if shown == UNSURE:
+        if shown == UNSURE or (shown > UNSURE and is_opposite):
+            return None
+        # Small models deny each "without". So a clear "no" to a detail stands alone.
+        needs_opposite = self.is_strict and (self.label or shown >= MAX_ABSENT)
+        if shown < UNSURE and needs_opposite and not is_opposite:
             return None
         if shown < UNSURE:
             # A model that does not even see the detector's person cannot read this picture.
@@ -93,9 +120,10 @@ def word_question(text: str) -> str:
     return f"{capitalise(_tidy(text))}? Answer yes or no."
 
 
-def read_answer(yes: float) -> bool | None:
-    """The answer to a question about a whole picture; None: unsure."""
-    return yes > UNSURE if max(yes, 1 - yes) >= _MIN_SURE else None
+def read_answer(yes: float, opposite: float) -> bool | None:
+    """Judge a whole picture by the answers to a question and to its opposite; None: unsure."""
+    is_clear = max(yes, opposite) >= _MIN_SURE and min(yes, opposite) < UNSURE
+    return yes > opposite if is_clear else None
 
 
 def _tidy(text: str) -> str:

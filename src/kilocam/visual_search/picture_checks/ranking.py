@@ -1,8 +1,11 @@
 """Scores the events of a picture check with the text-image model, as their embeddings arrive."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
 from typing import NamedTuple, Self
 
+from kilocam.core.types.analysis_results import EmbeddingOutcome
+from kilocam.core.types.object_classes import OBJECT_GROUPS, kind_of_label
 from kilocam.database import TenantDatabase
 from kilocam.events.errors import EventsUnavailable
 from kilocam.events.types import Event
@@ -10,10 +13,12 @@ from kilocam.visual_search.embeddings.description_scores import Description, Flo
 from kilocam.visual_search.embeddings.description_search import TextModel
 from kilocam.visual_search.embeddings.on_demand import EmbeddingOrder, OnDemandEmbeddings
 from kilocam.visual_search.embeddings.stored_vectors import read_vectors
-from kilocam.visual_search.picture_checks.interfaces import PermittedPictures
+from kilocam.visual_search.picture_checks.interfaces import ObjectClassifier, PermittedPictures
+from kilocam.visual_search.picture_checks.questions import PictureConditions
 
 MIN_HOPEFUL_LOGITS = 0.5
 """A picture with less of a lead over the neutral texts is not worth the vision model's time."""
+_MIN_HOPEFUL_SHARE, _MIN_OTHER_SHARE, _MIN_GOOD_SHARE = 0.1, 0.5, 0.8
 
 
 class PictureScore(NamedTuple):
@@ -33,6 +38,19 @@ class PictureScore(NamedTuple):
             judges and description.lead_logits(picture, label) < MIN_HOPEFUL_LOGITS,
         )
 
+    @classmethod
+    def of_class(cls, classifier: ObjectClassifier, picture: Floats, name: str) -> Self:
+        """Score it for a class or group. A dark crop shows nothing, which rules nothing out."""
+        crop = EmbeddingOutcome(model=classifier.model, vector=tuple(picture.tolist()))
+        shares = classifier.classify(crop) or {}
+        own = sum(shares.get(each, 0) for each in {name, *OBJECT_GROUPS[name]})
+        is_other = own < _MIN_HOPEFUL_SHARE and sum(shares.values()) - own > _MIN_OTHER_SHARE
+        return cls(own >= _MIN_GOOD_SHARE, own, is_other)
+
+
+_Scorer = Callable[[Floats, str], PictureScore]
+"""Takes the embedding and the label of an event."""
+
 
 class EventRanking:
     """The scores of one request. It has none until `begin`. Methods raise `EventsUnavailable`."""
@@ -43,7 +61,9 @@ class EventRanking:
         texts: TextModel,
         missing: OnDemandEmbeddings,
         pictures: PermittedPictures,
+        classifier: ObjectClassifier | None,
     ) -> None:
+        self._classifier = classifier
         self._database = database
         self._texts = texts
         self._missing = missing
@@ -53,38 +73,50 @@ class EventRanking:
         self.scores: dict[str, PictureScore] = {}
         self.waiting: dict[str, Event] = {}
         """The events whose embeddings are being made."""
-        self._begun: tuple[Description, EmbeddingOrder] | None = None
+        self._begun: tuple[_Scorer, EmbeddingOrder] | None = None
 
-    async def begin(self, text: str, events: Sequence[Event]) -> None:
+    async def begin(self, conditions: PictureConditions, events: Sequence[Event]) -> None:
         """Score the events that have an embedding, and order the others' in the given order."""
         # Embeddings are made of pictures without masks.
         events = [e for e in events if e.shows_object and e.id not in self._pictures.masks]
-        model, texts = self.model, self._texts
-        if not (model and text and events):
+        model = self.model
+        if not (model and events and (scorer := await self._make_scorer(conditions, events))):
             return
-        labels, scale = {each.label for each in events}, texts.logit_scale(model)
-        description = await Description.encode(
-            text, labels, lambda t: texts.encode(model, t), scale
-        )
-        lacking = await self._score(description, events)
+        lacking = await self._score(scorer, events)
         order = self._missing.order_events(self._pictures.tenant, model, lacking)
         self.waiting = {each.id: each for each in lacking}
-        self._begun = description, order
+        self._begun = scorer, order
 
     async def update(self, wait_s: float) -> None:
         """Wait for embeddings, and score the new ones. After a failure, no event is waiting."""
         if not self.waiting or self._begun is None:
             return
-        description, order = self._begun
+        scorer, order = self._begun
         await order.wait(wait_s)
         waiting, self.waiting, pending = self.waiting, {}, order.pending
         if settled := [each for each in waiting.values() if each.id not in pending]:
-            await self._score(description, settled)
+            await self._score(scorer, settled)
         self.waiting = {id_: each for id_, each in waiting.items() if id_ in pending}
         if problem := self._missing.problem(self.model):
             raise EventsUnavailable(problem)
 
-    async def _score(self, description: Description, events: Sequence[Event]) -> list[Event]:
+    async def _make_scorer(
+        self, conditions: PictureConditions, events: Sequence[Event]
+    ) -> _Scorer | None:
+        model, texts, classifier = self.model, self._texts, self._classifier
+        if name := conditions.label:  # a van is nearer to "a bus" than to a neutral text
+            if classifier is None or classifier.model != model or kind_of_label(name) == "bag":
+                return None
+            return lambda picture, _: PictureScore.of_class(classifier, picture, name)
+        if not conditions.search_text:
+            return None
+        description = await Description.encode(
+            conditions.search_text, {each.label for each in events},
+            lambda text: texts.encode(model, text), texts.logit_scale(model),
+        )  # fmt: skip
+        return partial(PictureScore.of, description)
+
+    async def _score(self, scorer: _Scorer, events: Sequence[Event]) -> list[Event]:
         """Returns the events without an embedding."""
         async with read_vectors(self._database, self._pictures.tenant) as vectors:
             found = await vectors.by_id(self.model, events)
@@ -93,5 +125,5 @@ class EventRanking:
                 at_us, vector = found[event.id]
                 # In another picture, the object may have been under a mask.
                 if at_us == event.best_us or event.camera not in self._pictures.masked_cameras:
-                    self.scores[event.id] = PictureScore.of(description, vector, event.label)
+                    self.scores[event.id] = scorer(vector, event.label)
         return [each for each in events if each.id not in found]

@@ -6,7 +6,7 @@ import math
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from kilocam.core import KilocamError
 from kilocam.core.cache import Cache
@@ -19,8 +19,14 @@ from kilocam.llm import LlmError
 from kilocam.visual_search.embeddings.description_search import TextModel
 from kilocam.visual_search.embeddings.on_demand import MAX_UNREADABLE, OnDemandEmbeddings
 from kilocam.visual_search.picture_checks.actions import caption_action
-from kilocam.visual_search.picture_checks.interfaces import PermittedPictures, VisionModel
+from kilocam.visual_search.picture_checks.interfaces import (
+    ObjectClassifier,
+    PermittedPictures,
+    VisionModel,
+)
+from kilocam.visual_search.picture_checks.opposites import opposite_question
 from kilocam.visual_search.picture_checks.questions import (
+    MAX_ABSENT,
     MAX_DESCRIPTION_LENGTH,
     PictureConditions,
     read_answer,
@@ -56,7 +62,9 @@ class PictureCheckService:
         texts: TextModel,
         missing: OnDemandEmbeddings,
         vision: VisionModel,
+        classifier: ObjectClassifier | None = None,
     ) -> None:
+        self._classifier = classifier
         self._database = database
         self._texts = texts
         self._missing = missing
@@ -77,10 +85,13 @@ class PictureCheckService:
             problem = translate("the description is too long")
             return PictureResult(unchecked_count=len(request.events), problem=problem)
         read = PictureConditions.parse if request.is_english else PictureConditions
-        conditions = read(request.description)
+        conditions = replace(read(request.description), is_strict=not request.is_for_alert)
+        ranking = EventRanking(
+            self._database, self._texts, self._missing, pictures, self._classifier
+        )
         run = _CheckRun(
             tenant=pictures.tenant, request=request, report=report, unreadable=self._unreadable,
-            ranking=EventRanking(self._database, self._texts, self._missing, pictures),
+            ranking=ranking,
             verdicts=EventVerdicts(self._database, self.vision, pictures, conditions),
             vision_name=self.vision.name() if request.is_english else "",
         )  # fmt: skip
@@ -108,12 +119,12 @@ class PictureCheckService:
 
     async def ask(self, jpeg: bytes, question: str, limit_s: float) -> bool | None:
         """Answer a question about any picture; None: the model could not tell in time."""
-        if not self._can_ask(question):
+        questions = [word_question(each) for each in (question, opposite_question(question))]
+        if not self._can_ask(question) or self.vision.max_pictures(questions, 0) == 0:
             return None
         with suppress(TimeoutError), _noting_failure([]):
             async with asyncio.timeout(limit_s):
-                (yes,) = await self.vision.ask(jpeg, [word_question(question)])
-                return read_answer(yes)
+                return read_answer(*await self.vision.ask(jpeg, questions))
         return None
 
     async def caption_action(
@@ -177,7 +188,7 @@ class _CheckRun:
         if not self._has_enough(self.result()):
             undecided = [each for each in events if verdicts.by_id.get(each.id) is None]
             with _noting_failure(self._problems):
-                await self.ranking.begin(verdicts.conditions.search_text, undecided)
+                await self.ranking.begin(verdicts.conditions, undecided)
 
     def result(self) -> PictureResult:
         events, verdicts = self.request.events, self.verdicts.by_id
@@ -186,15 +197,20 @@ class _CheckRun:
         likely = tuple(filter(self._is_likely, undecided))
         unchecked = [e for e in undecided if not (self._is_likely(e) or self._is_ruled_out(e))]
         models = [_name(self.ranking.model)] if self.ranking.scores and self.ranking.judges else []
+        kept = {each.id for each in (*confirmed, *likely, *unchecked)}
+        unsure = tuple(e.id for e in unchecked if self.verdicts.sureness.get(e.id, 0) >= MAX_ABSENT)
+        has_judged = unsure or len(undecided) < len(events)
         return PictureResult(
             confirmed=confirmed,
             clearest=max(confirmed, key=lambda e: self.verdicts.sureness[e.id], default=None),
             likely=likely,
-            rejected_count=len(events) - len(confirmed) - len(likely) - len(unchecked),
+            rejected_count=len(events) - len(kept),
+            rejected_ids=tuple(each.id for each in events if each.id not in kept),
+            unsure_ids=unsure,
             unchecked_count=len(unchecked),
             unclear_count=sum(each.id in verdicts for each in unchecked),
             sent_count=self.verdicts.sent_count,
-            models=(*models, self.vision_name) if len(undecided) < len(events) else tuple(models),
+            models=(*models, self.vision_name) if has_judged else tuple(models),
             problem=self._problems[-1] if self._problems else "",
         )
 
@@ -208,7 +224,8 @@ class _CheckRun:
 
     def _is_ruled_out(self, event: Event) -> bool:
         score = self._score(event)
-        decides = self.ranking.judges and not (self.vision_name or self.verdicts.conditions.absent)
+        asked = self.verdicts.conditions
+        decides = self.ranking.judges and not (self.vision_name or asked.absent or asked.label)
         return not score.is_good if decides and score is not _UNSCORED else score.is_hopeless
 
     def _is_open(self, event: Event) -> bool:

@@ -42,6 +42,9 @@ class PictureResult:
     unchecked_count: int = 0
     unclear_count: int = 0
     """Those of the unchecked whose picture is gone, hidden or too poor; asking again is in vain."""
+    rejected_ids: tuple[str, ...] = field(default=(), compare=False)
+    unsure_ids: tuple[str, ...] = field(default=(), compare=False)
+    """Those of the unclear that the vision-language model takes for possible."""
     sent_count: int = field(default=0, compare=False)
     """Pictures that the vision-language model got."""
     models: tuple[str, ...] = ()
@@ -69,6 +72,8 @@ class ActionRequest:
     limit_s: float
     language: str
     spent_tokens: int = 0
+    sent_count: int = 0
+    """Both as in `PictureRequest`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

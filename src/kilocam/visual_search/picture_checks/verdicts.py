@@ -29,7 +29,7 @@ class EventVerdicts:
         self.by_id: dict[str, bool | None] = {}
         """Whether an event fits; None: its picture does not tell."""
         self.sureness: dict[str, float] = {}
-        """Of the events that fit: the probability of "yes"."""
+        """Of the events that the model has seen: the probability of "yes"."""
         self.sent_count = 0
         """Pictures that the model got."""
 
@@ -57,7 +57,7 @@ class EventVerdicts:
 
     def _judge(self, id_: str, answers: Sequence[float]) -> None:
         verdict = self.conditions.verdict(answers) if answers else None
-        if verdict:
+        if answers:
             self.sureness[id_] = answers[0]
         # What the model does not see may be under a mask.
         self.by_id[id_] = (verdict or None) if id_ in self._pictures.masks else verdict

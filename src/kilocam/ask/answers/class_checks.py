@@ -1,0 +1,148 @@
+"""Checks the detector's word on pictures before a plain yes or no.
+
+Detectors take a van for a bus and a wheel for a bag. So a bus may be none, and a car may be one.
+"""
+
+import time
+from collections.abc import Sequence
+from dataclasses import replace
+
+from kilocam.ask.answers.condition_checks import has_conditions
+from kilocam.ask.answers.event_finder import EventFinder
+from kilocam.ask.answers.pictures import (
+    JudgedEvents,
+    answer_by_pictures,
+    check_pictures,
+    describe_model,
+)
+from kilocam.ask.answers.unknown_things import add_unknown_things
+from kilocam.ask.doubtful_classes import is_doubtful, lookalike_labels
+from kilocam.ask.headline import Doubt, mark_doubt
+from kilocam.ask.plan import Intent, QuestionPlan, is_present
+from kilocam.ask.plan_result import PlanResult
+from kilocam.ask.text_format import join_parts
+from kilocam.ask.types import Reply
+from kilocam.ask.wording.answer_text import format_answer
+from kilocam.ask.wording.event_text import list_events
+from kilocam.ask.wording.match_text import describe_matches
+from kilocam.core.languages import translate
+from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events.search.lexicon import CYCLIST
+from kilocam.events.search.query_parser import stored_labels
+from kilocam.events.types import Event
+from kilocam.visual_search.picture_checks.types import PictureModels
+
+_MAX_RANKED, _MAX_UNRANKED = 200, 4
+"""Pictures of one check, with and without a text-image model that sorts most of them out."""
+
+
+class ClassCheck:
+    """The checks of one question for yes or no. Together they take at most `limit_s`."""
+
+    def __init__(self, finder: EventFinder, limit_s: float) -> None:
+        self._finder = finder
+        self._end_s = time.monotonic() + limit_s
+
+    async def check_yes(self, found: PlanResult, reply: Reply) -> Reply:
+        """Return a better reply if all matches are doubtful, and else the same."""
+        plan = found.plan
+        events = _relevant(found)
+        if plan.intent is not Intent.ANY or plan.description or plan.together or plan.is_uncertain:
+            return reply
+        if not events or not all(is_doubtful(plan, each) for each in events):
+            return reply
+        if (models := await self._finder.data.picture_models()) == PictureModels():
+            return replace(reply, missing_model=VISION_MODEL)
+        rejected_count, model = 0, ""
+        for name in plan.class_names:
+            own = [each for each in events if each.label in stored_labels([name])]
+            own.sort(key=lambda each: -each.score)
+            if judged := await self._judge(found, own, _describe_class(name), models):
+                if judged.matches.events:
+                    return self._confirm(judged)
+                rejected_count, model = rejected_count + judged.result.rejected_count, judged.model
+        # In the dark, models overlook people whom the detector has found.
+        is_whole = found.has_all and not found.is_partial and "person" not in plan.labels
+        if rejected_count < len(events) or not is_whole:
+            return reply
+        denial = self._deny(replace(found, events=events), model)
+        return await self.check_no(replace(found, events=()), denial, checked=events)
+
+    async def check_no(
+        self, found: PlanResult, reply: Reply, checked: Sequence[Event] = ()
+    ) -> Reply:
+        """Look among objects with a similar class or another colour, and name unknown things."""
+        finder = self._finder
+        before = finder.unchecked_count
+        judged = None if reply.refused else await self._judge_lookalikes(found, checked)
+        finder.unchecked_count = before  # the detector has judged them
+        if judged and (judged.matches.events or judged.unsure):
+            return answer_by_pictures(finder, judged, ())
+        may_clear = judged and not found.plan.description and "person" not in found.plan.labels
+        cleared = judged.result.rejected_ids if judged and may_clear else ()
+        return await add_unknown_things(finder, found, reply, cleared)
+
+    async def _judge_lookalikes(
+        self, found: PlanResult, checked: Sequence[Event]
+    ) -> JudgedEvents | None:
+        plan = found.plan
+        is_narrow = plan.plates or plan.phrases or plan.together or has_conditions(plan)
+        if plan.intent is not Intent.ANY or is_narrow or (plan.words and not plan.description):
+            return None
+        if not (labels := lookalike_labels(plan)) or plan.is_foreign:
+            return None
+        if (models := await self._finder.data.picture_models()) == PictureModels():
+            return None
+        wider = replace(plan, labels=labels, colours=(), words=(), description="")
+        others, ids = await self._finder.find_again(found, wider), {each.id for each in checked}
+        events = [each for each in _relevant(others) if each.shows_object and each.id not in ids]
+        events.sort(key=lambda each: (set(plan.colours).isdisjoint(each.colours), each.score))
+        others = replace(others, plan=replace(wider, labels=tuple({e.label for e in events})))
+        return await self._judge(others, events, plan.description or _describe_plan(plan), models)
+
+    async def _judge(
+        self, found: PlanResult, events: Sequence[Event], description: str, models: PictureModels
+    ) -> JudgedEvents | None:
+        chosen = events[: _MAX_RANKED if models.text_image else _MAX_UNRANKED]
+        if not chosen or (left_s := self._end_s - time.monotonic()) <= 0:
+            return None
+        plan = replace(found.plan, description=description)
+        result = await check_pictures(self._finder, plan, chosen, left_s, keeps_unsure=True)
+        return result and JudgedEvents(candidates=replace(found, events=events), result=result)
+
+    def _confirm(self, judged: JudgedEvents) -> Reply:
+        """The detector and one further model agree."""
+        text, cited = format_answer(judged.matches)
+        more = translate("Not confirmed: {count} more.", count=judged.open_count)
+        text = join_parts(text, describe_model(judged.model), more if judged.open_count else "")
+        return replace(self._finder.make_reply(judged.matches, text, cited), by=judged.model)
+
+    def _deny(self, found: PlanResult, model: str) -> Reply:
+        reason = translate(
+            "The detector reported {matches}, but {model} sees something else there.",
+            matches=describe_matches(found, len(found.events)), model=model,
+        )  # fmt: skip
+        text = join_parts(
+            found.blind_text or translate("Probably not."), reason,
+            mark_doubt(Doubt.MODEL, translate("Either may be wrong, so see for yourself.")),
+            list_events(found.events), found.missing_text,
+        )  # fmt: skip
+        return replace(self._finder.make_reply(found, text, found.events), by=model)
+
+
+def _relevant(found: PlanResult) -> list[Event]:
+    return [e for e in found.events if not found.plan.present or is_present(e, found.to_us)]
+
+
+def _describe_plan(plan: QuestionPlan) -> str:
+    [name] = plan.class_names
+    colours = (" or " if plan.any_colour else " and ").join(plan.colours)
+    if colours and name in ("person", CYCLIST):
+        return f"{_describe_class(name)} wearing {colours} clothes"
+    return _describe_class(join_parts(colours, name))
+
+
+def _describe_class(name: str) -> str:
+    if name == CYCLIST:
+        return "a person on a bicycle"
+    return f"{'an' if name[0] in 'aeiou' else 'a'} {name}"

@@ -1,0 +1,42 @@
+"""Tells when the detector's class is too weak for a plain "Yes", and what it confuses."""
+
+import math
+
+from kilocam.ask.plan import QuestionPlan
+from kilocam.core.ids import EventSource
+from kilocam.core.types.object_classes import (
+    ANIMAL,
+    CAMERA_GROUPS,
+    KINDS,
+    UNKNOWN,
+    VEHICLE,
+    kind_of_label,
+)
+from kilocam.events.search.lexicon import CYCLIST
+from kilocam.events.search.query_parser import stored_labels
+from kilocam.events.types import Event
+
+_SURE_SCORES = {
+    **dict.fromkeys((UNKNOWN, CYCLIST), 0.0),  # a cyclist is two objects that moved together
+    **dict.fromkeys(("person", "car", VEHICLE, "bicycle", "cycle"), 0.5),
+    **dict.fromkeys(("truck", "motorcycle", "cat", "dog", ANIMAL), 0.7),
+}
+"""By the class or group that is asked for. The others are so rare that no score is enough."""
+
+
+def is_doubtful(plan: QuestionPlan, event: Event) -> bool:
+    """Whether only its picture can prove that a match has the class of the question."""
+    if event.source is not EventSource.ANALYSIS or not event.shows_object or plan.plates:
+        return False
+    names = [each for each in plan.class_names if event.label in stored_labels([each])]
+    return event.score < min((_SURE_SCORES.get(each, math.inf) for each in names), default=0)
+
+
+def lookalike_labels(plan: QuestionPlan) -> tuple[str, ...]:
+    """The labels under which the object of a plan for one class may be stored."""
+    if plan.class_names == (CYCLIST,):
+        return "bicycle", "motorcycle", "person", UNKNOWN
+    kind = kind_of_label(plan.class_names[0]) if len(plan.class_names) == 1 else UNKNOWN
+    if kind == UNKNOWN or kind not in KINDS:
+        return ()
+    return *CAMERA_GROUPS.get(kind, KINDS[kind]), UNKNOWN
