@@ -1,13 +1,15 @@
 """The facts of a story: its events, where its main object came from, and what it crossed."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import UNKNOWN
-from kilocam.database import Row, Transaction
+from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
+from kilocam.events.search.ranking import fetch_events
+from kilocam.events.transactions import event_transaction, use_custom_plans
 from kilocam.events.types import Event
 from kilocam.fleet.documents import list_documents
 from kilocam.fleet.rules import RuleTitle
@@ -60,6 +62,23 @@ class StoryFacts:
 def is_weak(event: Event) -> bool:
     """Whether its class is one that detectors often give to parts of other things, and unsure."""
     return event.shows_object and event.label not in _TRUSTED_LABELS and event.score < _SURE_SCORE
+
+
+@dataclass(frozen=True, slots=True)
+class PathStore:
+    """Reads paths for callers without a transaction."""
+
+    database: TenantDatabase
+
+    async def load(
+        self, tenant: str, starts: Mapping[str, int], sees: Callable[[str], bool]
+    ) -> dict[str, ObjectPath]:
+        """`starts` has `start_us` of events by id; `sees` tells the cameras that count."""
+        between = {id_: (start_us, start_us) for id_, start_us in starts.items()}
+        async with event_transaction(self.database, tenant) as transaction:
+            events = await fetch_events(transaction, tenant, between)
+            await use_custom_plans(transaction)
+            return await load_paths(transaction, tenant, [e for e in events if sees(e.camera)])
 
 
 async def load_paths(
