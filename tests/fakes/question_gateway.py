@@ -69,6 +69,7 @@ from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATION
 from kilocam.playback import MediaUrlKeys, Playback
 from kilocam.record import Archive
 from kilocam.reports.digest.daily_digest import DigestService
+from kilocam.reports.story.facts import PathStore
 from kilocam.roles.api.vision_worker import LocalVisionModel
 from kilocam.visual_search.picture_checks.service import PictureCheckService
 
@@ -223,7 +224,7 @@ async def question_gateway(
             sources = AnswerSources(
                 fleet=fleet, statuses=_NoRecorders(), cameras=cameras, events=events,
                 similarity=similarity, backfills=backfills, hits=hits, playback=playback,
-                paths=PathLookup(database, Regions()),
+                paths=PathLookup(PathStore(database), Regions()),
                 digests=digests, searches=SavedSearchStore(database, events),
                 pictures=PictureChecks(judge, cameras, playback),
             )  # fmt: skip

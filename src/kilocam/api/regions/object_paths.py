@@ -12,11 +12,8 @@ from kilocam.api.catalogue import Caller
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError
-from kilocam.database import TenantDatabase
 from kilocam.events import Event
-from kilocam.events.search.ranking import fetch_events
-from kilocam.events.transactions import custom_plan_transaction
-from kilocam.reports.story.facts import ObjectPath, load_paths
+from kilocam.reports.story.facts import ObjectPath, PathStore
 
 _Paths = dict[str, ObjectPath]
 
@@ -30,8 +27,8 @@ class _Wanted:
 class PathLookup:
     """A story is true without its path, so an older or silent region only makes it shorter."""
 
-    def __init__(self, database: TenantDatabase, regions: Regions) -> None:
-        self._database = database
+    def __init__(self, store: PathStore, regions: Regions) -> None:
+        self._store = store
         self._regions = regions
         self._call = regions.share("object_paths", _Wanted, _Paths, self._load_here)
 
@@ -53,11 +50,7 @@ class PathLookup:
         return {}
 
     async def _load_here(self, caller: Caller, wanted: _Wanted) -> _Paths:
-        between = {id_: (start_us, start_us) for id_, start_us in wanted.starts.items()}
-        async with custom_plan_transaction(self._database, caller.tenant) as transaction:
-            events = await fetch_events(transaction, caller.tenant, between)
-            visible = [each for each in events if caller.principal.sees(each.camera)]
-            return await load_paths(transaction, caller.tenant, visible)
+        return await self._store.load(caller.tenant, wanted.starts, caller.principal.sees)
 
 
 def _wanted(events: Sequence[Event]) -> _Wanted:

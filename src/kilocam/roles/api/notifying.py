@@ -44,7 +44,7 @@ from kilocam.notifications.absences import CHECK_S
 from kilocam.notifications.apprise_services import ServiceSender
 from kilocam.notifications.problems.notifier import ProblemNotifier
 from kilocam.notifications.stored_rules import StoredRules
-from kilocam.reports.story.facts import NO_PATH, ObjectPath
+from kilocam.reports.story.facts import NO_PATH, ObjectPath, PathStore
 from kilocam.roles.api.camera_health import CameraHealthMonitor
 from kilocam.roles.api.operation_groups import (
     OperationGroup,
@@ -114,7 +114,7 @@ def _notification_service(
         caller = Caller(tenant=user.tenant, principal=user)
         return await stores.cameras.shows_picture(caller, camera, box)
 
-    paths = PathLookup(stores.database, stores.regions)
+    paths = PathLookup(PathStore(stores.database), stores.regions)
 
     async def path(user: Principal, event: Event) -> ObjectPath:
         found = await paths.find(Caller(tenant=user.tenant, principal=user), [event])

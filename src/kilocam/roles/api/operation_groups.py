@@ -75,6 +75,7 @@ from kilocam.outputs import OutputStatusReader
 from kilocam.reports.charts.service import ChartService
 from kilocam.reports.digest.daily_digest import DigestService
 from kilocam.reports.review.service import ReviewService
+from kilocam.reports.story.facts import PathStore
 from kilocam.reports.timeline.event_timeline import EventTimeline
 from kilocam.retention.rule_store import load_default_keep_us
 from kilocam.retention.storage_reports import StorageReport
@@ -175,7 +176,7 @@ async def event_operations(
     sources = AnswerSources(
         fleet=fleet, statuses=health, cameras=cameras, events=events,
         similarity=similarity, backfills=backfills, hits=hits,
-        paths=PathLookup(stores.database, stores.regions),
+        paths=PathLookup(PathStore(stores.database), stores.regions),
         playback=stores.playback, digests=digests, searches=stores.searches, pictures=pictures,
         has_sound_model=lambda: has_sound_model(models_directory()),
     )  # fmt: skip
