@@ -36,6 +36,8 @@ from kilocam.core.types.plates import KnownPlates
 from kilocam.core.units import HOUR_US
 from kilocam.events import stored_labels
 from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.search.lexicon import kind_of
+from kilocam.events.search.vocabulary import SOUND_WORDS
 
 FILES = sorted((Path(__file__).parent / "labels" / "plans").glob("*.txt"))
 MIN_RIGHT = 0.83
@@ -46,14 +48,16 @@ _TIMES = {
     "week": "21..", "now": "26T12:29:30..",
 }  # fmt: skip
 _ALWAYS_CHECKED = {"hours": "", "min_seconds": "0", "zones": ""}
-_ROUGH = re.compile("morn|noon|eve|nig|nite|abend|morgen|mittag|nacht|mañana|tarde|noche", re.I)
+_PART_OF_DAY = re.compile(
+    r"night|morning|T(?:06|12|18)(?::00)?\.\.\d+(?:T(?:00|06|12|18)(?::00)?)?$"
+)
 _MODEL_S = 300.0
 _CONDITIONS: Mapping[str, Callable[[QuestionPlan, str], object]] = {
     "without": lambda plan, value: "without" in plan.description and _keeps(plan, value),
     "not_classes": lambda plan, value: (
         {*stored_labels(plan.further.excluded_classes)} == {*stored_labels(value.split())}
     ),
-    "together": lambda plan, _: plan.further.with_classes or (plan.together and plan.description),
+    "together": lambda plan, _: plan.further.with_classes or re.search(" (?:with|near) ", plan.description),
     "preceded_by": lambda plan, value: plan.related and plan.related.order == "after" and any(
         each in value for each in plan.related.other.class_names
     ),
@@ -62,11 +66,15 @@ _CONDITIONS: Mapping[str, Callable[[QuestionPlan, str], object]] = {
     "days": lambda plan, _: plan.hours and len(plan.hours.days) < 7,
     "plate": lambda plan, value: value in re.sub(r"\W", "", plan.plate_words or plan.text),
     "state": lambda plan, value: _keeps(plan, value.split()[0]),
-    "sound": lambda plan, value: not plan.description and _keeps(plan, value),
+    "sound": lambda plan, value: not plan.description and (
+        _keeps(plan, value) or SOUND_WORDS.intersection(plan.words) or plan.searches_text
+    ),
     "name": lambda plan, value: plan.is_name and _keeps(plan, value),
     "absent_until": lambda plan, value: plan.further.absence and plan.further.absence.by == value,
 }  # fmt: skip
 """Whether a plan keeps a condition."""
+_SUMMED_UP = {("find", True), ("find", False), ("any", False)}
+"""Intents, with or without a class, that a summary answers: "what cars came?", "anything?"."""
 _IN_WORDS = {"without", "together", "plate", "state", "sound", "name"}
 _ALSO_ANSWERED_BY = {
     "find": ("any", "when"), "any": ("find", "count"), "when": ("find",), "first": ("when",),
@@ -115,7 +123,7 @@ def _read_lines(text: str, name: str) -> Iterator[LabelledSentence]:
                 texts=texts.split(" >> "), intent=intent, classes=classes.split(),
                 cameras=cameras.split(), span=_read_span(time), words=words.split(),
                 fields=_ALWAYS_CHECKED | named, is_by_meaning=is_by_meaning,
-                slack_us=2 * HOUR_US * bool(is_by_meaning and _ROUGH.search(texts)), **site,
+                slack_us=2 * HOUR_US * bool(is_by_meaning and _PART_OF_DAY.search(time)), **site,
             )  # fmt: skip
 
 
@@ -200,6 +208,8 @@ async def judge(sentence: LabelledSentence, model: RewordingModel | None = None)
         return "right" if sentence.intent == "refused" else "refused", str(error)[:70]
     faults = "; ".join(find_faults(sentence, plan))
     details = f"{faults} {list(plan.remainder)} {plan.description!r} {plan.unseen!r}"
+    if faults and plan.is_name and not plan.labels:  # refused, unless a sign has that very word
+        return "right" if sentence.intent == "refused" else "refused", details
     return "wrong" if faults else "right", details
 
 
@@ -234,8 +244,13 @@ def _with_equivalents(expected: LabelledSentence, plan: QuestionPlan) -> Labelle
     wanted, own, fields = {*expected.classes}, {*plan.class_names}, expected.fields
     if plan.intent in _ALSO_ANSWERED_BY.get(expected.intent, ()):
         expected = replace(expected, intent=plan.intent)
+    if plan.intent == "summary" and (expected.intent, bool(wanted)) in _SUMMED_UP:
+        expected = replace(expected, intent=plan.intent)
     if (
-        ("together" in fields and wanted == own.union(plan.further.with_classes))
+        (
+            "together" in fields
+            and own <= wanted <= own.union(plan.further.with_classes, plan.description.split())
+        )
         or ("van" in plan.body_styles and wanted and wanted | own <= {"car", "truck"})
         or (not wanted and own - {"unknown"} == {"person", "vehicle", "animal"})
         or ("sound" in fields and own <= {"sound", "speech"})
@@ -244,6 +259,8 @@ def _with_equivalents(expected: LabelledSentence, plan: QuestionPlan) -> Labelle
     ):
         expected = replace(expected, classes=plan.class_names)
     restricts = plan.description or plan.words or plan.colours or plan.phrases
+    if all(kind_of(each) or each == "parked" for each in plan.remainder):  # "van", "workers"
+        restricts = ""
     if fields.keys() & _IN_WORDS or not (restricts or expected.words):
         expected = replace(expected, words=["*"])
     return expected

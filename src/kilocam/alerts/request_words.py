@@ -9,21 +9,22 @@ from kilocam.events.search.vocabulary import COLOURS
 _MESSAGE = (
     r"(?:(?:an?|the|some) )?(?:(?:new|push|text|instant) )?"
     r"(?:alerts?|alarm|notifications?|messages?|e-?mails?|mail|texts?|sms|push|warnings?"
-    r"|heads[ -]up|shout|ping|rule)"
+    r"|heads[ -]up|shout|ping|rule|buzz|nudge|note|ring|holler)"
 )
 _WHEN = (
-    r"(?:whenever|when|if|once|as soon as|the (?:moment|minute)"
+    r"(?:whenever|when|if|once|as soon as|the (?:moment|minute|second(?= (?!car|pers|one))|instant)"
     r"|(?:the )?(?:every|each|any|next) ?time|in case)"
 )
 _POLITE = (
     r"(?:(?:hi|hello|hey|kilocam|please|always|just|(?:can|could|would|will) (?:you|i|we)"
-    r"|(?:i|we)(?: want| need|'d like| would like)(?: you)?(?: to)?),? )*"
+    r"|(?:i|we)(?: want| wish| need|'d like| would like)(?: you)?(?: to)?),? )*"
 )
 _NOTIFY = (
-    r"(?:(?:notify|alert|ping|warn|text|message|e-?mail|mail|call|ring|inform|wake|buzz|page|remind)"
-    rf" (?:me|us)(?: up)?|(?:send|give|get|receive|create|make|add|set(?: up)?|raise|trigger|sound)"
+    r"(?:(?:notify|alert|ping|warn|text|message|e-?mail|mail|call|ring|inform|wake|buzz|beep|dm|advise|nudge|write to|page|remind)"
+    rf" (?:me|us)(?: up)?|(?:send|shoot|drop|push|give|have|get|receive|create|make|add|set(?: up)?|raise|trigger|sound)"
     rf"(?: me| us)? {_MESSAGE}|(?:be|get) (?:notified|alerted|told|warned|informed)"
-    r"|keep (?:me|us) (?:posted|informed))"
+    r"|keep (?:me|us) (?:posted|informed)|drop (?:me|us) a line|send word"
+    r"|(?:buzz|ping|ring|alert|notify) my phone|(?:holler|yell|shout)(?: at me)?(?= if| when))"
     r"(?: (?:by|via|with|on|to) (?:an? |my )?(?:e-?mail|text|sms|push|phone))?"
 )
 _WATCH = (

@@ -23,6 +23,7 @@ from kilocam.ask.plan import (
 from kilocam.ask.plate_questions import resolve_plates
 from kilocam.ask.public_plan import Plan, from_public
 from kilocam.ask.question_parser import MAX_LENGTH
+from kilocam.ask.reading.known_words import has_doubtful_subject
 from kilocam.ask.reading.rewording import RewordingModel, UnusableRewording, check_support
 from kilocam.ask.reading.sentence_parser import SentenceParser
 from kilocam.ask.reading.small_talk import Message, complete_request, split_message
@@ -119,7 +120,9 @@ class QuestionReader:
             is_final = isinstance(error, ImpossibleQuestion | UnclearQuestion)
             if is_final or (plan := await self._ask_model()) is None:
                 raise
-        if plan.is_foreign and self._model and self._model.translates:
+        if has_doubtful_subject(plan) or (
+            plan.is_foreign and self._model and self._model.translates
+        ):
             plan = await self._ask_model() or plan
         return self._since_last_visit(plan)
 
@@ -127,7 +130,7 @@ class QuestionReader:
         """Return why `read` has failed, and the choices or the nearest question that works."""
         text, sentence = str(error).removesuffix(translate(EXAMPLES)).strip(), self._sentence
         if isinstance(error, UnclearQuestion):
-            if isinstance(error, UnknownCameraQuestion) and error.typed:
+            if isinstance(error, UnknownCameraQuestion) and error.typed and not self.is_request:
                 name = quote(sentence.typed_for(error.typed))
                 text = (
                     f"{translate('I cannot tell which camera shows {place}.', place=name)} {text}"
@@ -141,7 +144,8 @@ class QuestionReader:
                 advice = translate(
                     "You can ask, for example: {question}.", question=quote(question)
                 )
-                return f"{text} {advice}", [Suggestion(label=question, question=question)]
+                text = join_parts(text, "" if self.is_request else advice)
+                return text, [Suggestion(label=question, question=question)]
         return join_parts(text, "" if self.is_request else translate(EXAMPLES)), ()
 
     @property

@@ -14,7 +14,7 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.analysis.workers.worker import NICENESS, prepare_process, serve_tasks
 from kilocam.core.machine.resources import die_first_without_memory
-from kilocam.core.types.model_states import LANGUAGE_MODEL, VISION_MODEL
+from kilocam.core.types.model_states import VISION_MODEL
 
 AWAITED_NICENESS = 2
 """After recording (0), but before the analyst (5) and its detectors (10), which can catch up."""
@@ -88,7 +88,7 @@ def _load_language(models: Path) -> Callable[[Any], object]:
     from kilocam.enrichments.language.engine import LanguageEngine
 
     die_first_without_memory()
-    return LanguageEngine(load_model(LANGUAGE_MODEL, models)).complete
+    return LanguageEngine.load(models).complete
 
 
 def _load_tag(models: Path, plugin: str) -> Callable[[Any], object]:

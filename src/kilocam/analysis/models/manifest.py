@@ -174,8 +174,10 @@ def load_manifest(reference: str, directory: Path) -> ModelManifest:
     return manifest
 
 
-def load_model(reference: str, directory: Path) -> Model:
+def load_model(reference: str, directory: Path, *, checked_ns: int = 0) -> Model:
     """Load a model from `directory`; only its main network is kept in memory.
+
+    Further files that have not changed since the time `checked_ns` are not hashed again.
 
     Raises:
         ModelError: a file is missing or does not match the manifest; one line.
@@ -186,7 +188,8 @@ def load_model(reference: str, directory: Path) -> Model:
     _check_hash(reference, file, hashlib.sha256(network).hexdigest(), manifest.sha256)
     for other, sha256 in manifest.others.items():
         file = directory / other
-        _check_hash(reference, file, _read(reference, file, file_digest), sha256)
+        if not checked_ns or _read(reference, file, Path.stat).st_mtime_ns >= checked_ns:
+            _check_hash(reference, file, _read(reference, file, file_digest), sha256)
     return Model(manifest=manifest, directory=directory, network=network)
 
 

@@ -19,7 +19,7 @@ from kilocam.ask.grammar.merging import merge_parts, merge_subject
 from kilocam.ask.grammar.places import unknown_camera_error
 from kilocam.ask.grammar.problems import find_problems
 from kilocam.ask.grammar.quantities import read_quantities
-from kilocam.ask.grammar.refusals import NO_LIST, ONE_AT_A_TIME, refusal
+from kilocam.ask.grammar.refusals import NO_LIST, NO_SEQUENCE, ONE_AT_A_TIME, refusal
 from kilocam.ask.grammar.remainder import QUOTED, apply_remainder
 from kilocam.ask.plan import FOOTAGE_INTENTS, NO_CONDITION, Intent, QuestionPlan, UnusableAlert
 from kilocam.core.languages import translatable, translate
@@ -28,20 +28,31 @@ from kilocam.events.search.lexicon import DELIVERED_THINGS, WILD_ANIMALS, labels
 from kilocam.events.search.place_words import is_place
 from kilocam.events.search.plate_mentions import names_plates
 
-_TELL = r"(?:tell|notify|alert|warn|ping|text|let) (?:me|us)\b"
+_TELL = r"(?:tell|notify|alert|warn|ping|text|message|let) (?:me|us)\b"
 _REQUESTS = compile_replacements(
+    (r"^(?:going forward|from now on),? |^(?=(?:tell|let|report).*\bfrom now on\b)", "from now on "),
+    (r"^(?:new (?:alert|notification)|notifications?) (?=for|on)", "alert me "),
+    (r"\bi (?:want|need|wanna)(?: to)? (?:hear about it|telling|know about it)\b", "tell me"),
     (r"^(?:from now on|in (?:the )?future),? (?:tell me|let me know|(?:alert|notify|warn) me)\b",
      "alert me"),
     (r"^(?:notify|alert|warn) (?:the )?(?:security|staff|guards?|team|everyone)\b", "alert me"),
+    (r"^(?:(?:from now on|in (?:the )?future),? report|flag(?: up)?(?! it| if| when)"
+     r"|(?:new |add |create )?(?:alert|rule|notification):|(?:alert|warn) (?:me|us) to"
+     r"|listen (?:out )?for) (?:every )?", "alert me about "),
+    (r"^(?!if|when|once|should|as soon|next|watch|alert|look|keep)(.+?)(?:[,?]| ->| =)(?: then)? (?:alert|notify|ping|warn) (?:me|us)\W*$",
+     r"alert me when \1"),
+    (r"^should (?!i|we)|^in the event (?:of|that) ", "if "), (r"^(?:from now on|in (?:the )?future),? (?=i\b)", ""),
+    (rf"^((?:alert|watch|look out|keep an eye out) (?:for|me) .+?)(?:,| and) {_TELL}(?: know)?\W*$", r"\1"),
     (r"^let (?:me|us) know (?=(?:about|of) any)", "alert me "),
+    (rf"^((?:watch|monitor) .+ for .+?),? and {_TELL}(?: know)?\W*$", r"\1"),
     (r"^(?:watch|monitor|keep an eye on) ((?:the|my|our) .{1,60}?) for (?!more|over|\d)(.+)",
      r"watch for \2 at \1"),
     (rf"^(?:watch|monitor|keep an eye on) (.{{1,60}}?),? and ({_TELL}.+)", r"\2 at \1"),
-    (rf"^((?:at|after|between|on|from|during|tonight|overnight)\b.{{0,40}}?),? ({_TELL}.+)",
+    (rf"^((?:at|after|between|on|from|during|tonight|overnight|week\w+)\b.{{0,40}}?),? ({_TELL}.+)",
      r"\2 \1"),
     (r"^(?:make|turn|save) (?:that|this|it) (?:into |as )?an alert\b", "alert me about that"),
     (rf"^({_TELL}(?: know)?) only\b", r"\1"),
-    (r"^(?:i|we)(?: want| need|'d like| would like) (?=(?:an? )?(?:alert|notification))", "send "),
+    (r"^(?:i|we)(?: want| need|'d like| would like) (?=(?:an? )?(?:alert|notification|ping))", "send "),
 )  # fmt: skip
 _REFERS_BACK = re.compile(
     r"^(?:that|this|it|he|she|they|those|these|them|one)\b|\banother(?: one)?\b|^\W*$"
@@ -89,6 +100,8 @@ def _read_clause(condition: str, context: QuestionContext) -> Clause:
 def _read_condition(condition: str, context: QuestionContext) -> QuestionPlan:
     if '" or "' in condition:  # an event needs all phrases
         raise UnusableAlert(translate(ONE_AT_A_TIME))
+    if re.search(r"\b(?:and then|followed by) (?:an?|the|some\w+)\b", QUOTED.sub("", condition)):
+        raise UnusableAlert(translate(NO_SEQUENCE))
     rest, problems = find_problems(QUOTED.sub(" ", condition))
     if problems and not _SPOKEN.search(condition):
         plan = read_things(_read_clause(rest, context))

@@ -9,15 +9,17 @@ Unit = Literal["", "hour", "day", "camera"]
 _UNITS: dict[str, Unit] = {"h": "hour", "d": "day", "c": "camera"}
 _UNIT = r"(hour|hr|day|cam(?:era)?)"
 _EACH = re.compile(
-    rf",? ?(?:\b(?:broken down|split|grouped|hour|day|camera) )?(?:\b(?:per|by) |/){_UNIT}\b"
+    rf",? ?(?:\b(?:broken down|split(?: it| that| them)?(?: up)?|grouped|hour|day|camera) )?(?:\b(?:per|by) |/){_UNIT}\b"
     r"(?! (?:\d|or night))"
 )
 _COUNTS_EACH = re.compile(
     rf"\b(?:(?:for|on|at|in|by) )?(?:each|every) {_UNIT}\b|\b(hourly|daily)\b"
 )
-_COUNTS = re.compile(r"\b(?:how many|counts?|numbers?|totals?|tally|break ?down)\b")
+_COUNTS = re.compile(
+    r"\b(?:how many|counts?|numbers?|totals?|tally|break (?:(?:it|that) )?down|breakdown|hourly)\b"
+)
 _WHICH = re.compile(
-    r"^(?:(?:on|at|in|during) )?(?:which|what|(?:(?:was|were|is|are) there )?(?:any|an?)"
+    r"^(?:(?:on|at|in|during) )?(?:which|what|(?:(?:was|were|is|are) there )?(?:any|an?)|were there"
     rf"|(?:show|list)(?: me)?(?: the)?|) ?(?:of (?:the|my|our) )?{_UNIT}s?\b(?P<rest>.*)"
 )
 _NONE = compile_replacements(
@@ -45,4 +47,11 @@ def cut_breakdown(text: str) -> tuple[str, Unit, bool]:
     if not found:
         return text, "", False
     rest = _COUNTS.sub(" ", f"{text[: found.start()]} {text[found.end() :]}")
-    return f"how many events {rest}", _UNITS[next(filter(None, found.groups()))[0]], False
+    subject = (
+        "events" if re.search(r"\b(?!and|now|can|you)[a-z]{3}", rest) else ""
+    )  # or the last one
+    return (
+        f"how many {subject} {rest if subject else ''}",
+        _UNITS[next(filter(None, found.groups()))[0]],
+        False,
+    )

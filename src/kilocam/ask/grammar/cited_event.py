@@ -21,7 +21,7 @@ from kilocam.ask.plan import (
 from kilocam.events.search import lexicon
 from kilocam.events.search.lexicon import kind_of
 from kilocam.events.search.query_parser import similar_labels
-from kilocam.events.search.vocabulary import COLOURS
+from kilocam.events.search.vocabulary import COLOURS, SOUND_WORDS
 
 _POINTER = re.compile(
     rf"\b(?:that|this|the same) (?:(?:{'|'.join(COLOURS)}) )?([a-z]+)"
@@ -128,6 +128,9 @@ def read_event_question(clause: Clause, context: QuestionContext) -> QuestionPla
 
 def _names_other_object(clause: Clause, context: QuestionContext) -> bool:
     """Whether "that car" is not the cited event: it has its own camera, time or class."""
+    if context.previous is None and re.search(r"\bth(?:at|is) \w", clause.text):
+        is_named = any(kind_of(w) or w in SOUND_WORDS for w in split_words(clause.text))
+        return is_named and bool(clause.plan.cameras or clause.plan.from_us)
     found = _POINTER.search(clause.text)
     labels = lexicon.labels_of(found[1]) if found and found[1] else ()
     if not labels or context.previous is None:

@@ -20,7 +20,7 @@ from kilocam.events.search.vocabulary import COMMON_WORDS
 from kilocam.fleet.rules import CameraZone
 
 _NAME_AFTER_CAMERA = re.compile(r"\bcam(?:era)?\s+'?([a-z0-9][\w-]*)")
-_NAME_BEFORE_CAMERA = re.compile(r"\bthe ([a-z][\w-]*) cam(?:era)?\b")
+_NAME_BEFORE_CAMERA = re.compile(r"(?:\bthe |^)([a-z][\w-]*) cam(?:era)?\b")
 _ANY_CAMERA = re.compile(
     r"(?:\b(?:which|what|any|every|each|no|a|your|my|our|\w+iest|quietest|active|security)|~) "
     r"cam(?:era)?\b"
@@ -28,7 +28,8 @@ _ANY_CAMERA = re.compile(
 """The word after this is what the camera did, not its name."""
 _ELSEWHERE = re.compile(
     r",? (?:(?:any|every)where,? (?:but|other than)|(?:(?:on|at) )?(?:all|any|every) cam\w* but"
-    r"|except(?: for)?|excluding|other than|apart from|(?:but|(?<=, )) ?not(?: counting)?)"
+    r"|except(?: for)?|excluding|other than|apart from|besides|(?:but|though|(?<=, )) ?not(?: counting)?"
+    r"|not counting|(?:but )?(?:leav\w+ out|(?<=camera )bar|(?:that|which|who) (?:was|were) not|skip|ignor(?:e|ing)|exclude|minus))"
     r"(?: at| in| on| from)?(?: the)? ~(?: (?:and|or)(?: the)? ~)*"
 )
 _INTO_ZONE = re.compile(
@@ -88,4 +89,8 @@ def read_clause(text: str, context: QuestionContext, intent: Intent = Intent.FIN
     for name in (*_NAME_AFTER_CAMERA.findall(named), *_NAME_BEFORE_CAMERA.findall(named)):
         if is_content(name) and name not in COMMON_WORDS and not kind_of(name):
             raise unknown_camera_error(name, context.cameras)
-    return Clause(original=text, text=" ".join(rest.split()), plan=plan)
+    return Clause(
+        original=text,
+        text=" ".join(re.sub(r"^(?:\W*(?:on|at|in|the|~)\b)*[\s~]*,", "", rest).split()),
+        plan=plan,
+    )

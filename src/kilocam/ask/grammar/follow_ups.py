@@ -32,7 +32,7 @@ _MARKER = re.compile(
     r"^(?:(?:(?:what|how) about|what of|and|then|also|but|only|just|now|no|i meant?"
     r"|make (?:it|that)"
     r"|(?:do )?(?:the )?same(?: thing| question| again| search)?|(?:narrow|limit|filter|restrict)(?: it| that)?"
-    r"(?: down)?(?: to| by)?|try|plus)\b(?! one\b| now\b),? )+"
+    r"(?: down)?(?: to| by)?|try|plus|do(?= (?:\w+day|th(?:e|is|at)|last|\w+s)\b))\b(?! one\b| now\b),? )+"
     r"|,? (?:only|instead|too|as well)(?=\W{0,3}$)|(?:(?<=^show )|(?<=^show me ))(?:only|just) "
 )
 _ADDS = re.compile(r"\b(?:also|too|as well|plus)\b")
@@ -41,7 +41,8 @@ _ALL_CAMERAS = re.compile(
 )
 _OTHER_CAMERAS = re.compile(r"\b(?:anywhere else|elsewhere|other cameras?)\b")
 _EARLIER = re.compile(
-    r"\bthe (?:(day|night|week) before(?: that)?(?! \w)|previous (day|night|week))"
+    r"\bthe (?:(day|night|week) before(?: that)?(?! \w)|previous (day|night|week)"
+    r"|(day|night|week) after(?: that)?(?! \w)|(?:next|following) (day|night|week))"
 )
 _NEEDS_SUBJECT = (
     Intent.COUNT, Intent.HOW_LONG, Intent.COLOUR, Intent.WHEN, Intent.WHICH_CAMERA, Intent.PEAK,
@@ -50,6 +51,7 @@ _ANY_SUBJECT = re.compile(
     r"\b(?:events?|objects?|detections?|\w*things?|activit\w+|c[ao]me|visit\w*|pass\w*)\b"
 )
 SHOW = re.compile(
+    r"^(?:clips|videos|pictures|footage)\?$|"
     r"^(?:show|list|any)(?: me| us)?(?: (?:them|all|more|others?|the|clips|videos|pictures))*\W*$"
 )
 _NAMES_DAY = re.compile(r"day\b|\b(?:this|last|past|since|ago|tonight|overnight|on|week\w*|now)\b")
@@ -88,6 +90,8 @@ def is_fragment(clause: Clause, context: QuestionContext, *, has_marker: bool) -
         return False
     if SUBSET.search(text) or (_OTHER_CAMERAS.search(text) and len(words) == 1):
         return True
+    if plan.asks_who and len(split_words(clause.original)) == 1:
+        return has_previous
     if plan.phrases or plan.intent is Intent.SUMMARY or plan.asks_who:
         return False
     if intent is None and words:
@@ -104,7 +108,7 @@ def is_fragment(clause: Clause, context: QuestionContext, *, has_marker: bool) -
 
 
 def read_earlier(text: str, plan: QuestionPlan, context: QuestionContext) -> QuestionPlan | None:
-    """Return the plan for "the day before"; None for other texts."""
+    """Return the plan for "the day before" or "the day after"; None for other texts."""
     found = _EARLIER.search(text)
     if not found or any(map(is_content, split_words(_EARLIER.sub("", text)))):
         return None
@@ -117,8 +121,15 @@ def read_earlier(text: str, plan: QuestionPlan, context: QuestionContext) -> Que
     is_whole = (start.hour, start.minute) == (0, 0) and context.now_us - plan.to_us < HOUR_US
     if is_whole:  # all of yesterday, not only up to this hour
         end = start + (step if end - start > timedelta(days=1) else timedelta(days=1))
+    step = -step if found[3] or found[4] else step
     from_us, to_us = (int((each - step).timestamp()) * 1_000_000 for each in (start, end))
-    return replace(plan, from_us=from_us, to_us=max(to_us, from_us + 1), now=False, away=False)
+    return replace(
+        plan,
+        from_us=from_us,
+        to_us=max(min(to_us, context.now_us), from_us + 1),
+        now=False,
+        away=False,
+    )
 
 
 def read_fragment(clause: Clause, context: QuestionContext, sentence: str) -> QuestionPlan:
@@ -138,6 +149,8 @@ def read_fragment(clause: Clause, context: QuestionContext, sentence: str) -> Qu
     if SHOW.match(text) or (intent is Intent.SUMMARY and text.startswith("which")):
         intent = plan.intent if plan.intent is Intent.LOOK_NOW else Intent.FIND
     intent = intent or named_intent(text)
+    if intent is not None and plan.intent is Intent.ALERT and plan.further.absence:
+        raise refusal(NOT_UNDERSTOOD)  # "how many?" may mean the pauses, or the things
     if intent is None and own.labels and plan.intent in FOOTAGE_INTENTS:
         intent = Intent.FIND
     if intent is Intent.SUMMARY and own.searches_text:

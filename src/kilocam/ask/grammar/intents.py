@@ -18,7 +18,6 @@ from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.grammar.subjects import is_content, read_subject
 from kilocam.ask.grammar.times import refuse_unread_time
 from kilocam.ask.plan import TEXT_CLASSES, Intent, QuestionPlan
-from kilocam.core.units import HOUR_US
 from kilocam.events.search import lexicon
 from kilocam.events.search.named_cameras import CAMERA_MARK
 from kilocam.events.search.place_words import is_place
@@ -27,17 +26,18 @@ from kilocam.events.search.vocabulary import (
     COLOURS,
     OUTAGE_WORDS,
     RECORDING_WORDS,
+    SOUND_WORDS,
     STATUS_WORDS,
 )
 
 _INTENTS = (
-    (Intent.DESCRIBE, r"^what (?:is|are|was|were|did|does)\b(?! (?:i|we|you)\b).* (?:do|doing|up to)\b"),
+    (Intent.DESCRIBE, r"^what (?:is|are|was|were)\b.* (?:doing|up to)\b|^what did do\b"),
     (Intent.COUNT, r"\bhow (?:many(?! cam(?:era)?s?\b)|often)\b|\bcount\b|\bnumber of\b"),
     (Intent.HOW_LONG, r"\bhow long\b|\bhow much time\b|\bduration\b"),
-    (Intent.WHICH_CAMERA, r"\b(?:which|what|how many) cam(?:era)?s?\b|^where\b"),
+    (Intent.WHICH_CAMERA, r"\b(?:which|what|how many)(?: of (?:the|my|our))? cam(?:era)?s?\b|^where\b"),
     (Intent.COLOUR, r"\b(?:what|which) (?:(?:is|was) the )?colou?rs?\b"
      rf"|^what (?:was|were|is|did) .*\bwearing\b(?! (?:an?|the|{'|'.join(COLOURS)})\b)"),
-    (Intent.FIRST, r"\bfirst\b(?! (?:floor|aid|door|gate))|\bearliest\b"
+    (Intent.FIRST, r"\bfirst\b(?! (?:floor|aid|door|gate)\b)|\bearliest\b"
      r"|^when did .*\b(?:start|begin)"),
     (Intent.LAST, r"\bmost recent(?:ly)?\b|\blatest\b|\bnewest\b|\blast\b"),
     (Intent.WHEN, r"^(?:at )?(?:when|what times?)\b"),
@@ -84,8 +84,6 @@ _VIEW_WORDS = frozenset({"like", "check", "take", "live"})
 _AT_CAMERA = re.compile(
     r" (?:at|in|on|by|near|outside|of) (?:the |my |our )?~(?: camera)?| still\b"
 )
-_MAX_SHOWN_US = 7 * HOUR_US
-"""A camera and a time alone ask for its events, or beyond a part of a day for their summary."""
 _MAX_LONE_WORDS = 3
 """Up to so many unknown words alone are a search."""
 
@@ -157,6 +155,9 @@ def read_things(clause: Clause) -> QuestionPlan:
     text = clause.text
     if clause.plan.intent is Intent.FIND:
         text = re.sub(r"\b(?:group|crowd)s? of\b", "group", text)
+    text = (
+        re.sub(r"\bboth (?=(?:the )?~)", "", text) if clause.plan.intent is not Intent.ANY else text
+    )
     refuse_unsupported(text)
     plan = read_subject(text, clause.plan)
     if not plan.searches_text:
@@ -178,6 +179,8 @@ def finish_question(clause: Clause, plan: QuestionPlan, context: QuestionContext
     if not has_subject and plan.remainder and is_place(plan.remainder[-1]) and not plan.description:
         raise unknown_camera_error(plan.remainder[-1], context.cameras)
     intent = plan.intent
+    if intent is Intent.SUMMARY and SOUND_WORDS.intersection(plan.words):
+        intent = Intent.FIND if text.startswith("wh") else Intent.ANY
     if intent is Intent.SUMMARY and not has_subject and plan.words:
         raise refusal(NOT_UNDERSTOOD)  # such as "what is the meaning of life"
     if intent is Intent.SUMMARY and plan.searches_text:
@@ -212,11 +215,10 @@ def _intent_of_keywords(text: str, plan: QuestionPlan, *, has_subject: bool) -> 
     is_short = 0 < len(plan.words) <= _MAX_LONE_WORDS or plan.colours or _RECENT.search(text)
     if _QUESTION_WORD.match(text) and not (plan.labels and text.startswith(("i ", "tell"))):
         raise refusal(NOT_UNDERSTOOD)
-    if has_subject or is_short or re.search(r"\b(?:events|everything|clips)\b", text):
+    if has_subject or is_short or re.search(r"\b(?:events|everything|clips|all cam\w*)\b", text):
         return Intent.ANY if text.endswith("?") else Intent.FIND  # "a dog at the gate?"
     if plan.cameras and not plan.remainder:
-        is_short = plan.from_us and plan.to_us and plan.to_us - plan.from_us <= _MAX_SHOWN_US
-        return Intent.FIND if is_short else Intent.SUMMARY
+        return Intent.SUMMARY if plan.from_us is None or text.endswith("?") else Intent.FIND
     raise refusal(NOT_UNDERSTOOD)
 
 
@@ -225,11 +227,22 @@ def _read_state(
 ) -> QuestionPlan | None:
     """Read "is the door open?": events have no state of things, so a new picture must tell."""
     text = clause.text
-    if plan.labels or plan.phrases or plan.is_name or not (plan.description or plan.unseen):
+    is_board = plan.labels == ("text",) and re.match(
+        r"is (?:the|my|our) (?:\w+ )?sign\b(?!.*say)", text
+    )
+    has_thing = not (plan.labels or plan.is_name) and (plan.description or plan.unseen)
+    if plan.phrases or not (has_thing or is_board):
         return None
     has_happened = any(word in lexicon.HANDLING_VERBS for word in plan.remainder)
     is_now = plan.from_us is None or plan.now
     is_archive = re.search(r"\b(?:footage|videos?|clips?|recordings?)\b", text)
+    is_yes_no = text.endswith("?") or named_intent(text) is Intent.ANY
+    if (
+        (plan.now or " still " in text)
+        and is_yes_no
+        and not re.match(r"(?:is|are|was|were|wh\w+|how) ", text)
+    ):
+        text = f"is there {plan.description}"  # "trailer still in the yard?"
     if not (is_now and text.startswith(("is ", "are "))) or is_archive:
         if _STATE.match(text) and (not has_happened or "open" in plan.remainder):
             raise refusal(NO_STATES)
@@ -238,7 +251,7 @@ def _read_state(
     name = " ".join(re.findall(r"[^\W_]+", names[0].lower())) if len(names) == 1 else "place"
     words = split_words(_AT_CAMERA.sub("", text).replace(CAMERA_MARK, name))
     plain = ["the" if word in ("my", "our") else word for word in words]
-    return apply_remainder(replace(_without_now(plan), intent=Intent.LOOK_NOW), plain)
+    return apply_remainder(replace(_without_now(plan), intent=Intent.LOOK_NOW, labels=()), plain)
 
 
 def _without_now(plan: QuestionPlan) -> QuestionPlan:
@@ -266,4 +279,4 @@ def _footage_intent(text: str, plan: QuestionPlan, states: frozenset[str]) -> In
         r"\b(?:how many|list|show|what|which)(?: me| the| all| my)* cam(?:era)?s\b", text
     )
     seeing = re.search(r"\b(?:saw|seen?|most|activity|detected)\b", text)
-    return Intent.CAMERAS if listed and not seeing and not plan.cameras else None
+    return Intent.CAMERAS if listed and is_timeless and not seeing and not plan.cameras else None

@@ -5,8 +5,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.ask.grammar.clauses import Clause
+from kilocam.ask.grammar.intents import named_intent
 from kilocam.ask.grammar.refusals import ONE_AT_A_TIME
-from kilocam.ask.plan import UnusableAlert, group_labels
+from kilocam.ask.plan import Intent, UnusableAlert, group_labels
 from kilocam.core.languages import translatable, translate
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.events.search import lexicon
@@ -18,9 +19,9 @@ _NO_LEAST = translatable('Name a least number up to 100: "at least 3 people".')
 _NOUN = re.compile(r"(?:(?:an?|the|any|my|our) )?([a-z][\w-]*)")
 _BUT = re.compile(
     r",? ?\b(?:(?:that |which )?(?:is|are|was|were) not|except(?: for)?|other than|besides|minus"
-    r"|(?:apart|aside) from|unless it is|(?<=, )no|but no|(?:(?:but|and) )?(?:(?:(?:do )?not|without)"
-    r" (?:count|includ)\w*|exclud(?:e|ing)|ignor(?:e|ing)|skip(?:ping)?|(?:leav|filter)\w* out|hide"
-    r"|(?:i )?do not (?:care about|show(?: me)?|need)|not(?: for)?)|without(?= the)|but) "
+    r"|(?:apart|aside) from|unless it is|(?<=, )no|neither|(?:(?:but|and) )?(?:(?:(?:do )?not|without)"
+    r" (?:count|includ)\w*|exclud(?:e|ing)|ignor(?:e|ing)|skip(?:ping)?|(?:leav|filter)\w* out|hide|^drop"
+    r"|(?:i )?do not (?:care about|show(?: me)?|need|want)|not(?: for)?)|without(?= the)|but) "
 )
 _AND = re.compile(r",? (?:and|or|nor) |, ")
 _WITH = re.compile(
@@ -28,11 +29,11 @@ _WITH = re.compile(
     r"| and (?=an? )| and (?=.*\b(?:together|at once|same|simultaneously|both)\b)"
 )
 _AT_ONCE = re.compile(
-    r"\b(?:both|together|(?:all )?at once|(?:at )?(?:the )?same (?:time|moment)|at (?:a|one) time"
-    r"|gather(?:s|ed|ing)?|simultaneously|in (?:the same|one) (?:shot|frame|picture|clip))\b"
+    r"\b(?:both|together|(?:all )?at once|(?:at |in )?(?:the )?same (?:time|moment)|at (?:a|one) time"
+    r"|gather(?:s|ed|ing)?|simultaneously|side by side|in (?:the same|one) (?:shot|frame|picture|clip))\b"
 )
 _COUNT = re.compile(
-    r"(?:\b(?:an? )?(?:group|crowd)s? of )?\b(?:(?:(more than|over)|at least|a minimum of) )?"
+    r"(?:\b(?:an? )?(?:group|crowd)s? of )?\b(?:(?:(more than|over)|at least|(?:a )?minimum(?: of)?) )?"
     rf"(?<![\w:.-])(\d{{1,3}}|{'|'.join(NUMBERS)}|several|multiple"
     r"|(?:a )?(?:couple|pair|group) of)"
     r"(?:\+| or more)? (?=(?:(\w+) )?([\w-]+))"
@@ -66,15 +67,21 @@ def read_asked_quantities(clause: Clause) -> Clause:
     if re.search(r"\b(?:sa(?:id|ys?)|mention\w*)\b", clause.text):
         return clause
     is_least = re.search(
-        r"\b(?:(?:group|crowd)s? of (?:at|more|\d|t[wh]|f[io]|six)|or more)", clause.text
+        r"\b(?:(?:group|crowd)s? of (?:at|more|\d|t[wh]|f[io]|six)|or more)|\d\+ |^(?!did|ha[sv]).*(?:more than|at least) ",
+        clause.text,
     )
     if is_least or _AT_ONCE.search(re.sub(r"\bboth (?:the )?~", "", clause.text)):
         text = re.sub(r" at the same time as ", " together with ", clause.text)
         return read_quantities(replace(clause, text=text))
     text, excluded = _cut_classes(clause.text, _BUT)
-    if excluded and not _has_subject(text):
-        text = re.sub(r"\b(?:anything|everything|activity)\b|(?=\??$)", " events", text, count=1)
     plan = clause.plan.with_further(excluded_classes=excluded)
+    if excluded and not text.strip(" ?."):
+        text = "those"  # of the last answer
+    elif excluded and not _has_subject(text):
+        text = re.sub(
+            r"\b(?:(any)thing|everything|activity)\b|(?=\??$)", r" \1 events", text, count=1
+        )
+        plan = replace(plan, intent=named_intent(text.strip()) or Intent.FIND)
     return replace(clause, text=text.strip(), plan=plan)
 
 
@@ -99,7 +106,7 @@ def _cut_classes(
 ) -> tuple[str, tuple[str, ...]]:
     """Cut out the nouns after `link`. Those that say more than their class stay for pictures."""
     for found in link.finditer(text):
-        if not found.start():  # "was not a car there?"
+        if not found.start() and re.match("is|are|was|were", text):
             continue
         labels, at, end = list[str](), found.end(), 0
         while (noun := _NOUN.match(text, at)) and (

@@ -25,34 +25,35 @@ NO_NUMBER = translatable(
 NO_RELATION = translatable("I can't connect two things in one question, or leave one out.")
 NO_DATE = translatable("An alert can have times of day and weekdays, but no date.")
 NO_LIST = translatable("Name one plate, or a list of plates that exists.")
+NO_SEQUENCE = translatable("An alert can neither count nor wait for one thing after another.")
 ONE_AT_A_TIME = translatable("These are two alerts. Make one for each.")
-_WHO = translatable("I can't tell who somebody is.")
+WHO = translatable("I can't tell who somebody is.")
 _FUTURE = translatable("I can't tell what will happen.")
 _COMMAND = (
-    r"^(?:delete|remove|erase|wipe|stop(?! sign)|start|restart|disable|enable|turn|switch|add"
+    r"^(?:delete|remove|erase|wipe|stop(?! sign)|start(?! alert| notif| tell)|restart|disable|enable|turn|switch|add"
     r"|create|change|set|(?:open|close|record|sound) (?:the|my|all)|unlock|lock|send|e-?mail|call"
     r"|reboot|export|forget|arm|disarm|mute|download|save|share|zoom|pan|cancel|rename|ignore"
-    r"|do not|never|(?:post|shut|text|forward|upload|print|move|point|rotate|tilt|pause|reset"
+    r"|do not(?! let me)|never|say\b|(?:post|shut|text|forward|upload|print|move|point|rotate|tilt|pause|reset"
     r"|clear|blur|ring|phone|raise|lower|let(?!.* know)|put|make|tell|buzz|silence|activate|spray|scare)"
-    r" (?:the|that|this|my|all|him|her|them|off|\w+'s|last night)|get rid|order|buy|book)\b"
+    r" (?:the|that|this|my|all|him|her|them|off|\w+'s|last night)|get rid|get .* (?:towed|removed|fixed|arrested)|play (?:some|a song|music)|put plate|order|buy|book)\b"
 )
 _IMPOSSIBLE = (
     (_COMMAND, translatable("I can only answer questions, not change, send or switch anything.")),
     (r"\b(?:address|phone number|password|salary|criminal|religion|nationality|ethnicity|married"
      r"|registered|insur(?:ed|ance)|immigra\w+|pregnant|instagram|revenue|invoice|weigh\w*|costs?"
-     r"|temperature)\b(?!.*\b(?:said|mentioned))|^where do(?:es)? .* (?:live|work)\b"
+     r"|temperature|for a living)\b(?!.*\b(?:said|mentioned))|^where do(?:es)? .* (?:live|work)\b"
      r"|^how much (?:did|does|do|was|is|money)\b|^what (?:is|was) in(?:side)? th\w+ (?:box|pa[cr])",
      translatable("Cameras do not show that. I can tell what was seen, read and heard.")),
     (r"\bwhose\b|\bfaces?\b(?! (?:mask|cover))(?<!covered face)|recogni[sz]|\bidentify\b"
-     r"|\bname of\b|(?:'s|\bhis|\bher|\btheir) names?\b|\bwho owns\b", _WHO),
+     r"|\bname of\b|(?:'s|\bhis|\bher|\btheir) names?\b|\bwho owns\b", WHO),
     (r"\b(?:my|our) (?:\w+ )?(?:son|daughter|kids?|child(?:ren)?|baby|wife|husband|partner|mother"
      r"|father|mum|mom|dad|parents?|brother|sister|uncle|aunt|cousin|grand\w+|family|\w*friends?"
      r"|boss|colleagues?|neighbou?rs?|guests?|cleaner|nanny|tenants?|ex|roommate|landlord)\b(?!'s)"
      r"|\bthe (?:neighbou?rs?|owner|boss|manager|landlord|babysitter|nanny)\b(?!'s)"
      r"|\bdid (?:i|we) (?:come|arrive|get (?:home|back|in)|go|leave\W*(?:$|the house|home|for))",
-     _WHO),
+     WHO),
     (r"\b(?:angry|happy|sad|upset|afraid|scared|nervous|drunk|tired|bored|friendly|suspicious\w*"
-     r"|dangerous|honest|feel\w*|think\w*|want\w*|intend\w*|plan(?:s|ned|ning))\b",
+     r"|dangerous|honest|feel\w*|think\w*|(?<!not )(?<!\bi )(?<!\bwe )want\w*|trust\w*|intend\w*|plan(?:s|ned|ning))\b",
      translatable("I can't tell what somebody feels, thinks or plans.")),
     (r"\bpermi(?:t\w*|ssion)\b|\ballowed\b|\b(?:un)?authori[sz]|\b(?:il)?legal|\btrespass"
      r"|\bsupposed to\b", translatable("I can't tell who is allowed to be where.")),
@@ -162,6 +163,8 @@ def check_plan(plan: QuestionPlan, now_us: int) -> None:
         raise refusal(translatable("There is no event to which this refers."), ImpossibleQuestion)
     if plan.intent is Intent.COMPARE and (not plan.versus or _side(plan) == _side(plan.versus)):
         raise refusal(NO_COMPARISON)
+    if plan.intent is Intent.ALERT and (plan.related or plan.per):
+        raise refusal(NO_SEQUENCE)
     has_condition = plan.labels or plan.remainder or plan.cameras or plan.zones or plan.plate_words
     if plan.intent is not Intent.ALERT and not _ASKABLE.issuperset(plan.further.filled_fields()):
         raise refusal(translatable("Only an alert can wait for that. Please ask in full."))

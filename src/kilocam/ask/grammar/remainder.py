@@ -44,7 +44,9 @@ TOPIC_MARK = "about"
 HEARD_MARK = "heard"
 """The other words name a sound."""
 _DIRECTION = re.compile(r"\b(?:left to right|right to left)\b")
-_RULE = re.compile(rf"\b(?:zones?|lines?|rules?|cross(?:e[sd]|ing)?)\b|{_DIRECTION.pattern}")
+_RULE = re.compile(
+    rf"\b(?:zones?|(?<!on the )lines?|rules?|cross(?:e[sd]|ing)?)\b|{_DIRECTION.pattern}"
+)
 _NEGATION = re.compile(r"(?<!\S)(?:(?:with |has )?no|not (?:wearing|carrying))(?= )")
 _LEAVING = re.compile(r"exit\w*|left|leav\w*")
 _NOT_SEARCHED = (LINKS | COLOURS | MOTION_WORDS | CLOTHING_WORDS | lexicon.SHADES).union(

@@ -20,10 +20,11 @@ _WITHIN = re.compile(
 _UNIT_S = {"s": 1, "m": 60, "h": 3600}
 _SOON = r"(?:(?:right|just|shortly|soon|straight|directly|immediately|not long) )?"
 _LINK = re.compile(
-    rf",? {_SOON}(?:(?P<after>after|preceded by)|(?P<before>before)"
+    rf",? {_SOON}(?:(?P<after>after|preceded by|following(?= an? \w+ arriv))|(?P<before>before)"
     r"|(?P<then>(?:and )?(?:then|after that|afterwards)|followed by|-?>)) "
     r"(?=(?:(?:an?|the|any|that|my|our) )?(?P<words>[a-z-]+(?: [a-z-]+)?))"
 )
+_LATER = re.compile(rf" {_SOON}(?:after(?:wards| that)?|later)\b(?! (?:\d|mid|noon|dark))")
 _SIDES = translatable(
     "For one thing after another, name two classes and one time. The other one may have a camera "
     "and a colour."
@@ -48,9 +49,9 @@ def read_sequence(
     link = next((each for each in _LINK.finditer(text) if _begins_with_class(each["words"])), None)
     if link is None or '"' in text:
         return None
-    first = re.sub(r"\bfirst ", "", text[: link.start()]) if link["then"] else text[: link.start()]
+    first = re.sub(r"\bfirst\b", "", text[: link.start()]) if link["then"] else text[: link.start()]
     plan = read(first, replace(context, previous=None))
-    other = read_things(read_clause(text[link.end() :], context))
+    other = read_things(read_clause(_LATER.sub("", text[link.end() :]), context))
     timed = [each for each in (plan, other) if each.from_us is not None or each.away] or [plan]
     if link["then"]:  # the later one is what was waited for
         plan, other = replace(other, intent=plan.intent, per=plan.per, unit=plan.unit), plan

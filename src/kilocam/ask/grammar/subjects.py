@@ -62,6 +62,10 @@ _MENTIONED = re.compile(r"\b(?:sa(?:id|ys?)|mention\w*|talk\w*|speak\w*|spoken?|
 _SPEAKER = re.compile(
     r"\b(?:did|does|do|has) (?:the|an?) ([a-z]+)\b.* (?:sa[iy]|mention|shout|sp[eo]|talk)"
 )
+_SAID_WORDS = re.compile(
+    rf"((?:one|body) sa(?:id|ys?)) (?!(?:{'|'.join(sorted(LINKS))}|about|\w+thing)\b)(?=\w+ \w)"
+)
+"""In "did somebody say red van stolen", no van is looked for."""
 _RIDING = re.compile(
     r"\b(?:(?:rid(?:e|es|ing)|rode)(?: on)?|on) (?:(?:an?|the|his|her|their) )?"
     r"(?:bike|bicycle|cycle)s?\b|\b(?:cycling|cycled|biking)\b"
@@ -161,7 +165,7 @@ def _subject_first(words: list[str]) -> list[str]:
     if noun and is_place(rest[0]) and PREPOSITIONS.intersection(links):
         return [*_subject_first(rest[1:]), *links, rest[0]]
     if noun and rest[0] in lexicon.UNSEEN_VERBS and ARTICLES.issuperset(rest[1:noun]) and (
-        kind_of(rest[noun]) == "person"
+        kind_of(rest[noun]) == "person" or rest[0] == "entered"
     ):  # fmt: skip
         return [rest[noun], rest[0], *rest[noun + 1 :]]  # the order of words in other languages
     return words if "without" in links else rest
@@ -252,6 +256,7 @@ def _read_text(
     text: str, content: list[str], plan: QuestionPlan
 ) -> tuple[tuple[str, ...], list[str]]:
     """Read a question about speech, signs or sounds."""
+    text = _SAID_WORDS.sub(r"\1 about ", text)
     query = parse_query(text, cameras=(), now_us=0)
     labels = query.labels
     if set(labels) >= TEXT_CLASSES and _LETTERING.search(text):  # a sign "says" something

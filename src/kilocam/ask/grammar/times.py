@@ -11,7 +11,7 @@ from kilocam.ask.grammar.refusals import NO_DATE, refusal
 from kilocam.ask.plan import PRESENT_US, Intent, QuestionPlan
 from kilocam.core.languages import translatable
 from kilocam.core.types.active_hours import ActiveHours
-from kilocam.core.units import DAY_US
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.clock_times import (
     CLOCK_PATTERN,
@@ -39,13 +39,15 @@ _HOUR_WORDS = "|".join(word for word, number in NUMBERS.items() if number <= 12)
 _NUMBER_ENDS = rf"(?=\W*$| (?:at|on|in|near|today|yesterday|{_WEEKDAY})\b)"
 _PLAIN_TIMES = compile_replacements(
     (r"\b(\w+day|night|morning|afternoon|evening|week|weekend)'s\b", r"\1"),
+    (r"(?<!for )\b(\d+ (?:min|hour|sec)\w*) or (?:more|longer)\b", r"for \1"),
+    (r"(?<!for )\b(\d+)\+ ?(?=min|hour|hr|sec)", r"for \1 "), (r"^(week|month) (?=summary)", r"this \1 "),
     (r"\b(yesterday|today|(?<=last )night)s\b", r"\1"),
     (rf"\b(?:on )?any ({_PART})\b", r"in the \1"), (r"\b(?:on )?any day\b|\bat any point\b", ""),
     (r"\b(?:on )?any week(day|end)\b", r"on week\1s"),
     (r",? (?:but )?(?:only|just) (?=between|after|before|from|(?:on |at )?(?:week|night))", " "),
-    (r"\b(weekends|weekdays|nights|[ap]m) only\b", r"\1"), (r"\ball (week|month)\b", r"this \1"),
+    (r"\b(weekends|\w+days|nights|[ap]m) only\b", r"\1"), (r"\ball (week|month)\b", r"this \1"),
     (r"\b(\d{1,2})\.(\d\d)(?= ?[ap]\.?m\b)", r"\1:\2"),
-    (r"\b(?:at )?(?:around|about|approximately|roughly) (?=\d|noon|mid)", "around "),
+    (r"\b(?:at )?(?:around|about|approximately|roughly|like) (?=\d|noon|mid)", "around "),
     (r"\b(?:at |around )?(\d{1,2}(?: ?[ap]m)?)[ -]?ish\b", r"around \1"),
     (r"\b(?:just|shortly|right|some ?time) (?=after|before|between|around|this|last|yest)", ""),
     (r"\bat (?=\d{1,2} ?(?:[ap]\.?m\b|o'?clock)|noon|midday|midnight)", "around "),
@@ -70,10 +72,13 @@ _PLAIN_TIMES = compile_replacements(
     (r"\b(?:this past|the previous) (?=week\b|month|hour|\d)", "the past "),
     (r"\b(of|for|summari[sz]e|summary|was) (?:the|my) day\b(?! before)", r"\1 today"),
     (r"\b(of|for|summari[sz]e|summary|was) (?:the|my) (week|month)\b(?! before)", r"\1 this \2"),
+    (r"\b(?:from )?(\w+ \w+ ago) (?:until|till|to) now\b", r"since \1"),
+    (r"\bthe (?:whole|entire) (week|month)\b", r"this \1"),
     (r"\b(?:until|till|up to|by) now\b", "so far"),
     (r"\bjust now\b|\b(?:just )?a (?:moment|minute) ago\b", "in the last 5 minutes"),
     (r"\ba (?:few|couple of) minutes ago\b", "in the last 15 minutes"),
     (r"\bcouple (?=(?:minute|hour|day|week)s)", "couple of "),
+    (r"\ba quarter of an hour\b", "15 minutes"), (r"(min\w*|hours?) straight\b", r"\1"),
     (r"\bhalf an hour\b", "30 minutes"), (r"\bhalf a minute\b", "30 seconds"),
     (r"\b((?:stay|wait|remain|stand|park|linger|loiter)(?:s|ed|ing)?) "
      r"(?=\w+ (?:second|minute|min|hour)s?\b(?! ago))", r"\1 for "),
@@ -87,7 +92,7 @@ _AFTERNOON = re.compile(
 )
 """Without "morning" or "night", people mean the afternoon by "at 3"."""
 _STAY = re.compile(
-    r"\b(?:(?:for )?(?:(?:more|longer) than|over|at least)|for) "
+    r"\b(?:(?:for )?(?:(?:more|longer) than|over|above|at least|in excess of|upwards of|exceed(?:s|ing))|for) "
     rf"(\d{{1,5}}|an?|a few|several|a couple of|{'|'.join(NUMBERS)})\+? ?"
     r"(s|m|h)(?:ec(?:ond)?|in(?:ute)?|r|our)?s?\b(?! ago)(?: or (?:more|longer))?"
 )
@@ -110,7 +115,7 @@ _DAYS = re.compile(
 _RECURRING_DAYS = re.compile(rf"\b(?:weekend|weekday|workday|{_WEEKDAY})s\b")
 _TIME = rf"({CLOCK_PATTERN}|\d{{1,2}}\b)"
 _BETWEEN = re.compile(
-    rf"\b(?:(outside)(?: of)?|between|from|after|(?=\d[\d:]* ?[ap]m)) ?{_TIME} ?"
+    rf"\b(?:(outside)(?: of)?|between|from|after|(?=\d[\d:-]* ?[ap]m|\d\d?:\d\d|midnight|noon)) ?{_TIME} ?"
     rf"(?:(?:and|or|but) before|and|to|until|till|-) ?{_TIME}"
 )
 _LIMIT = re.compile(rf"\b(after|past|from|before|until|till|around) {_TIME}")
@@ -146,8 +151,9 @@ def read_times(
             raise refusal(NO_DATE)
         text, is_home = _AT_HOME.subn(" ", text)
         return text, replace(plan, hours=hours, away=bool(is_away or is_home))
-    if not re.search(_PART, text):
-        text = _AFTERNOON.sub(r"\1 pm", text)
+    if not re.search(_PART, text) and (later := _AFTERNOON.sub(r"\1 pm", text)) != text:
+        has_come = (_read_period(later, plan, now_us, zone)[1].from_us or 0) <= now_us
+        text = later if has_come else text
     text, plan = _read_period(text, plan, now_us, zone)
     text, is_now = _NOW.subn(" ", text)
     if plan.from_us is not None:
@@ -189,6 +195,9 @@ def _read_period(
         text, from_us, to_us = _parse_span(text, now_us, zone)
         from_us, to_us = from_us or now_us - _RECURRING_US, to_us or now_us
         return text, replace(plan, from_us=from_us, to_us=to_us, hours=hours)
+    if _BETWEEN.search(text) and re.search(r"\bsince (?!\d\d?\b ?(?:[:ap]|$))", text):
+        text, hours = _read_hours(text, has_days=False)
+        plan = replace(plan, hours=hours)
     try:
         text, from_us, to_us = _parse_span(text, now_us, zone)
     except InvalidEventRequest:
@@ -196,6 +205,8 @@ def _read_period(
             if found := _TWO_TIMES.search(text):
                 rest, end_from_us, to_us = _parse_span(text[found.end() :], now_us, zone)
                 unread, from_us, _ = _parse_span(f"since {found[1]}", now_us, zone)
+                if end_from_us and to_us and to_us - end_from_us <= HOUR_US:  # a time of day
+                    to_us = (end_from_us + to_us) // 2
                 has_day = not re.fullmatch(_TIME, found[1].strip())
                 if has_day and from_us and from_us < (end_from_us or 0) and not unread.strip():
                     return text[: found.start()] + rest, replace(plan, from_us=from_us, to_us=to_us)

@@ -15,12 +15,11 @@ from kilocam.ask.grammar.intents import named_intent
 from kilocam.ask.grammar.remainder import QUOTED
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.question_parser import EVENT_ID, parse_question
-from kilocam.ask.reading.known_words import TIME_WORDS
+from kilocam.ask.reading.known_words import TIME_WORDS, has_doubtful_subject
 from kilocam.ask.reading.mentions import Mentions, find_mentions
 from kilocam.events.errors import EventsError, InvalidEventRequest
 from kilocam.events.search import lexicon
 from kilocam.events.search.place_words import is_place
-from kilocam.events.search.time_parser import NUMBERS
 from kilocam.events.search.vocabulary import COLOURS, SOUND_WORDS, word_set
 from kilocam.llm import TextPrompt
 from kilocam.llm.rewording import KNOWN_QUESTION, REWORDING
@@ -39,7 +38,9 @@ _CONDITIONS = tuple(map(word_set, (
     "twice alone average always", "second third fourth longest shortest", "each every per",
 )))  # fmt: skip
 """Each set has words for one condition. It may change its word, but neither come nor go."""
-_TIME_LIMITS = TIME_WORDS | word_set("since before after until last dawn dusk sunrise sunset")
+_AWAITS = re.compile(
+    r"\b(?:me|us) (?:if|when\w*|once|in case)\b|^(?:if|once|whenever)\b|\b(?:alert|notif|future|be told)"
+)
 _DESCRIBED = re.compile(r"\b(?:with|without|wearing|carrying|holding|in|into) (?:an?|the) (\w+)")
 
 
@@ -144,6 +145,15 @@ def check_support(
     if (
         (asked in _EXACT_INTENTS and asked != named_intent(" ".join(new.words)))
         or (is_past if is_alert else is_alert_request(request.lower()))
+        or (_AWAITS.search(request.lower()) and not (is_alert or plan.from_us))
+        or not (
+            plan.labels
+            or plan.cameras
+            or plan.from_us
+            or is_alert
+            or plan.intent is Intent.LOOK_NOW
+        )
+        or has_doubtful_subject(plan)
         or QUOTED.findall(request.lower()) != QUOTED.findall(sentence.lower())
         or not (new.labels or new.cameras or new.timing or _details(new))
     ):
@@ -158,6 +168,8 @@ def _added_parts(plan: QuestionPlan, new: Mentions, typed: Sequence[Mentions]) -
         yield "a class"
     if new.timing != () and not any(_has_same_time(new, each) for each in typed):
         yield "a time"
+    if new.numbers.difference(*(each.numbers for each in typed)):
+        yield "a number"
     described = {e for e in plan.remainder if e in new.words and not lexicon.kind_of(e)}
     if _stems((described - lexicon.LINKS) | _details(new)) - _stems(words):
         yield "a detail"
@@ -175,6 +187,13 @@ def _lost_parts(
     has_lost_remark = new.timing == () and not is_alert and any(e.timing != () for e in others)
     if has_lost_remark or (own.timing != () and not _has_same_time(new, own)):
         yield "the time"
+    if own.numbers - new.numbers or (own.time_words - new.time_words) & {*own.words}:
+        yield "a number or a time"
+    if not (own.cameras or own.labels or own.timing) and any(  # "…, is that true?"
+        each.cameras - new.cameras or COLOURS.intersection(each.words) - {*new.words}
+        for each in others
+    ):
+        yield "a part"
     described = {e for e in _DESCRIBED.findall(" ".join(own.words)) if not lexicon.kind_of(e)}
     if _stems(_details(own) | described - TIME_WORDS) - _stems(set(new.words)):
         yield "a detail"
@@ -183,11 +202,10 @@ def _lost_parts(
 
 
 def _has_same_time(new: Mentions, typed: Mentions) -> bool:
-    """Of two times, as in a comparison, only the words can be compared."""
-    if new.timing is not None or typed.timing is not None:
-        return new.timing == typed.timing
-    one, other = ([w.removesuffix("'s") for w in each.words] for each in (new, typed))
-    return _TIME_LIMITS.intersection(one) == _TIME_LIMITS.intersection(other)
+    """Of a time that the grammar cannot read, or of two, only the words can be compared."""
+    has_words = (new.time_words, new.numbers) == (typed.time_words, typed.numbers)
+    is_equal = new.timing is not None and new.timing == typed.timing
+    return is_equal or (has_words and bool(new.time_words or new.numbers))
 
 
 def _objects(found: Mentions) -> frozenset[str]:
@@ -199,7 +217,7 @@ def _details(found: Mentions) -> set[str]:
     return {
         word for word in found.words
         if word in COLOURS | SOUND_WORDS | lexicon.BRANDS or lexicon.is_thing(word)
-        or is_place(word) or word.isdigit() or NUMBERS.get(word, 0) > 1
+        or is_place(word)
         or lexicon.singular(word) in lexicon.BODY_STYLES
         or (word in lexicon.VISIBLE_VERBS and word.endswith("ing"))
     }  # fmt: skip
@@ -207,5 +225,5 @@ def _details(found: Mentions) -> set[str]:
 
 def _stems(words: set[str]) -> set[str]:
     verbs = lexicon.VISIBLE_VERBS | lexicon.UNSEEN_VERBS
-    plain = (str(NUMBERS.get(each) or verbs.get(each) or lexicon.singular(each)) for each in words)
+    plain = (verbs.get(each) or lexicon.singular(each) for each in words)
     return {re.sub(r"(?:ing|ed|e?s|e)$", "", each) for each in plain}

@@ -15,11 +15,11 @@ from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plate_questions import plan_for_plates, resolve_plates
 from kilocam.ask.question_language import TranslatedQuestion, translate_question
 from kilocam.ask.question_parser import MAX_LENGTH, parse_question
-from kilocam.ask.reading.known_words import find_unread_words
-from kilocam.ask.reading.names import find_person_name
+from kilocam.ask.reading.known_words import find_unread_words, has_doubtful_subject
+from kilocam.ask.reading.names import find_person_name, read_bare_word
 from kilocam.ask.reading.spelling import correct_typos
 from kilocam.ask.wording.event_text import quote_all
-from kilocam.core.languages import language_codes, translatable, translate, use_language
+from kilocam.core.languages import ENGLISH, language_codes, translatable, translate, use_language
 from kilocam.core.names import fold_name
 from kilocam.core.types.zone_name import ZoneName, spell_zone
 from kilocam.events.errors import InvalidEventRequest
@@ -104,13 +104,17 @@ class SentenceParser:
         plan = await plan_for_plates(text, self._data, parse) or parse(text)
         if not self._is_alert:
             await self._check_words(plan, sentence)
+        if plan.is_name and not plan.labels and plan.text.isalpha():
+            plan = apply_remainder(replace(plan, labels=("person",)), plan.remainder)
+        elif has_doubtful_subject(plan) and sentence.language == ENGLISH and not self._is_alert:
+            plan = await asyncio.to_thread(read_bare_word, plan, text)
         if set(sentence.unknown_words) & set(plan.description.split()):
             plan = replace(plan, is_foreign=True)
         return await resolve_plates(plan, self._data)
 
     async def _check_words(self, plan: QuestionPlan, sentence: TranslatedQuestion) -> None:
         place = "" if plan.intent is Intent.ALERT else find_unknown_place(plan)
-        unread = find_unread_words(plan, sentence.english)
+        unread = await asyncio.to_thread(find_unread_words, plan, sentence.english)
         if place or unread:
             await self._load_rules()
         of_rules = " ".join(fold_name(each.name + each.title) for each in self.context.rules)

@@ -25,8 +25,8 @@ from kilocam.events.search.vocabulary import COLOURS, SOUND_WORDS
 _MAX_CLAUSES = 8
 _BREAK = re.compile(r"(?<=[,;!?])\s+|(?<=[^\W\d]{2}[.:]|\.\.\.)\s+|\s-+\s|\s(?=¿)")
 _UNMARKED_BREAK = re.compile(
-    r"\s(?:(?:so|and|but) )?(?=(?:please |just )?(?:(?:can|could|would) you|how (?:many|long|often)"
-    r"|(?:did|has|was|is) (?:any|some)(?:one|body)|(?:was|were|is|are) there an?y?|when (?:did|was)"
+    r"(?<= to know)\s(?=if|whether|wh(?:en|o|ich|at))|\s(?:(?:so|and|but) )?(?=(?:please |just )?(?:(?:can|could|would) you|how (?:many|long|often)"
+    r"|(?:did|has|was|is) (?:any|some)(?:one|body|thing)|did (?:an?|the|any|you)|(?:was|were|is|are) there an?y?|when (?:did|was)"
     r"|what (?:time|happened)|(?:show|give|tell|alert|notify|warn|ping|text) me|let me know|pull up"
     r"|who (?:was|came)|which camera)\b)",
     re.IGNORECASE,
@@ -37,10 +37,12 @@ _ASKS = re.compile(
     r"|check|describe|(?:did|was|were|is|are|has|have|does|do|can|could)\b(?! not (?!a|the|some))"
     r"|any(?!way)\w*)\b"
 )
-_CONDITION = re.compile(r"(?:if|when\w*|once|as soon as|(?:the )?(?:next|every|any|each) ?time)\b")
+_CONDITION = re.compile(
+    r"(?:if|should|when\w*|once|as soon as|(?:the )?(?:next|every|any|each) ?time)\b"
+)
 _STATEMENT = re.compile(
     r"\b(?:i|we|my|our|me|us|you|it|they|he|she|is|are|was|were|has|have|had|did|got|says?|said"
-    r"|just|again|found|\w{3,}ed)\b"
+    r"|just|again|wants|found|\w{3,}ed)\b"
 )
 _RESTRICTS = re.compile(
     r"(?:only|not|no|but|and|or|except|with\w*|just|ignor\w+|skip|exclud\w+|leave|minus|then|per|by"
@@ -49,7 +51,15 @@ _RESTRICTS = re.compile(
 )
 _TAG_WORDS = frozenset({"true", "correct", "check", "confirm", "verify", "dig", "pull", "bring"})
 _PRONOUN = re.compile(r"\b(?:he|she|him|her|they|them|it|one)\b(?! (?:bus|quiet))", re.IGNORECASE)
+_FIRST_NAME = re.compile(
+    r"^(?!He|She|It|They|We|Th|Some|No|Every)([A-Z][a-z]+) (?:sa[iy]|is|was|has|sw)"
+)
 _DETERMINER = re.compile(r"\b(?:an?|the|my|our|their|some|this|that) ")
+_REPORTED = re.compile(
+    r".*\b(?:says?|said|swears?|claims?|thinks?|thought|reckons?|insists?|mentioned|told \w+|saw"
+    r"|seen|^i heard|reported|apparently|wants?|needs?)(?: that)?(?: there (?:was|were)| (?:i|s?he|they) heard)? "
+)
+_SUBJECT = re.compile(r"(?:an?|the|their|his|her|some\w*|every)\b")
 _TIMELESS = re.compile(r"\b(?:is|are|still|ever|last)\b")
 
 
@@ -68,7 +78,7 @@ def split_message(text: str, to_english: Callable[[str], str], context: Question
         return remove_politeness(to_english(clause).lower())
 
     clauses = _split(text, plain)
-    if not 1 < len(clauses) <= _MAX_CLAUSES:
+    if not 1 < len(clauses) <= _MAX_CLAUSES or (len(clauses) == 2 and _is_one_alert(plain(text))):
         return Message(text)
     english = [plain(each) for each in clauses]
     asking = [n for n, e in enumerate(english) if clauses[n][0] == "¿" or _is_request(e)]
@@ -83,7 +93,7 @@ def split_message(text: str, to_english: Callable[[str], str], context: Question
         if _goes_on(english[at], context):
             last = at
     remarks = [*clauses[:first], *clauses[last + 1 :]]
-    if not any(map(plain, remarks)):
+    if not any(plain(each).strip("?.! ") not in ("", "please") for each in remarks):
         return Message(text)
     return Message(" ".join(clauses[first : last + 1]).rstrip(",; "), remarks)
 
@@ -95,13 +105,15 @@ def complete_request(request: str, remarks: Sequence[str], context: QuestionCont
     own = find_mentions(request, context, is_alert=is_alert)
     others = [find_mentions(each, context) for each in remarks]
     if _is_tag(plain, context):
-        return None
+        return _ask_for_claim(plain, remarks, context)
     text = request.rstrip("?.! ")
     if _PRONOUN.search(text) and not own.labels and not any(map(lexicon.is_thing, own.words)):
         subjects = {subject for each in others for subject in _find_subjects(each.words)}
-        if len(subjects) != 1:
+        subjects = subjects or {name for each in remarks for name in _FIRST_NAME.findall(each)}
+        is_thing = any(lexicon.is_thing(each.split()[-1]) for each in subjects)
+        if len(subjects) != 1 or (is_thing and not re.search(r"\bit\b", plain)):
             return None
-        text = _PRONOUN.sub(lambda _: f"the {min(subjects)}", text, count=1)
+        text = _PRONOUN.sub(lambda _: min(subjects), text, count=1)
     cameras = sorted({camera for each in others for camera in each.cameras})
     if cameras and not (own.cameras or own.zones or re.search(r"where\b|\bcameras?\b", plain)):
         text += f" at {' or '.join(cameras)}"
@@ -111,6 +123,20 @@ def complete_request(request: str, remarks: Sequence[str], context: QuestionCont
             return None
         text += f" {words}"
     return text + "?" * request.endswith("?") if text != request.rstrip("?.! ") else request
+
+
+def _ask_for_claim(tag: str, remarks: Sequence[str], context: QuestionContext) -> str | None:
+    """Make the request of "he says that a van came, is that true?"."""
+    claims = [
+        plain for e in remarks if _names_something(plain := remove_politeness(e.lower()), context)
+    ]
+    if len(claims) != 1 or re.search(r"\b(?:no|not|never|nobody)\b", claims[0]):
+        return None
+    claim = _REPORTED.sub("", claims[0]).rstrip(",.! ")
+    if not _SUBJECT.match(claim):
+        return None
+    is_search = re.search(r"\b(?:find|show|pull|dig|get|bring|look)\b", tag)
+    return f"show me {claim}" if is_search else f"is it true that {claim}?"
 
 
 def _split(text: str, plain: Callable[[str], str]) -> list[str]:
@@ -127,6 +153,10 @@ def _split(text: str, plain: Callable[[str], str]) -> list[str]:
         else:
             parts.append(clause)
     return parts
+
+
+def _is_one_alert(text: str) -> bool:
+    return bool(_CONDITION.match(text)) and is_alert_request(text)
 
 
 def _is_request(clause: str) -> bool:
@@ -149,11 +179,20 @@ def _leads_in(clause: str, context: QuestionContext, *, may_be_statement: bool) 
     """Whether a clause before the request is a part of it: "yesterday,", "if a car comes,"."""
     if _CONDITION.match(clause) and not re.match(r"if (?:you|it|poss)(?! (?:see|hear))", clause):
         return True
+    if re.match(
+        r"(?:after|before|leaving|aside|without|minus|only|apart|other than|besides|except|exclud|not count|ignor)",
+        clause,
+    ):
+        return not re.search(r"\b(?:i|we)\b", clause)
     words = [each for each in find_mentions(clause, context).words if each.isalpha()]
     if _is_request(clause):  # translated, a statement may have the order of a question
         is_order = re.match(r"(?:did|was|were|is|are|has|have|do|does|can|could)\b", clause)
-        return not (is_order and (may_be_statement or not clause.endswith("?")))
+        return not clause.endswith("!") and not (
+            is_order and (may_be_statement or not clause.endswith("?"))
+        )
     is_fragment = all(map(is_known, words)) and not _STATEMENT.search(clause)
+    if may_be_statement and any(map(is_content, words)):
+        return False
     return is_fragment and _names_something(clause, context) and not clause.endswith(("!", "."))
 
 
@@ -162,7 +201,7 @@ def _goes_on(clause: str, context: QuestionContext) -> bool:
     if _is_request(clause) and _is_tag(clause, context):
         return False
     is_reason = re.match(
-        r"(?:i|we|my|our|because|cause|cos|the \w+ (?:is|was|has|wants))\b", clause
+        r"(?:i|we|my|our|(?:just )?asking|because|cause|cos|the \w+ (?:is|was|has|wants))\b", clause
     )
     if is_reason and not re.search(r"\b(?:only|just|meant?|care|interested|think it)\b", clause):
         return False
@@ -188,6 +227,13 @@ def _find_subjects(words: Sequence[str]) -> list[str]:
         nouns = [at for at, word in enumerate(part) if lexicon.labels_of(word)]
         nouns = [n for n in nouns if lexicon.kind_of(part[n]) not in lexicon.TEXT_AND_AUDIO_CLASSES]
         if nouns:
-            found.append(" ".join(part[0 if nouns[0] < 3 else nouns[0] : nouns[0] + 1]))
-        found += lexicon.GARMENTS.intersection(part)
+            noun = " ".join(part[0 if nouns[0] < 3 else nouns[0] : nouns[0] + 1])
+            found.append("somebody" if noun.endswith(("one", "body")) else f"the {noun}")
+        found += [
+            f"the {each}"
+            for each in part
+            if lexicon.is_thing(each)
+            and (found or part[0] == each)
+            and each not in lexicon.MASS_NOUNS
+        ]
     return found

@@ -7,9 +7,10 @@ and whatever was said or written.
 import re
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
-from functools import cache, lru_cache
+from functools import cache
 
 from kilocam.ask.reading.known_words import CORE_WORDS, KNOWN_WORDS, is_known
+from kilocam.ask.reading.word_lists import RARE, USUAL, is_word
 from kilocam.core.languages import ENGLISH
 from kilocam.core.languages.dictionary import load_dictionary
 from kilocam.core.languages.language_file import language_paths
@@ -20,8 +21,6 @@ from kilocam.events.search.query_parser import ABBREVIATIONS
 _WORD = re.compile(r'"[^"]*"?|(?<![\w\'-])[^\W\d_]+(?![\w\'-])')
 _MIN_LETTERS, _MAX_LETTERS = 3, 24
 _TWO_ERRORS_LETTERS = 7
-_RARE_COUNT = 500
-"""A word that the dictionary counts less often, such as "tody", may be a typo of a core word."""
 # The costs of errors, by how often people make them. Two cost more than any single one.
 _SWAPPED, _OMITTED, _ADDED, _REPLACED = 6, 7, 8, 9
 _CONFUSED = tuple((re.compile(pattern, re.IGNORECASE), right) for pattern, right in (
@@ -33,10 +32,12 @@ _CONFUSED = tuple((re.compile(pattern, re.IGNORECASE), right) for pattern, right
     (r"\b(can|could|did|do|if|when|have) (?:u|ya)\b", r"\1 you"),
     (r"\b(?:how|hw|ho|hoe|who) (?:many|may|man|meny|mny|any)\b(?<!how many)", "how many"),
     (r"^(?:witch|wich)\b", "which"), (r"^(?:shoe|sow|sho) (?=me\b)", "show "),
-    (r"\bsliver (?=car|van|truck|suv)", "silver "), (r"\bben (?=here|at|in|to|on)\b", "been "),
+    (r"\bsliver (?=car|van|truck|suv)", "silver "), (r"\b(?-i:ben) (?=here|at|in|to|on)\b(?<!as ben )", "been "),
     (r"\b(?:form|fro) (?=yesterday|today|last|this|the|\w+day)", "from "),
     (r"\b(more|less|fewer|longer|busier) then\b", r"\1 than"),
     (r"\b(at|in|on|to) (?:th|te|he|da)\b", r"\1 the"), (r"\bb4\b", "before"),
+    (r"\bhw\b", "how"), (r"(?<!you )\b(last|been|was|one|body) hear\b(?=\W*$| \w+day)", r"\1 here"), (r" ?@ ?", " at "), (r"(?<=[a-z]) \+ (?=[a-z])", " and "),
+    (r"\b(some|any)(one|body)s (?=in|at|on)", r"\1\2 is "), (r"\bwhat'?d\b", "what did"), (r"\bover night\b", "overnight"), (r"^ws\b", "was"), (r"^dd\b", "did"),
     (r"\b(cars?|trucks?|people|any\w+|some\w+) (?:cam|com|cum)\b", r"\1 came"),
 ))  # fmt: skip
 """Errors that give another English word, and so show only beside their neighbours."""
@@ -74,12 +75,6 @@ def correct_typos(text: str, language: str, names: Collection[str]) -> Correctio
     return Correction(_correct_names(_correct_confused(corrected, language), name_parts), fit)
 
 
-def is_word(word: str, language: str, *, is_frequent: bool = False) -> bool:
-    """Whether the dictionary of a language has a word; all words of one without a dictionary."""
-    lists = _load_words(language)[: 1 if is_frequent else 2]
-    return not lists or any(f"\n{word}\n" in each for each in lists)
-
-
 class _Speller:
     def __init__(self, language: str, name_words: set[str]) -> None:
         self._language, self._name_words = language, name_words
@@ -98,7 +93,7 @@ class _Speller:
         if not _MIN_LETTERS <= len(key) <= _MAX_LETTERS:
             return None
         right = self._nearest(key)
-        if right is None:
+        if right is None or (dictionary and _is_other_ending(key, fold_name(right))):
             return None
         is_frame = right in self._name_words or self._meaning(right).endswith(
             ("day", "night", "ing")
@@ -106,13 +101,13 @@ class _Speller:
         if (is_topic or (may_be_name and len(key) < _TWO_ERRORS_LETTERS)) and not is_frame:
             return None
         is_core = not dictionary and (right in CORE_WORDS or right in self._name_words)
-        return None if is_word(word, self._language, is_frequent=is_core) else right
+        return None if is_word(word, self._language, USUAL if is_core else RARE) else right
 
     def begins_topic(self, word: str) -> bool:
         """Whether the words after this one may be those of speech, a sign or a plate."""
         meaning = self._meaning(word)
         return class_of(meaning) in TEXT_AND_AUDIO_CLASSES and not meaning.startswith(
-            ("hear", "so")
+            ("hear", "so", "text", "noise")
         )
 
     def _meaning(self, word: str) -> str:
@@ -124,6 +119,7 @@ class _Speller:
             (cost - 2 * self._is_core(words[each]), words[each])
             for each in words
             if (cost := _typo_cost(key, each))
+            and (cost <= _likely_cost(key) or self._is_core(words[each]))
         )
         if found and found[0][0] <= _REPLACED:
             return found[0][1]
@@ -133,6 +129,21 @@ class _Speller:
 
     def _is_core(self, word: str) -> bool:
         return word in self._name_words or self._meaning(word) in CORE_WORDS
+
+
+def _likely_cost(typed: str) -> int:
+    """Beyond this, only a core word is meant: a short word is near many others."""
+    return (
+        _OMITTED
+        if len(typed) <= _MIN_LETTERS
+        else _REPLACED * (1 + (len(typed) > _TWO_ERRORS_LETTERS))
+    )
+
+
+def _is_other_ending(typed: str, right: str) -> bool:
+    """The dictionaries lack most forms of verbs: "encontré" is no typo of "encontrar"."""
+    is_slip = sorted(typed) == sorted(right) or typed == right[:-1] or typed[-1] == right[-1]
+    return not is_slip and right.startswith(typed[:-3])
 
 
 def _correct_confused(text: str, language: str) -> str:
@@ -183,17 +194,3 @@ def _edit_cost(typed: str, right: str, error_count: int) -> int:
 @cache
 def _english_spellings() -> dict[str, str]:
     return {each: each for each in KNOWN_WORDS if each.isalpha()}
-
-
-@lru_cache(maxsize=8)
-def _load_words(language: str) -> tuple[str, ...]:
-    """Frequent and rare words, one on each line: as sets they would take ten times the memory."""
-    from spellchecker import SpellChecker  # only a sentence with a likely typo needs it
-
-    if language not in SpellChecker.languages():
-        return ()
-    counts = SpellChecker(language=language).word_frequency.dictionary
-    return tuple(
-        "\n".join(["", *(word for word, n in counts.items() if (n < _RARE_COUNT) == is_rare), ""])
-        for is_rare in (False, True)
-    )

@@ -101,6 +101,8 @@ class QuestionDictionary:
         self.english_words = frozenset(re.findall("[a-z]+", meanings))
         self.also_english = frozenset(tables.also_english.split())
         self.short_forms = tables.short_forms
+        patterns = " ".join(each.partition("->")[0] for each in tables.rules)
+        self._rule_words = frozenset(re.findall(rf"(?<![=@\w]){_LETTER}+", patterns))
         self._rules: list[RewriteRule] | None = None
 
     @cached_property
@@ -112,7 +114,8 @@ class QuestionDictionary:
 
     def knows(self, word: str) -> bool:
         """Whether it has a word, alone or as a compound."""
-        return fold_name(word) in self.spellings or bool(self.meaning(word))
+        is_listed = fold_name(word) in self.spellings or word in self._rule_words
+        return is_listed or bool(self.meaning(word))
 
     def meaning(self, word: str) -> str:
         """The English of a word; empty if it has none."""

@@ -11,12 +11,15 @@ import os
 import zipfile
 from collections.abc import Sequence
 from contextlib import suppress
+from pathlib import Path
+from typing import Self
 
 import numpy as np
 import tokenizers
 
-from kilocam.analysis.models.manifest import Model
+from kilocam.analysis.models.manifest import Model, load_model
 from kilocam.analysis.models.onnx_session import OnnxSession
+from kilocam.core.types.model_states import LANGUAGE_MODEL
 from kilocam.enrichments.language.types import (
     HEAD_COUNT,
     HEAD_WIDTH,
@@ -29,9 +32,9 @@ from kilocam.llm import TextPrompt
 PROMPT_FILE = "prompt.npz"
 _TOKENS_AT_ONCE = 96
 _GUESSED_TOKENS = 5
-_STEP_COST = 7
-"""A step costs as much as so many further tokens in it."""
-_MAX_COST = 400
+_STEP_COST = 10
+"""However few tokens a step has, it takes as long as so many in a large one."""
+_MAX_COST = 130
 """Of one text, in tokens; it keeps a question below 5 CPU seconds."""
 # The makers' chat template.
 _START, _END = "<|im_start|>", "<|im_end|>"
@@ -51,21 +54,30 @@ class LanguageEngine:
         )
         self._prompt_ids: list[int] = []
 
+    @classmethod
+    def load(cls, directory: Path) -> Self:
+        """Hashing the weights takes longer than loading them, so only changed ones are hashed."""
+        checked_ns = 0
+        with suppress(OSError):  # whoever wrote this file had checked them
+            checked_ns = (directory / LANGUAGE_MODEL / PROMPT_FILE).stat().st_mtime_ns
+        return cls(load_model(LANGUAGE_MODEL, directory, checked_ns=checked_ns))
+
     def complete(self, task: LanguageTask) -> str:
-        """The most likely answer, up to the end of its first line."""
+        """The most likely answer, up to the end of its first line or question."""
         start = self.read_prompt(task.prompt)
-        source = self._encode_text(f" {task.text}")
+        source = [*self._encode_text(f" {task.text.rstrip('?.! ')}"), *self._encode(_END)]
+        examples = [self._encode(each) for _, each in task.prompt.examples]
         ids = [*self._encode_text(task.text), *self._encode(f"{_END}\n{_START}assistant\n")]
         answer, cost = list[int](), 0
         while True:
-            guess = guess_tokens(answer, source, self._prompt_ids)
-            cost += _STEP_COST + len(ids) + len(guess)
+            guess = guess_tokens(answer, source, examples)
+            cost += max(_STEP_COST, len(ids) + len(guess))
             if cost > _MAX_COST or start + len(ids) + len(guess) > MAX_POSITIONS:
                 return ""
             chosen = self._advance(start, [*ids, *guess], len(guess) + 1)
             right_count = next((n for n, e in enumerate(guess) if e != chosen[n]), len(guess))
             for token in chosen[: right_count + 1]:
-                if token in self._special_ids or "\n" in self._tokenizer.decode([token]):
+                if token in self._special_ids or {"\n", "?"} & {*self._tokenizer.decode([token])}:
                     return str(self._tokenizer.decode(answer)).strip()
                 answer.append(token)
             start, ids = start + len(ids) + right_count, answer[-1:]
@@ -127,11 +139,17 @@ class LanguageEngine:
         return list(self._tokenizer.encode(text, add_special_tokens=False).ids)
 
 
-def guess_tokens(answer: Sequence[int], *sources: Sequence[int]) -> Sequence[int]:
-    """What follows the end of an answer where a source last has it; earlier sources go first."""
-    for source in sources:
-        for length in range(min(3, len(answer)), 0, -1):
-            for end in range(len(source) - 1, length - 1, -1):
-                if source[end - length : end] == answer[-length:]:
-                    return source[end : end + _GUESSED_TOKENS]
-    return ()
+def guess_tokens(answer: list[int], source: list[int], examples: Sequence[list[int]]) -> list[int]:
+    """How an answer may go on: as the text does after the same words, or as an example begins."""
+    if not answer:
+        return []
+    at = 0
+    for token in answer:  # follow the text, which the answer copies in its order
+        if token in source[at:] and (not at or token in source[at : at + _GUESSED_TOKENS]):
+            at = source.index(token, at) + 1
+    if answer[-1] in source and (not at or source[at - 1] != answer[-1]):
+        at = source.index(answer[-1], at if answer[-1] in source[at:] else 0) + 1
+    begun = [each[len(answer) :] for each in examples if each[: len(answer)] == answer]
+    if begun and answer[-1] not in source and len(answer) < _GUESSED_TOKENS:
+        return begun[0][:_GUESSED_TOKENS]
+    return source[at : at + _GUESSED_TOKENS]

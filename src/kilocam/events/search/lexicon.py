@@ -182,6 +182,7 @@ PRESENCE_VERBS = frozenset(_forms("""
     noticing/notice occurring/occur finding/find/found receiving/receive showing/show logging/log
     counting/count spending/spend registering/register triggering/trigger reaching/reach
     containing/contain featuring/feature involving/involve sighting/sight catching/catch
+    rolling/roll chilling/chill
 """))  # fmt: skip
 """They only say that something is there."""
 FILLERS = word_set("""
@@ -190,7 +191,8 @@ FILLERS = word_set("""
     snapshots snapshot results feed locate doing towards toward down off away back ok okay quickly
     kindly usually typically normally lot lots each those these whenever either might describe
     rough exact honestly basically literally definitely anyway though round sometime anytime
-    triggers stuff mic microphone cctv whatsoever whereabouts tally totals amount
+    triggers stuff mic microphone cctv whatsoever tally totals amount
+    whatever asap audible cams sort audio timestamps timestamp arrival arrivals
 """)
 _KNOWN = (
     COMMON_WORDS | GARMENTS | THINGS | MASS_NOUNS | UNSEEN_QUALITIES | PRESENCE_VERBS | FILLERS

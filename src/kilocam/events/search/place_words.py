@@ -20,7 +20,7 @@ _SYNONYMS = (
     "lift elevator", "garage carport", "kitchen", "office", "bedroom", "room", "shed", "gate",
     "alley", "attic", "barn", "aisle", "back rear", "front main", "bathroom toilet restroom",
     "lounge", "nursery", "conservatory", "greenhouse", "workshop", "canteen cafeteria", "balcony",
-    "pool", "gym", "pantry", "loft", "upstairs", "downstairs", "laundry", "showroom",
+    "gym", "pantry", "loft", "upstairs", "downstairs", "laundry", "showroom",
 )  # fmt: skip
 _MEANING = {word: group.split()[0] for group in _SYNONYMS for word in group.split()}
 _SIDES = word_set("front back side north south east west upper lower")
@@ -36,7 +36,7 @@ PLACE_WORDS = _SIDES.union(_MEANING, _COMPOUNDS)
 _MAX_NAME_WORDS = 3
 _EVERY = word_set("any either each every")
 _BEFORE_PLACE = word_set("the my our at in on near and or about only camera cam out") | _EVERY
-_RULE = re.compile(r"\b(?:zones?|lines?|rules?|cross\w*)\b")
+_RULE = re.compile(r"\b(?:zones?|(?<!on the )(?<!washing )lines?|rules?|cross\w*)\b")
 _SPOKEN = re.compile(
     r"\b(?:sa(?:id|ys?)|mention\w*|(?:thing|talk\w*) about|r[iau]ngs?)(?: the)? $"
     r"|\bsa(?:id|ys?) (?!(?:at|in|on|near) )\w+ the $"
@@ -104,7 +104,7 @@ def _place_before(
     """Return the first word of a place that ends before the word `end`, and its cameras."""
     last, text = words[end - 1], words[0].string
     following = words[end][0] if end < len(words) else ""
-    is_camera = following in ("camera", "cam")
+    is_camera = following in ("camera", "cam", "cams")
     starts = range(end - 1, max(end - _MAX_NAME_WORDS, 0) - 1, -1)
     start = next((n for n in starts if n == 0 or words[n - 1][0] in _BEFORE_PLACE), None)
     if start is None or is_place(following) or (is_thing(following) and following != "light"):

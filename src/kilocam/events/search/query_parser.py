@@ -86,6 +86,8 @@ ABBREVIATIONS = {
     "pics": "pictures", "vids": "videos", "vid": "video", "msg": "message", "notif": "notification",
     "lmk": "let me know", "gimme": "give me", "lemme": "let me", "thx": "thanks", "wuz": "was",
     "wot": "what", "wut": "what", "pkg": "package", "abt": "about", "thru": "through",
+    "txt": "text", "til": "until", "wanna": "want to", "hmu": "alert me",
+    "wtf": "what", "tldr": "summary", "sitrep": "summary", "hows": "how is",
 }  # fmt: skip
 _TIME_WORDS = (
     "yesterday", "tonight", "midnight", "morning", "afternoon", "evening", "minute", "tomorrow",

@@ -144,7 +144,7 @@ _VAGUE_AGO = re.compile(
 )
 """Times such as "two or three days ago", of which only the end would be read."""
 _MODIFIED_TIME = re.compile(
-    rf"{_START}(?:since|before|until|till|after|between|past|than|every|each|except|not|early|late)"
+    rf"{_START}(?:since|before|until|till|after|between|(?<!go )(?<!went )(?<!ed )(?<!ve )(?<!me )(?<!ing )(?<!walk )past|than|every|each|except|not|early|late)"
     rf"(?: (?:the|and|\d+))* {_ANY_MARK}"
     rf"|\b\d{{1,2}}(?:st|nd|rd|th)? (?:and|to|until|till) {_DAY_MARK}"
 )

@@ -77,7 +77,7 @@ EVENT_WORDS = word_set(" ".join((*SIGNAL_LABELS, *FAULT_LABELS)))
 SOUND_WORDS = word_set("""
     bark barks barked barking meow meowing scream screams screamed screaming gunshot gunshots siren
     sirens alarm alarms doorbell bell horn explosion thunder fireworks knock knocked knocking crying
-    bang bangs banging honk honks honked honking beeping yelling howling gunfire
+    bang bangs banging honk honks honked honking beeping yelling howling gunfire footsteps music
 """)  # fmt: skip
 """Words for sounds: "did the dog bark?" does not ask for a picture of a dog."""
 SOUND_VERBS = word_set("ring rings ringing rang rung off sounded sounding like")
