@@ -1232,6 +1232,7 @@ class ClientOperations:
         timezone: str = ...,
         as_of: str = ...,
         unseen: bool = ...,
+        language: str = ...,
         limit: int = ...,
         cursor: str | None = ...,
         region: str = ...,
@@ -1305,6 +1306,7 @@ class ClientOperations:
         timezone: str = ...,
         as_of: str = ...,
         unseen: bool = ...,
+        language: str = ...,
         region: str = ...,
     ) -> ReviewNotes:
         """Get unusual incidents of one or two days, and what was not analysed."""

@@ -156,6 +156,15 @@ class Condition(TypedDict):
     problems: NotRequired[list[str]]
 
 
+class RelatedPart(TypedDict):
+    order: Literal["after", "before"]
+    within_s: NotRequired[int]
+    classes: list[str]
+    cameras: NotRequired[list[str]]
+    zones: NotRequired[list[str]]
+    colours: NotRequired[list[str]]
+
+
 Plan = TypedDict(
     "Plan",
     {
@@ -185,6 +194,7 @@ Plan = TypedDict(
             "busiest",
             "compare",
             "look now",
+            "describe",
         ],
         "words": NotRequired[list[str]],
         "zones": NotRequired[list[str]],
@@ -208,12 +218,15 @@ Plan = TypedDict(
                     "asks_who",
                     "is_name",
                     "is_foreign",
+                    "ever",
                 ]
             ]
         ],
         "event": NotRequired[str | None],
         "cited": NotRequired[str | None],
         "further": NotRequired[Condition | None],
+        "per": NotRequired[Literal["", "hour", "day", "camera"]],
+        "related": NotRequired[RelatedPart | None],
         "language": NotRequired[str],
     },
 )
@@ -461,6 +474,11 @@ class SavedList(TypedDict):
     next_cursor: NotRequired[None]
 
 
+class SuggestionOut(TypedDict):
+    label: str
+    question: str
+
+
 class CitationOut(TypedDict):
     camera: str
     start: str
@@ -493,10 +511,18 @@ class CoveredOut(TypedDict):
     problem: str
 
 
+class ClauseOut(TypedDict):
+    text: str
+    camera: str
+    at: str
+    event_id: str
+
+
 class SectionOut(TypedDict):
     kind: str
     text: str
     event_ids: list[str]
+    stories: NotRequired[list[list[ClauseOut]]]
 
 
 class CurrentPictureOut(TypedDict):
@@ -508,6 +534,11 @@ class CurrentPictureOut(TypedDict):
 class AskOut(TypedDict):
     silent_regions: NotRequired[list[str]]
     answer: str
+    headline: NotRequired[str]
+    doubt: NotRequired[str]
+    verdict: NotRequired[Literal["", "yes", "no", "cannot tell"]]
+    read_as: NotRequired[str]
+    suggestions: NotRequired[list[SuggestionOut]]
     citations: list[CitationOut]
     coverage: str
     steps: list[StepOut]
@@ -1528,6 +1559,7 @@ class IncidentCardOut(TypedDict):
     seen: bool
     seen_by: str
     unusual: str
+    story: NotRequired[list[ClauseOut]]
 
 
 class IncidentList(TypedDict):
@@ -1606,6 +1638,7 @@ ResultOut = TypedDict(
         "clip_url": str,
         "source": NotRequired[str],
         "by_picture": NotRequired[bool],
+        "near_match": NotRequired[bool],
     },
 )
 

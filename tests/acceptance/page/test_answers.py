@@ -1,14 +1,17 @@
 """Answers in the page: chips, follow-ups, summaries, alerts in words, and checks of pictures."""
 
 import json
+import re
 import time
 from typing import Any
 
 from bench.harness.accessibility import find_serious_faults
+from bench.harness.many_events import seed_installation
 from playwright.sync_api import Locator, Page, Route, expect
-from tests.acceptance.page.screen import PHONE
+from tests.acceptance.page.screen import PHONE, NewPage
 from tests.acceptance.page.shared_system import RunningSystem, see
 from tests.acceptance.page.test_cases import join  # noqa: F401
+from tests.acceptance.page.test_review import sign_in, visits
 
 from kilocam.core import parse_time
 
@@ -39,6 +42,10 @@ def press(control: Locator) -> dict[str, Any]:
 
 def button(page: Page, name: str) -> Locator:
     return page.get_by_role("button", name=name)
+
+
+def tell(page: Page, name: str, **data: object) -> None:
+    page.evaluate("text => tell(text)", f"event: {name}\ndata: {json.dumps(data)}\n\n")
 
 
 def see_at(system: RunningSystem, label: str, *seconds: int) -> None:
@@ -129,9 +136,6 @@ def test_model_is_added_and_checks_pictures(page: Page, system: RunningSystem) -
             each.update(state="installing", step="downloading", done_bytes=130e6)
         route.fulfill(json=model)
 
-    def tell(name: str, **data: object) -> None:
-        page.evaluate("text => tell(text)", f"event: {name}\ndata: {json.dumps(data)}\n\n")
-
     page.route("**/v1/model-catalogue", lambda route: route.fulfill(json=catalogue))
     page.route("**/v1/model-catalogue/*", add)
     page.goto(f"{system.url}/#/search")
@@ -142,7 +146,64 @@ def test_model_is_added_and_checks_pictures(page: Page, system: RunningSystem) -
     page.evaluate(HOLD_ANSWER)
     model["state"] = "installed"
     page.wait_for_function("() => 'tell' in window")
-    tell("step", did="look", came="", given={"checked": 2, "total": 9, "found": 1})
+    tell(page, "step", did="look", came="", given={"checked": 2, "total": 9, "found": 1})
     expect(page.get_by_role("progressbar", name="2 of 9")).to_be_visible()
-    tell("answer", answer="One so far.", citations=[], answered_by="a model", unchecked=7)
+    tell(page, "answer", answer="One so far.", citations=[], answered_by="a model", unchecked=7)
     assert "helmet" in press(button(page, "Check more pictures (7 left)"))["plan"]["words"]
+
+
+def test_answer_comes_first_and_conditions_are_chips(
+    new_page: NewPage, system: RunningSystem
+) -> None:
+    phone = sign_in(new_page(signed_in=False, **PHONE), system, "asking")
+    seed_installation(system.data, visits(system, "asking", "person at door", 2, (-3, -1)))
+    phone.goto(f"{system.url}/#/search")
+    ask(phone, "how many people yesterdya")
+    answer, cards = phone.get_by_test_id("answer"), phone.get_by_test_id("event")
+    expect(phone.get_by_test_id("read-as")).to_contain_text("yesterday")
+    expect(answer.locator(".headline")).to_contain_text("8 people")
+    expect(answer.locator(".doubt")).to_be_visible()
+    expect(cards.first).to_be_in_viewport()
+    expect(answer.get_by_text("several times")).to_be_hidden()
+    answer.get_by_text("Details").tap()
+    expect(answer.get_by_text("several times")).to_be_visible()
+    assert find_serious_faults(phone) == []
+
+    button(phone, "Add a condition").tap()
+    button(phone, "After or before another event").tap()
+    phone.get_by_role("spinbutton").fill("1")
+    phone.get_by_role("dialog").get_by_text("Bicycles").tap()
+    press(button(phone, "Ask again"))
+    expect(button(phone, "up to 1 min after: Bicycles")).to_be_visible()
+    expect(cards).to_have_count(0)
+    assert press(button(phone, "Remove: After or before"))["plan"]["related"] is None
+    button(phone, "Add a condition").tap()
+    button(phone, "Absence").tap()
+    assert press(button(phone, "Ask again"))["plan"]["further"] == {"absence": {"for_s": 1200}}
+    expect(button(phone, "not seen for 20 min")).to_be_visible()
+
+
+def test_refusal_offers_cameras_and_the_language_model(page: Page, system: RunningSystem) -> None:
+    page.goto(f"{system.url}/#/search")
+    ask(page, "was anyone in the kitchen today?")
+    sent = press(page.get_by_role("group", name="Ask instead").get_by_role("button", name="cam-0"))
+    expect(page.get_by_role("searchbox")).to_have_value(sent["question"])
+    expect(button(page, "Cameras: cam-0")).to_be_visible()
+
+    page.evaluate(HOLD_ANSWER)
+    page.get_by_role("searchbox").press("Enter")
+    page.wait_for_function("() => 'tell' in window")
+    tell(page, "step", did="model", came="", given={})
+    expect(page.get_by_text("The language model is reading")).to_be_visible()
+    tell(page, "answer", answer="What?", citations=[], refused=True, missing_model="smollm2-1.7b")
+    expect(button(page, "Add the language model")).to_contain_text("GB")
+    page.goto(f"{system.url}/#/settings/models")
+    expect(page.get_by_test_id("model").filter(has_text="smollm2")).to_contain_text("unusual words")
+
+
+def test_german_chips_have_german_words(new_page: NewPage, system: RunningSystem) -> None:
+    page = new_page(locale="de-DE")
+    page.goto(f"{system.url}/#/search")
+    ask(page, "Wie viele rote Busse gab es heute?")
+    expect(page.get_by_test_id("plan")).to_contain_text("Rot")
+    expect(page.get_by_test_id("plan")).not_to_contain_text(re.compile(r"red|bus"))

@@ -165,3 +165,11 @@ def test_player_leads_to_the_next_incident_and_back_to_the_list(
     expect(page.get_by_role("link", name="Back", exact=True)).to_have_attribute(
         "href", "#/review?class=toaster"
     )
+
+
+def test_clause_of_a_story_opens_its_moment(new_page: NewPage, system: RunningSystem) -> None:
+    page = sign_in(new_page(signed_in=False, locale="de-DE"), system, "story")
+    seed_installation(system.data, visits(system, "story", "car at yard", 1, (-3, -2)))
+    page.goto(f"{system.url}/#/review")
+    page.get_by_test_id("story").get_by_role("link", name="Das Auto war").click()
+    expect(page).to_have_url(re.compile(r"#/camera/yard\?at=.+&event="))

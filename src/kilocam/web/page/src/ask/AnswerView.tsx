@@ -10,6 +10,8 @@ import { formatWhen } from "../format";
 import { MissingModel } from "./MissingModel";
 import { AskOut, CurrentPictureOut, Plan, StepOut } from "../operations";
 import { PlanChips } from "./PlanChips";
+import { Story } from "../review/Story";
+import { divideAnswer } from "./answerText";
 import { useCameraName } from "../session";
 import { AnswerState } from "./useAnswer";
 import { language, t } from "../i18n";
@@ -20,25 +22,45 @@ const PICTURE_WIDTH = 960;
 type Props = {
   answer: AnswerState;
   askPlan: (plan?: Plan) => void; // without a plan, the sentence is asked again
+  askQuestion: (words: string) => void;
   showCard: (card: Card, place: string) => ComponentChildren;
 };
 
-export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, askPlan, showCard }: Props) {
-  const { sections = [], pictures = [], unchecked = 0, missing_model: missing } = reply ?? {};
+export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, askPlan, askQuestion, showCard }: Props) {
+  const { suggestions = [], pictures = [], unchecked = 0, missing_model: missing } = reply ?? {};
   const isBusy = !reply && !trouble;
   const proposal = reply?.refused ? null : reply?.condition;
   const askAgain = () => askPlan(plan);
-  // The text of a summary consists of its sections, and of notes around them.
-  const text = sections.reduce((rest, section) => rest.replace(section.text, ""), reply?.answer ?? "").trim();
+  const { headline, doubt, details, sections = [] } = (reply && divideAnswer(reply)) ?? {};
+  // There the further sentences are the answer, or say what to do.
+  const isWhole =
+    ["alert", "coverage", "cameras"].includes(plan?.intent ?? "") || (reply?.refused && !suggestions.length && !cards.length);
   const wall = (shown: Card[], place: string) =>
     !!shown.length && <div class="event-cards">{shown.map((card) => showCard(card, place))}</div>;
   return (
     <div class="answer-view">
       <section class="answer" data-testid="answer" aria-busy={isBusy}>
+        {reply?.read_as && (
+          <p class="dim" data-testid="read-as">
+            {t("I read this as “{0}”", reply.read_as)}
+          </p>
+        )}
+        <div aria-live="polite" lang={reply?.language}>
+          {isBusy && <p>{isReading(steps) ? t("The language model is reading your question…") : t("Looking…")}</p>}
+          {headline && <p class={`lines ${reply?.headline ? "headline" : ""}`}>{headline}</p>}
+          {doubt && <p class="doubt">{doubt}</p>}
+          {details && isWhole && <p class="lines">{details}</p>}
+        </div>
+        {!!suggestions.length && (
+          <div class="bar suggestions" role="group" aria-label={t("Ask instead")}>
+            {suggestions.map(({ label, question }) => (
+              <button key={question} title={question} onClick={() => askQuestion(question)}>
+                {label}
+              </button>
+            ))}
+          </div>
+        )}
         {plan && !proposal && <PlanChips {...{ plan, askPlan }} />}
-        <p class="lines" aria-live="polite" lang={reply?.language}>
-          {isBusy ? t("Looking…") : text}
-        </p>
         {isBusy && <PictureProgress steps={steps} />}
         <Trouble text={trouble ?? ""} />
         {trouble && <button onClick={askAgain}>{t("Try again")}</button>}
@@ -47,7 +69,17 @@ export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, ask
           <button onClick={askAgain}>{t("Check more pictures ({0} left)", unchecked.toLocaleString(language))}</button>
         )}
         {proposal && <AlertMe class="main" label={t("Create alert")} start={{ alert: alertFor(proposal) }} />}
-        {!trouble && <Evidence {...{ steps, reply }} />}
+        <div class="folded">
+          {details && !isWhole && (
+            <details>
+              <summary>{t("Details")}</summary>
+              <p class="lines" lang={reply!.language}>
+                {details}
+              </p>
+            </details>
+          )}
+          {!trouble && <Evidence {...{ steps, reply }} />}
+        </div>
       </section>
       {!!pictures.length && (
         <div class="current-pictures">
@@ -56,9 +88,12 @@ export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, ask
           ))}
         </div>
       )}
-      {sections.map(({ kind, text, event_ids: ids }) => (
+      {sections.map(({ kind, text, event_ids: ids, stories = [] }) => (
         <section key={kind} data-testid="summary-section" data-kind={kind}>
-          <p lang={reply!.language}>{text}</p>
+          {text && <p lang={reply!.language}>{text}</p>}
+          {stories.map((clauses, at) => (
+            <Story key={at} clauses={clauses} lang={reply!.language} />
+          ))}
           {wall([...new Set(ids)].flatMap((id) => cards.filter((card) => card.id === id)), kind)}
         </section>
       ))}
@@ -67,6 +102,9 @@ export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, ask
     </div>
   );
 }
+
+/** A vision model that fails is a step `model` too, after a step `look`. */
+const isReading = (steps: StepOut[]): boolean => steps.at(-1)?.did === "model" && steps.at(-2)?.did !== "look";
 
 const isPictureCheck = (step?: StepOut): boolean => step?.did === "look" && "total" in step.given;
 

@@ -4,7 +4,7 @@ import { api } from "../api";
 import { attempt } from "../ui/Dialog";
 import { Trouble } from "../ui/Form";
 import { formatBytes } from "../format";
-import { ChangeLimits, MachineState, RENEW_MS, mayChange } from "../settings/ModelSettings";
+import { ChangeLimits, LANGUAGE_MODEL, MachineState, RENEW_MS, mayChange } from "../settings/ModelSettings";
 import { useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
@@ -25,6 +25,7 @@ function ModelDownload({ name, askAgain }: Props) {
     if (model?.state === "installed" && isAdding) askAgain();
   }, [model?.state]);
   if (!data || !model) return <Trouble text={trouble} />;
+  const size = formatBytes(model.download_bytes);
   const add = async () => {
     await api("add_model", { name });
     setAdding(true);
@@ -35,9 +36,10 @@ function ModelDownload({ name, askAgain }: Props) {
       <ChangeLimits catalogue={data} />
       {mayChange(data, model) && ["available", "failed"].includes(model.state) && (
         <button class="main" onClick={attempt(add)}>
-          {t("Add {0} ({1})", name, formatBytes(model.download_bytes))}
+          {name === LANGUAGE_MODEL ? t("Add the language model ({0})", size) : t("Add {0} ({1})", name, size)}
         </button>
       )}
+      {name === LANGUAGE_MODEL && <small>{t("It understands more ways to ask. It runs here, so your questions stay here.")}</small>}
       {model.state !== "available" &&
         model.machines.map((here) => <MachineState key={here.machine} {...{ model, here }} said="" />)}
       {model.state === "installed" && <button onClick={askAgain}>{t("Ask again")}</button>}

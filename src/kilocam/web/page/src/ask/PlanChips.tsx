@@ -4,12 +4,16 @@ import { closeDialog, openDialog } from "../ui/Dialog";
 import { Form, Values } from "../ui/Form";
 import { Plan } from "../operations";
 import { PARTS, Part, changePlan } from "./planParts";
-import { useZoneTitle } from "../rules/useZoneTitle";
+import { useDrawnRules } from "../alerts/places";
+import { titleZone, useZoneTitle } from "../rules/useZoneTitle";
 import { useCameraName } from "../session";
 import { t } from "../i18n";
 
 export function PlanChips({ plan, askPlan }: { plan: Plan; askPlan: (plan: Plan) => void }) {
-  const titleOf = useZoneTitle();
+  const zoneTitle = useZoneTitle();
+  const rules = plan.further?.rules ?? [];
+  const drawn = useDrawnRules({ cameras: plan.cameras }, !!rules.length);
+  const titleOf = (name: string, cameras?: string[]) => (rules.includes(name) ? titleZone(drawn, name) : zoneTitle(name, cameras));
   const nameOf = useCameraName();
   const group = useRef<HTMLDivElement>(null);
   const shown = PARTS.filter((part) => part.describe(plan, nameOf));

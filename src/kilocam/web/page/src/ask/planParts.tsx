@@ -7,7 +7,10 @@ import { HoursFields, describeHours, readHours } from "../ui/HoursFields";
 import { Plan, PlanPart } from "../operations";
 import { useShared } from "../session";
 import { useZoneOptions } from "../alerts/places";
-import { t } from "../i18n";
+import { COLOURS } from "../events/EventCard";
+import { CONDITION_PARTS } from "./conditionParts";
+import { className, translateNoun } from "../ui/classes";
+import { language, t } from "../i18n";
 
 type NameOf = (camera: string) => string;
 export type Part<P = Plan> = {
@@ -41,6 +44,7 @@ const INTENTS: Record<Plan["intent"], string> = {
   compare: t("Comparison"),
   summary: t("Summary"),
   "look now": t("Look now"),
+  describe: t("What is going on"),
   coverage: t("Gaps in the footage"),
   cameras: t("State of the cameras"),
   alert: t("Alert"),
@@ -94,7 +98,7 @@ const INTENT: Part = {
     const intent = text("intent") as Plan["intent"];
     if (intent === plan.intent) return {};
     const options = withoutOptions(plan, "newest", "present", "one", "fewest", "unusual", "asks_who");
-    return { intent, versus: null, ...options, ...(intent === "compare" && withEarlierTime(plan)) };
+    return { intent, versus: null, per: "", ...options, ...(intent === "compare" && withEarlierTime(plan)) };
   },
 };
 
@@ -106,9 +110,32 @@ const UNIT: Part = {
   appliesTo: ({ intent }) => intent === "busiest",
 };
 
+const FOR_EACH: Part = {
+  label: t("Counted for each"),
+  describe: ({ per }) => (per ? labelsOf([per], UNITS)[0]! : ""),
+  Fields: ({ plan }) => <Field name="per" label={t("Counted")} options={UNITS} initial={plan.per || "camera"} />,
+  read: ({ text }) => ({ per: text("per") as Plan["per"] }),
+  remove: (plan) => ({ per: "", ...withoutOptions(plan, "fewest") }),
+  appliesTo: ({ intent }) => intent === "count",
+};
+
+const LINKS = new Map([["with", t("with")], ["without", t("without")], ["and", t("and")], ["or", t("or")]]);
+const COLOUR_NAMES = new Map(Object.entries(COLOURS));
+
+/** A plan's words are English. Those that the page has no name for stay so. */
+function describeWords({ words = [], options, classes }: Plan): string {
+  const isAsTyped = options?.includes("is_foreign") || classes?.some((each) => ["speech", "text"].includes(each));
+  if (language === "en" || isAsTyped) return words.join(" ");
+  return words
+    .filter((word) => !/^(an?|the|in|wearing|is|are)$/.test(word))
+    .map((word) => word.replace(/^(some|any)(one|body)$/, "person"))
+    .map((word) => COLOUR_NAMES.get(word) ?? translateNoun(word) ?? LINKS.get(word) ?? word)
+    .join(" ");
+}
+
 const OBJECTS: Part<PlanPart> = {
   label: t("Objects"),
-  describe: ({ classes = [] }) => listed(labelsOf(classes, CLASSES)),
+  describe: ({ classes = [] }) => listed(classes.map((each) => CLASSES.find(([label]) => label === each)?.[1] ?? className(each, 2))),
   Fields: ({ plan }) => (
     <>
       <Choices name="classes" label={t("Objects (none chosen: all)")} options={CLASSES} initial={plan.classes} />
@@ -122,7 +149,7 @@ const OBJECTS: Part<PlanPart> = {
 
 const WORDS: Part = {
   label: t("Words"),
-  describe: ({ words = [] }) => words.join(" "),
+  describe: describeWords,
   Fields: ({ plan }) => (
     <Field
       name="words"
@@ -258,9 +285,9 @@ const EVENT: Part = {
   remove: ({ intent }) => ({ event: null, intent: ["event", "similar"].includes(intent) ? "find" : intent }),
 };
 
-const option = (name: NonNullable<Plan["options"]>[number], label: string): Part => ({
+const option = (name: NonNullable<Plan["options"]>[number], label: string, fits = (_: Plan) => true): Part => ({
   label,
-  describe: ({ options }) => (options?.includes(name) ? label : ""),
+  describe: (plan) => (plan.options?.includes(name) && fits(plan) ? label : ""),
   remove: (plan) => withoutOptions(plan, name),
 });
 
@@ -280,8 +307,10 @@ function otherSide({ label, describe, Fields, read }: Part<PlanPart>): Part {
 }
 
 export const PARTS: Part[] = [
-  ...[INTENT, UNIT, EVENT, OBJECTS, WORDS, PLATES, CAMERAS, ZONES, PERIOD, HOURS, DURATION],
-  option("fewest", t("The fewest")),
+  ...[INTENT, UNIT, FOR_EACH, EVENT, OBJECTS, WORDS, PLATES, CAMERAS, ZONES, PERIOD, HOURS, DURATION],
+  ...CONDITION_PARTS,
+  option("fewest", t("The fewest"), ({ per }) => !per),
+  option("fewest", t("Only those without any"), ({ per }) => !!per),
   option("newest", t("Only the newest")),
   option("unusual", t("Only the unusual")),
   ...[OBJECTS, CAMERAS, SPAN].map(otherSide),

@@ -32,7 +32,7 @@ export const COLOURS: Record<string, string> = {
   pink: t("Pink"),
 };
 
-type Shown = Omit<EventFields, "box"> & PlateFields & { box: number[]; colours?: string[] };
+type Shown = Omit<EventFields, "box"> & PlateFields & { box: number[]; colours?: string[]; near_match?: boolean };
 export type Card = Shown & {
   id: string;
   likeness: number | null; // to the one that was asked about
@@ -162,6 +162,7 @@ function Facts({ card, title, words }: { card: Card; title: string; words?: stri
       {card.source === "camera" && <small>{t("Detected by the camera")}</small>}
       {card.source === "external" && <small>{t("Reported by another system")}</small>}
       {label === "speech" && !card.text.length && <small>{t("No transcript. Play it to listen.")}</small>}
+      {card.near_match && <small>{t("Near match: one word may be misheard")}</small>}
       {card.remark && <small>{card.remark}</small>}
     </footer>
   );

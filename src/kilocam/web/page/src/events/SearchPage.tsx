@@ -55,8 +55,10 @@ export function SearchPage({ query, wanted, want }: Given) {
   const isFiltered = !!(choice.class || choice.camera);
   const answer = useAnswer(wanted);
   const { reply } = answer;
-  // An answer cites only a few events, or fails. The search knows neither changed chips nor checked pictures.
-  const isPlainFind = reply?.plan?.intent === "find" && reply.answered_by === "built-in";
+  // An answer cites only a few events, or fails. The search knows no changed chips, checked pictures,
+  // corrected words or conditions.
+  const { intent, further, related, per } = reply?.plan ?? {};
+  const isPlainFind = intent === "find" && reply?.answered_by === "built-in" && !(reply.read_as || further || related || per);
   const alsoSearches = asked && !wanted.plan && (isPlainFind || !!answer.trouble);
   const searched = !asked || alsoSearches ? words : "";
   const { list, trouble, playing, play, showMore } = useResults({ ...choice, picture, words: searched });
@@ -90,7 +92,13 @@ export function SearchPage({ query, wanted, want }: Given) {
         <h1 class="visually-hidden">{t("Search")}</h1>
       )}
       {picture && <LikePicture picture={picture} back={() => want(EMPTY_INPUT)} />}
-      {asked && <AnswerView {...{ answer, showCard }} askPlan={(plan) => want({ ...wanted, plan })} />}
+      {asked && (
+        <AnswerView
+          {...{ answer, showCard }}
+          askPlan={(plan) => want({ ...wanted, plan })}
+          askQuestion={(words) => want({ words, asked: true })}
+        />
+      )}
       {alsoSearches && list?.answer && showsSearch && (
         <h2 class="further">{t("More results of the search for “{0}”", words)}</h2>
       )}

@@ -7,6 +7,7 @@ import { IconButton } from "../ui/IconButton";
 import { IncidentEvents, canFollow, incidentLink, playerLink } from "./IncidentEvents";
 import { PlateLabel } from "../events/PlateLabel";
 import { Scope } from "./filters";
+import { Story } from "./Story";
 import { classFamily, classIcon, className, countClass } from "../ui/classes";
 import { formatDate, formatMinute } from "../format";
 import { iso } from "../api";
@@ -81,6 +82,7 @@ export function IncidentCard(given: Given) {
           )}
         </span>
       </a>
+      <Story clauses={card.story} onOpen={() => seen || mark(card, true)} />
       <Actions {...given} title={`${describeTime(card)} · ${what} · ${place}`} />
     </article>
   );

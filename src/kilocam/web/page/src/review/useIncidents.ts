@@ -4,6 +4,7 @@ import { ApiError, api } from "../api";
 import { countCorrections, useCorrections } from "../corrections/changes";
 import { Filters, Scope, scopeOf } from "./filters";
 import { IncidentCardOut, ReviewNotes } from "../operations";
+import { language } from "../i18n";
 
 const NOTES_WAIT_MS = 300; // unusual incidents that come later push the list down
 const RETRY_MS = 5000;
@@ -35,10 +36,10 @@ function takeLeft(filters: Filters): Listing | undefined {
 async function loadListing(filters: Filters, wanted: Scope) {
   const unseen = !filters.show;
   const late = new Promise<undefined>((done) => setTimeout(done, NOTES_WAIT_MS));
-  const page = await api("list_incidents", { ...wanted, unseen });
+  const page = await api("list_incidents", { ...wanted, unseen, language });
   const { items, next_cursor: cursor, as_of, day, silent_regions: silent = [] } = page;
   const scope = { ...wanted, as_of, day };
-  const notes = api("get_review_notes", { ...scope, unseen }).catch(() => "failed" as const);
+  const notes = api("get_review_notes", { ...scope, unseen, language }).catch(() => "failed" as const);
   const early = await Promise.race([notes, late]);
   return { listing: { filters, scope, items, cursor, silent, notes: early }, notes };
 }
@@ -84,7 +85,7 @@ export function useIncidents(filters: Filters) {
   }, [countCorrections()]);
   const showMore = async () => {
     const { scope, cursor } = listing!;
-    const { items, next_cursor } = await api("list_incidents", { ...scope, cursor, unseen: !filters.show });
+    const { items, next_cursor } = await api("list_incidents", { ...scope, cursor, language, unseen: !filters.show });
     setListing((was) =>
       was?.scope === scope && was.cursor === cursor
         ? { ...was, items: [...was.items, ...items], cursor: next_cursor }

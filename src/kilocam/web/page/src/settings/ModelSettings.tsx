@@ -10,6 +10,7 @@ import { t } from "../i18n";
 import "./models.css";
 
 export const RENEW_MS = 1000;
+export const LANGUAGE_MODEL = "smollm2-1.7b";
 const PROBLEM_MS = 5000;
 
 const STATES: Record<MachineModelOut["state"], string> = {
@@ -30,6 +31,7 @@ export const PURPOSES: Record<string, string> = {
   "detr-resnet-50": t("Takes a second look at motion without an object; finds more people at night."),
   "siglip2-base": t("Searches by description, and finds the same person on other cameras."),
   "smolvlm-256m": t("Checks pictures for questions and alerts, such as a worker without a helmet."),
+  [LANGUAGE_MODEL]: t("A language model: reads questions that are put in unusual words."),
   "whisper-base": t("Transcribes speech, and recognises speech in other languages."),
   "whisper-tiny": t("Transcribes speech in half the time of whisper-base, with more mistakes."),
   "whisper-small": t("Transcribes speech better than whisper-base, in three times the time."),
@@ -40,8 +42,9 @@ export const PURPOSES: Record<string, string> = {
   "yamnet-sounds": t("Recognises sounds, such as sirens, smoke alarms and barking."),
   "whisper-tiny-en": t("Transcribes only English; whisper-base replaces it."),
 };
-/** The first run does not offer models that come with Kilocam, replace each other, or state no licence. */
-export const isOffered = (name: string): boolean => !/^(ssdlite|likeness|ppocr|whisper|yamnet)-/.test(name);
+/** The first run does not offer models that come with Kilocam, replace each other, or state no licence.
+ * The language model is larger than all others together, so it is chosen by itself. */
+export const isOffered = (name: string): boolean => !/^(ssdlite|likeness|ppocr|whisper|yamnet|smollm2)-/.test(name);
 
 export function ModelSettings() {
   const { data, trouble, reload } = useLoad(() => api("list_model_catalogue", {}), [], RENEW_MS);

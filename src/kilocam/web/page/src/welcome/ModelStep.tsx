@@ -2,18 +2,20 @@
 import { useState } from "preact/hooks";
 import { api } from "../api";
 import { ANSWERED } from "../settings/ModelOffer";
-import { ChangeLimits, MachineState, PURPOSES, RENEW_MS, isOffered, mayChange } from "../settings/ModelSettings";
+import { ChangeLimits, LANGUAGE_MODEL, MachineState, PURPOSES, RENEW_MS, isOffered, mayChange } from "../settings/ModelSettings";
 import { Form, Trouble, toggled } from "../ui/Form";
 import type { StepProps } from "./WelcomePage";
 import { formatBytes } from "../format";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 
+const OPTIONAL = ["whisper-base", LANGUAGE_MODEL];
+
 export function ModelStep({ next, beside }: StepProps) {
   const { data, trouble } = useLoad(() => api("list_model_catalogue", {}), [], RENEW_MS);
-  const [unwanted, setUnwanted] = useState(["whisper-base"]);
+  const [unwanted, setUnwanted] = useState(OPTIONAL);
   if (!data) return <Trouble text={trouble} />;
-  const models = data.items.filter(({ name }) => isOffered(name) || name === "whisper-base");
+  const models = data.items.filter(({ name }) => isOffered(name) || OPTIONAL.includes(name));
   const open = models.filter((each) => ["available", "failed"].includes(each.state) && mayChange(data, each));
   const wanted = open.filter(({ name }) => !unwanted.includes(name));
   const bytes = wanted.reduce((sum, model) => sum + model.download_bytes, 0);

@@ -1,0 +1,20 @@
+// Divides the text of an answer into what is shown first, what folds away, and the sections of a summary.
+import { AskOut, SectionOut } from "../operations";
+
+export type AnswerText = { headline: string; doubt: string; details: string; sections: SectionOut[] };
+
+const without = (text: string, parts: string[]): string =>
+  parts.reduce((rest, part) => (part ? rest.replace(rest.includes(`${part} `) ? `${part} ` : part, "") : rest), text).trim();
+
+export function divideAnswer({ answer, headline = "", doubt = "", sections = [] }: AskOut): AnswerText {
+  // The server has moved headline and doubt out of their sections in `answer`, but not in `sections`.
+  const rest = without(answer, [headline, doubt, ...sections.map(({ text }) => without(text, [headline, doubt]))]);
+  const ownText = ({ text, stories = [] }: SectionOut) =>
+    without(text, [headline, ...stories.map((story) => story.map((clause) => clause.text).join(" "))]);
+  return {
+    headline: headline || rest,
+    doubt: sections.some(({ text }) => text.includes(doubt)) ? "" : doubt,
+    details: headline && rest,
+    sections: sections.map((each) => ({ ...each, text: ownText(each) })).filter((each) => each.text || each.event_ids.length),
+  };
+}
