@@ -95,6 +95,7 @@ async def _answer_action(finder: EventFinder, plan: QuestionPlan, limit_s: float
     if plan.event:
         return await describe_action(finder, await finder.data.event(plan.event), limit_s)
     labels = plan.labels or (() if plan.text else DETECTOR_LABELS)
+    plan = plan if plan.description else replace(plan, looks=())
     last = await _answer_events(
         finder, replace(plan, intent=Intent.LAST, labels=labels, one=False), limit_s
     )
@@ -123,7 +124,7 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
         found = replace(found, plan=plan)
     elif judged := await judge_pictures(finder, found_by_plan, pictures_s, keeps_unsure=True):
         reply = answer_by_pictures(finder, judged, found.events if plan.words else ())
-        if judged.matches.events:
+        if judged.result.confirmed:
             return await add_unknown_things(finder, judged.matches, reply)
         return await check.check_no(
             replace(judged.matches, plan=plan), reply, judged.candidates.events

@@ -48,7 +48,8 @@ async def test_request_needs_a_question_or_a_plan(gateway, body):
 @pytest.mark.parametrize(
     ("question", "part"),
     [
-        ("which camera had the most people in the last 2 minutes?", "gate (2). Next: yard (1)"),
+        ("which camera had the most people in the last 2 minutes?", "gate (2)."),
+        ("which camera had the most people in the last 2 minutes?", "Next: yard (1)"),
         ("were there more people than cars in the last 2 minutes?", "3 people"),
         ("what happened in the last 2 minutes?", "person 3, car 2"),
     ],

@@ -1,6 +1,7 @@
 """The picture check over a real database and footage, with models that the test controls."""
 
 import asyncio
+import re
 from dataclasses import dataclass, field, replace
 
 import pytest
@@ -28,7 +29,7 @@ from kilocam.playback import MediaUrlKeys, Playback
 from kilocam.record import Archive
 from kilocam.visual_search.picture_checks.endpoint_model import EndpointVisionModel
 from kilocam.visual_search.picture_checks.service import PictureCheckService
-from kilocam.visual_search.picture_checks.types import PictureRequest
+from kilocam.visual_search.picture_checks.types import ActionRequest, PictureRequest
 
 pytestmark = pytest.mark.asyncio
 OPERATOR, VIEWER = (
@@ -49,6 +50,9 @@ class ScriptedVision:
     hats: list = field(default_factory=lambda: [0.95])
     installed: str = "eye"
     parallel_count: int = 1
+    is_small: bool = True
+    ignores_negations: bool = False
+    sentence: object = "The person is walking."
     pictures: list[bytes] = field(default_factory=list)
 
     def name(self):
@@ -63,7 +67,16 @@ class ScriptedVision:
         self.pictures.append(jpeg)
         hat = self.hats.pop(0) if self.hats[1:] else self.hats[0]
         hat = await hat() if callable(hat) else hat
-        return [hat if "hat" in each else 0.99 for each in questions]
+        return [self._answer(each, hat) for each in questions]
+
+    def _answer(self, question, hat):
+        if re.search(r"\b(?:without|missing|not|no \w+|closed)\b", question):
+            return hat if self.ignores_negations else 1 - hat
+        return hat if "hat" in question else 0.99
+
+    async def caption(self, jpegs, question):
+        self.pictures += jpegs
+        return await self.sentence() if callable(self.sentence) else self.sentence
 
 
 class Stage:
@@ -74,11 +87,15 @@ class Stage:
         self.vision = ScriptedVision()
         self.embedder = FakeEmbedder(scale=100, words={"hat": GOOD}, neutral=HOPELESS)
         self.missing = PictureSearches(stored.database, self.embedder).missing
-        self.service = PictureCheckService(
-            stored.database, self.embedder, self.missing, self.vision
-        )
         self.cameras = CameraLookup(self, list, None, views=MaskAccess(self._masks))
-        self.checks = picture_checks.PictureChecks(self.service, self.cameras, playback)
+        self.playback = playback
+        self.use_classifier(None)
+
+    def use_classifier(self, classifier):
+        self.service = PictureCheckService(
+            self.stored.database, self.embedder, self.missing, self.vision, classifier
+        )
+        self.checks = picture_checks.PictureChecks(self.service, self.cameras, self.playback)
 
     async def figures(self):
         return {GATE: None}
@@ -263,3 +280,82 @@ async def test_answers_go_with_their_event_and_their_footage(stage):
     rules = {GATE: RetentionRule(keep_us=HOUR_US)}
     await EnrichmentExpiry(stage.stored.control).run_once(rules, DAY_US, T0 + HOUR_US + 5 * S)
     assert await stage.stored_count() == 1
+
+
+async def test_model_that_agrees_with_the_opposite_cannot_tell(stage, monkeypatch):
+    stage.vision.ignores_negations, stage.vision.hats = True, [0.95, 0.4, 0.01]
+    assert await stage.check() == ([], [], 1, 2)
+    assert stage.result.unsure_ids == (stage.events[0].id, stage.events[1].id)
+    assert stage.result.rejected_ids == (stage.events[2].id,)
+
+    monkeypatch.setattr(picture_checks, "now_us", lambda: NOW_US)
+    for yes in (0.01, 0.95):
+        stage.vision.hats = [yes]
+        assert (await stage.checks.look_now(OPERATOR, "gate", "is a hat there", 600))[0] is None
+    assert await stage.checks.check_event("default", stage.events[0], HAT, 600) is True
+
+
+async def test_classifier_rules_a_class_out_only_if_it_sees_another(stage):
+    class Classifier:
+        model = "joint@1"
+
+        def classify(self, crop):
+            first, second = crop.vector[:2]
+            return {"bus": 0.9} if first > 0.9 else {"car": 0.9} if second > 0.9 else {}
+
+    stage.vision.installed = ""
+    stage.embed(HOPELESS, POSSIBLE, GOOD)
+    assert await stage.check("a bus") == ([], [], 0, 3)
+    stage.use_classifier(Classifier())
+    assert await stage.check("a bus") == ([], [2], 1, 1)
+    assert await stage.check("a vehicle") == ([], [0, 2], 0, 1)
+    assert await stage.check("a bag") == ([], [], 0, 3)
+
+
+async def caption(stage, caller=OPERATOR, event=None, **more):
+    request = ActionRequest(**{"limit_s": 600, "language": "de", **more})
+    return await stage.checks.caption_action(caller, event or stage.events[0], request)
+
+
+async def test_caption_says_why_it_is_missing(stage):
+    async def fail():
+        raise WorkerError("/a/path is damaged")
+
+    found = await caption(stage)
+    assert (found.text, found.language, found.picture_count) == ("The person is walking.", "en", 1)
+    gone = replace(stage.events[1], best_us=T0 - 60 * S)
+    assert (await caption(stage, event=gone)).problem == "picture"
+    for stage.vision.sentence, problem in (("", "outdated"), (fail, "failed")):
+        assert (await caption(stage)).problem == problem
+    stage.vision.sentence = asyncio.Event().wait
+    assert (await caption(stage, limit_s=0.05)).problem == "late"
+    stage.vision.installed = ""
+    assert (await caption(stage)).problem == "missing"
+
+
+async def test_scenes_of_a_caption_have_all_masks(stage):
+    stage.vision.is_small, pictures = False, stage.vision.pictures
+    await stage.hide(FAR_AWAY)
+    for caller in (OPERATOR, VIEWER):
+        assert (await caption(stage, caller)).picture_count == 4
+    assert set(pictures[:4]) & set(pictures[4:]) == {pictures[0]}
+    await stage.hide(OVER_THE_HEAD)
+    await caption(stage, VIEWER)
+    assert set(pictures[:4]).isdisjoint(pictures[8:])
+    outsider = replace(VIEWER, principal=replace(VIEWER.principal, cameras=frozenset({"yard"})))
+    with pytest.raises(FleetNotFound):
+        await caption(stage, outsider)
+
+
+async def test_endpoint_captions_several_pictures_within_the_limits(stage):
+    async with model_server() as server:
+        settings = LlmSettings(base_url=server.base_url, model="local", looks_per_question=3)
+        async with LanguageModel(llm_endpoint(settings)) as chat:
+            stage.service.vision = EndpointVisionModel(chat, settings)
+            server.will(says("Sie geht\nvorbei. " * 100))
+            assert (await caption(stage, spent_tokens=29_000)).problem == "limit"
+            assert (await caption(stage, sent_count=3)).problem == "limit"
+            found = await caption(stage)
+    assert (found.picture_count, found.language, len(found.text)) == (3, "de", 300)
+    [request] = server.asked
+    assert str(request.body).count("data:image/jpeg") == 3

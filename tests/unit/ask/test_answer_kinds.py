@@ -9,13 +9,12 @@ import pytest
 from tests.unit.ask.test_service import NOW, FakeData, ask, cited, person, said
 
 from kilocam.ask import CameraRule, Plan, RecordedFootage
-from kilocam.ask.model_plans import parse_plan
 from kilocam.core import Gap, GapCause
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import matches_filter
 from kilocam.reports.digest.anomalies import Anomaly, AnomalyKind, EventCountSeries, PartOfDay
 from kilocam.reports.digest.daily_digest import DigestAnomaly
-from kilocam.visual_search.picture_checks.types import PictureModels, PictureResult
+from kilocam.visual_search.picture_checks.types import ActionCaption, PictureModels, PictureResult
 
 MIDNIGHT = NOW // DAY_US * DAY_US
 """It is 14:13."""
@@ -81,6 +80,12 @@ class House(FakeData):
             confirmed=good, unchecked_count=self.unchecked, models=("eye",),
             sent_count=len(request.events), **rest,
         )  # fmt: skip
+
+    caption = ActionCaption(text="He is walking.", language="en", model="eye", picture_count=1)
+
+    async def caption_action(self, event, request):
+        self.requests.append(event)
+        return self.caption
 
     async def look_now(self, camera, question, limit_s):
         return bool(self.shown), NOW
@@ -171,10 +176,6 @@ def test_both_sides_of_a_comparison_share_the_limit_of_pictures():
     data = House(at("a", 9), at("b", 10), at("c", -9), shown=[])
     ask("were there more people with hats today than yesterday?", data)
     assert [each.sent_count for each in data.requests] == [0, 2]
-
-
-def test_model_can_ask_for_the_quietest():
-    assert parse_plan('{"intent": "busiest", "fewest": true}', UTC).options == ("fewest",)
 
 
 def test_description_is_not_compared_without_a_model():
@@ -329,9 +330,10 @@ def test_model_chooses_the_events_and_is_named(question, begins):
 
 def test_no_match_is_said_of_the_checked_pictures_only():
     reply = ask("was there a man with a hat today?", House(HAT, PLAIN, shown=[], unchecked=1))
-    assert reply.answer.startswith("The one picture that was checked")
+    assert reply.answer.startswith("I can't tell: I found 2 people")
+    assert "The one picture that was checked" in reply.answer
     assert "may show it too" in reply.answer
-    assert (reply.unchecked, reply.citations) == (1, ())
+    assert (reply.unchecked, cited(reply)) == (1, ["plain", "hat"])
 
 
 def test_thing_without_a_class_may_be_missed():

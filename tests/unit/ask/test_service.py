@@ -281,7 +281,7 @@ def test_unknown_words_are_named_with_what_was_found_without_them() -> None:
     assert told.refused
     assert told.answer.startswith('I can\'t recognise "climb" or "fence"')
     assert "Without it I found 1 person" in told.answer
-    assert not told.citations
+    assert (cited(told), told.verdict) == (["a"], "cannot tell")
 
 
 def test_unknown_words_do_not_matter_if_nobody_was_there() -> None:

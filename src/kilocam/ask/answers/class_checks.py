@@ -19,7 +19,7 @@ from kilocam.ask.answers.unknown_things import add_unknown_things
 from kilocam.ask.doubtful_classes import is_doubtful, lookalike_labels
 from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import Intent, QuestionPlan, is_present
-from kilocam.ask.plan_result import PlanResult
+from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.ask.text_format import join_parts
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.answer_text import format_answer
@@ -30,7 +30,7 @@ from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event
-from kilocam.visual_search.picture_checks.types import PictureModels
+from kilocam.visual_search.picture_checks.types import PictureModels, PictureResult
 
 _MAX_RANKED, _MAX_UNRANKED = 200, 4
 """Pictures of one check, with and without a text-image model that sorts most of them out."""
@@ -72,15 +72,41 @@ class ClassCheck:
         self, found: PlanResult, reply: Reply, checked: Sequence[Event] = ()
     ) -> Reply:
         """Look among objects with a similar class or another colour, and name unknown things."""
-        finder = self._finder
+        finder, plan = self._finder, found.plan
         before = finder.unchecked_count
         judged = None if reply.refused else await self._judge_lookalikes(found, checked)
-        finder.unchecked_count = before  # the detector has judged them
-        if judged and (judged.matches.events or judged.unsure):
+        result = judged.result if judged else PictureResult()
+        late_count = result.unchecked_count - result.unclear_count
+        finder.unchecked_count = 0 if result.confirmed else before + late_count
+        is_possible = not found.events and (result.likely or result.unsure_ids)
+        if judged and (result.confirmed or is_possible):
             return answer_by_pictures(finder, judged, ())
-        may_clear = judged and not found.plan.description and "person" not in found.plan.labels
-        cleared = judged.result.rejected_ids if judged and may_clear else ()
-        return await add_unknown_things(finder, found, reply, cleared)
+        if late_count:
+            reply = _add_doubt(reply, translate("Not all similar objects are checked yet."))
+        if plan.colours and plan.labels and not (found.events or reply.refused):
+            reply = await self._add_colourless(found, reply, result.rejected_ids)
+        may_clear = not plan.description and "person" not in plan.labels
+        return await add_unknown_things(
+            finder, found, reply, result.rejected_ids if may_clear else ()
+        )
+
+    async def _add_colourless(
+        self, found: PlanResult, reply: Reply, rejected_ids: Sequence[str]
+    ) -> Reply:
+        """In infra-red light, no colours are stored."""
+        if found.plan.intent is not Intent.ANY or found.is_judged:
+            return reply
+        others = await self._finder.find_again(found, replace(found.plan, colours=()))
+        events = [each for each in _relevant(others) if not each.colours]
+        if not events:
+            return reply
+        text = translate(
+            "The colour is not known: {matches}.", matches=describe_matches(others, len(events))
+        )
+        if not (unjudged := [each for each in events if each.id not in rejected_ids]):
+            return replace(reply, answer=join_parts(reply.answer, mark_doubt(Doubt.MODEL, text)))
+        cited = self._finder.data.cite(unjudged[:MAX_CITATIONS])
+        return replace(_add_doubt(reply, text), citations=(*reply.citations, *cited))
 
     async def _judge_lookalikes(
         self, found: PlanResult, checked: Sequence[Event]
@@ -97,7 +123,9 @@ class ClassCheck:
         others, ids = await self._finder.find_again(found, wider), {each.id for each in checked}
         events = [each for each in _relevant(others) if each.shows_object and each.id not in ids]
         events.sort(key=lambda each: (set(plan.colours).isdisjoint(each.colours), each.score))
-        others = replace(others, plan=replace(wider, labels=tuple({e.label for e in events})))
+        others = replace(
+            others, plan=replace(wider, labels=tuple(sorted({e.label for e in events})))
+        )
         return await self._judge(others, events, plan.description or _describe_plan(plan), models)
 
     async def _judge(
@@ -108,10 +136,12 @@ class ClassCheck:
             return None
         plan = replace(found.plan, description=description)
         result = await check_pictures(self._finder, plan, chosen, left_s, keeps_unsure=True)
-        return result and JudgedEvents(candidates=replace(found, events=events), result=result)
+        assert result is not None
+        return JudgedEvents(candidates=replace(found, events=events), result=result)
 
     def _confirm(self, judged: JudgedEvents) -> Reply:
         """The detector and one further model agree."""
+        self._finder.unchecked_count = 0
         text, cited = format_answer(judged.matches)
         more = translate("Not confirmed: {count} more.", count=judged.open_count)
         text = join_parts(text, describe_model(judged.model), more if judged.open_count else "")
@@ -122,12 +152,20 @@ class ClassCheck:
             "The detector reported {matches}, but {model} sees something else there.",
             matches=describe_matches(found, len(found.events)), model=model,
         )  # fmt: skip
+        headline = join_parts(found.blind_text or translate("Probably not."), reason)
         text = join_parts(
-            found.blind_text or translate("Probably not."), reason,
+            headline,
             mark_doubt(Doubt.MODEL, translate("Either may be wrong, so see for yourself.")),
             list_events(found.events), found.missing_text,
         )  # fmt: skip
-        return replace(self._finder.make_reply(found, text, found.events), by=model)
+        return replace(
+            self._finder.make_reply(found, text, found.events), by=model, headline=headline
+        )
+
+
+def _add_doubt(reply: Reply, text: str) -> Reply:
+    answer = join_parts(reply.answer, mark_doubt(Doubt.UNCHECKED, text))
+    return replace(reply, answer=answer, verdict="cannot tell")
 
 
 def _relevant(found: PlanResult) -> list[Event]:

@@ -44,11 +44,6 @@ class JudgedEvents:
     """What is asked for may lie outside the pictures, so they cannot deny it."""
 
     @property
-    def unsure(self) -> list[Event]:
-        """The candidates that the vision model takes for possible."""
-        return [each for each in self.candidates.events if each.id in self.result.unsure_ids]
-
-    @property
     def matches(self) -> PlanResult:
         """The events that show the description, newest first, as if it were one of their fields."""
         events = sorted(self.result.confirmed or self.result.likely, key=lambda e: -e.start_us)
@@ -100,7 +95,8 @@ async def judge_pictures(
     ):
         can_confirm = models.vision and not plan.is_foreign
         finder.unchecked_count += result.unchecked_count - result.unclear_count
-        finder.unchecked_count += len(result.likely) if can_confirm else 0
+        unseen = [each for each in result.likely if each.id not in result.unsure_ids]
+        finder.unchecked_count += len(unseen) if can_confirm else 0
     return judged
 
 

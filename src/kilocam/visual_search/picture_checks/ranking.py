@@ -41,7 +41,7 @@ class PictureScore(NamedTuple):
     @classmethod
     def of_class(cls, classifier: ObjectClassifier, picture: Floats, name: str) -> Self:
         """Score it for a class or group. A dark crop shows nothing, which rules nothing out."""
-        crop = EmbeddingOutcome(model=classifier.model, vector=tuple(picture.tolist()))
+        crop = EmbeddingOutcome(model=classifier.model, vector=tuple(picture.tolist()), cost_us=0)
         shares = classifier.classify(crop) or {}
         own = sum(shares.get(each, 0) for each in {name, *OBJECT_GROUPS[name]})
         is_other = own < _MIN_HOPEFUL_SHARE and sum(shares.values()) - own > _MIN_OTHER_SHARE

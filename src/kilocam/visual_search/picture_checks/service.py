@@ -198,7 +198,7 @@ class _CheckRun:
         unchecked = [e for e in undecided if not (self._is_likely(e) or self._is_ruled_out(e))]
         models = [_name(self.ranking.model)] if self.ranking.scores and self.ranking.judges else []
         kept = {each.id for each in (*confirmed, *likely, *unchecked)}
-        unsure = tuple(e.id for e in unchecked if self.verdicts.sureness.get(e.id, 0) >= MAX_ABSENT)
+        unsure = tuple(e.id for e in undecided if self.verdicts.sureness.get(e.id, 0) >= MAX_ABSENT)
         has_judged = unsure or len(undecided) < len(events)
         return PictureResult(
             confirmed=confirmed,

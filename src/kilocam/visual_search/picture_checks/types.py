@@ -44,7 +44,7 @@ class PictureResult:
     """Those of the unchecked whose picture is gone, hidden or too poor; asking again is in vain."""
     rejected_ids: tuple[str, ...] = field(default=(), compare=False)
     unsure_ids: tuple[str, ...] = field(default=(), compare=False)
-    """Those of the unclear that the vision-language model takes for possible."""
+    """Those of the likely and the unclear that the vision-language model takes for possible."""
     sent_count: int = field(default=0, compare=False)
     """Pictures that the vision-language model got."""
     models: tuple[str, ...] = ()

@@ -4,7 +4,8 @@ import random
 
 import pytest
 
-from kilocam.visual_search.picture_checks.questions import UNSURE, PictureConditions
+from kilocam.visual_search.picture_checks.opposites import opposite_question
+from kilocam.visual_search.picture_checks.questions import UNSURE, PictureConditions, read_answer
 
 
 @pytest.mark.parametrize(
@@ -40,3 +41,43 @@ def test_any_text_gives_plain_questions():
         assert text.isprintable()
         assert not set(text) & set("<>[]|{}")
         assert conditions.verdict([UNSURE] * len(conditions.questions)) is None
+
+
+@pytest.mark.parametrize(
+    ("question", "opposite"),
+    [
+        ("is the garage door closed", "is the garage door open"),
+        ("is the gate open", "is the gate closed"), ("is the light on", "is the light off"),
+        ("is the bin on the street", "is the bin not on the street"),
+        ("is there a package", "is there no package"), ("is there no snow", "is there any snow"),
+        ("is it raining", "is it not raining"), ("is the door not shut", "is the door shut"),
+        ("is the dark car there", "is the dark car missing"), ("", "not"),
+    ],
+)  # fmt: skip
+def test_opposite_question(question, opposite):
+    assert opposite_question(question) == opposite
+
+
+@pytest.mark.parametrize(
+    ("yes", "opposite", "answer"),
+    [(0.8, 0.1, True), (0.1, 0.8, False), (0.04, 0.02, None), (0.9, 0.7, None), (0.05, 0.52, None)],
+)
+def test_whole_picture_needs_one_clear_yes_and_one_no(yes, opposite, answer):
+    assert read_answer(yes, opposite) is answer
+
+
+@pytest.mark.parametrize(
+    ("shown", "opposite", "answers", "fits"),
+    [
+        ("a truck", "a car", [0.9, 0.1], True), ("a truck", "a car", [0.1, 0.9], False),
+        ("a truck", "a car", [0.9, 0.9], None), ("a truck", "a car", [0.01, 0.01], None),
+        ("a man in a hat", "a man without a hat", [0.9, 0.9], None),
+        ("a man with a hat", "a man without a hat", [0.01, 0.1], False),
+        ("a person on a bicycle", "a person on foot", [0.3, 0.1], None),
+        ("a person on a bicycle", "a person on foot", [0.3, 0.7], False),
+    ],
+)  # fmt: skip
+def test_strict_check_also_asks_the_opposite(shown, opposite, answers, fits):
+    conditions = PictureConditions(shown, is_strict=True)
+    assert conditions.questions[1].startswith(f"Is this {opposite}?")
+    assert conditions.verdict(answers) is fits
