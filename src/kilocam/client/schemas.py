@@ -547,6 +547,7 @@ class AskOut(TypedDict):
     answered_by: str
     timezone: str
     plan: NotRequired[Plan | None]
+    plan_words: NotRequired[list[str]]
     condition: NotRequired[Condition | None]
     language: NotRequired[str]
     unchecked: NotRequired[int]

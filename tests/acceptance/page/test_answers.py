@@ -204,6 +204,6 @@ def test_refusal_offers_cameras_and_the_language_model(page: Page, system: Runni
 def test_german_chips_have_german_words(new_page: NewPage, system: RunningSystem) -> None:
     page = new_page(locale="de-DE")
     page.goto(f"{system.url}/#/search")
-    ask(page, "Wie viele rote Busse gab es heute?")
-    expect(page.get_by_test_id("plan")).to_contain_text("Rot")
-    expect(page.get_by_test_id("plan")).not_to_contain_text(re.compile(r"red|bus"))
+    ask(page, "Wie viele Pferde mit Helm gab es heute?")
+    expect(page.get_by_test_id("plan")).to_contain_text("mit Helm")
+    expect(page.get_by_test_id("plan")).not_to_contain_text(re.compile(r"horse|helmet"))

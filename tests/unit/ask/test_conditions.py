@@ -14,6 +14,7 @@ from kilocam.core.units import HOUR_US
 from kilocam.events import HitCount, RuleHit
 from kilocam.fleet.rules import CameraZone
 from kilocam.reports.digest.daily_digest import EventCounts
+from kilocam.visual_search.picture_checks.types import ActionCaption
 
 IN, OUT = "left_to_right", "right_to_left"
 COMING_IN = {"rules": ["door"], "direction": IN}
@@ -62,6 +63,9 @@ class Shop(House):
             and from_us <= (at_us := event.start_us + second * 10**6) < to_us
         ]
 
+    async def caption_action(self, *_):
+        return ActionCaption(problem="missing")
+
     async def hits(self, *wanted):
         return sorted(self._hits(*wanted), key=lambda each: -each.at_us)[:PAGE_SIZE]
 
@@ -103,6 +107,7 @@ class Overfull(House):
     ("count", {"per": "hour"}, "08:00 to 09:00 (0), 09:00 to 10:00 (2), 10:00 to 11:00 (1)"),
     ("count", {"language": "de"}, "3 Personen kamen"),
     ("count", {"language": "es"}, "3 personas entraron"),
+    ("count", {"classes": []}, "3 people and 1 dog came in"),
     ("first", {}, "09:00:05"),
     ("last", {}, "10:00:05"),
     ("busiest", {}, "Busiest: 09:00 to 10:00 (2)"),
@@ -126,7 +131,7 @@ def test_too_many_hits_to_read_are_counted_by_the_database():
     assert run(data, "count", further=COMING_IN, words=["red"]).answer.startswith("At least")
 
 
-@pytest.mark.parametrize("intent", sorted(set(Intent) - {Intent.ALERT, Intent.DESCRIBE}))
+@pytest.mark.parametrize("intent", sorted(set(Intent) - {Intent.ALERT}))
 @pytest.mark.parametrize(("fields", "words"), [
     ({"further": {"excluded_classes": ["cat"]}, "classes": ["animal"]}, "not counting cats"),
     ({"further": {"with_classes": ["dog"]}}, "with dog"),
@@ -198,6 +203,18 @@ def test_one_thing_follows_another_within_its_time():
     assert cited(run(data, "any", related=AFTER_CAR | {"order": "before"})) == ["early", "car"]
     assert not cited(run(data, "any", related=AFTER_CAR | {"colours": ["blue"]}))
     assert not cited(run(data, "any", related={"order": "after", "classes": ["person"]}))
+
+
+def test_weak_detection_gives_no_plain_yes():
+    data = Shop((at("a", 9), IN), (replace(at("dog", 8.999, "dog"), score=0.4), IN))
+    for fields in (
+        {"further": {"with_classes": ["dog"]}}, {"further": COMING_IN, "classes": ["dog"]},
+        {"further": COMING_IN, "related": {"order": "after", "classes": ["dog"]}},
+        {"event": at("dog", 0).id, "classes": ["dog"]},
+    ):  # fmt: skip
+        reply = run(data, "any", **fields)
+        assert (reply.verdict, bool(reply.citations)) == ("cannot tell", True)
+    assert run(shop(), "any", further={"with_classes": ["dog"]}).verdict == "yes"
 
 
 def desk(*more):

@@ -9,6 +9,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import tzinfo
+from functools import partial
 
 from kilocam.alerts.active_times import active_parts
 from kilocam.alerts.checks import passes_filters
@@ -23,6 +24,7 @@ from kilocam.events.rules.hits import HitCount
 from kilocam.events.rules.track_rules import RuleHit
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event, EventFilter
+from kilocam.reports.story.facts import is_weak
 
 _MAX_HIT_PAGES = 10
 """Of all rules together; each rule gets one at least."""
@@ -63,6 +65,8 @@ class _Fit:
     """When it did; empty if that is the whole event."""
     hits: Sequence[RuleHit] = ()
     related: Event | None = None
+    is_weak: bool = False
+    """It needs another object, whose class is unsure."""
 
 
 class ConditionChecks:
@@ -101,6 +105,10 @@ class ConditionChecks:
     def hits_of(self, found: PlanResult) -> set[tuple[str, RuleHit]]:
         """The hits of the matches, with their cameras. All members of a crowd share one."""
         return {(fit.event.camera, e) for fit in self._of(found, found.events) for e in fit.hits}
+
+    def rests_on_weak_class(self, found: PlanResult) -> bool:
+        """Whether each match needs a neighbour or a related event that may be something else."""
+        return {each.is_weak for each in self._of(found, found.events)} == {True}
 
     def with_related(self, found: PlanResult, cited: Sequence[Event]) -> Sequence[Event]:
         """Add the events that these have followed or preceded."""
@@ -145,18 +153,19 @@ class ConditionChecks:
             by_camera[each.camera].append(each)
         visits = await self._data.zone_visits([*counted.values()]) if plan.zones and counted else {}
         condition = plan.with_further(zones=plan.zones, min_seconds=plan.min_seconds).further
+        find_times = partial(find_times_together, condition, is_counted=lambda e: e.id in counted)
+        weak = {each.id for each in companions if is_weak(each)}
         kept = []
         for event in counted.values():
-            together = find_times_together(
-                condition, event, by_camera[event.camera], visits,
-                is_counted=lambda other: other.id in counted,
-            )  # fmt: skip
+            together = find_times(event, by_camera[event.camera], visits)
             late_us = STILL_US if plan.now and event.still else 0
             asked = replace(searched, start_us=searched.start_us - late_us)
             if times := [
                 part for span in together for part in self._asked_parts(plan, span, asked)
             ]:
-                kept.append(_Fit(event, times))
+                sure = (e for e in by_camera[event.camera] if e.id in counted or e.id not in weak)
+                is_sure = not weak or find_times(event, sure, visits)
+                kept.append(_Fit(event, times, is_weak=not is_sure))
             await asyncio.sleep(0)  # a busy camera gives each event thousands of neighbours
         return kept, has_all
 
@@ -191,7 +200,7 @@ class ConditionChecks:
             ]
             if own and (event.shows_object or by_event[event.id]):
                 times = [Span(start_us=each.at_us, end_us=each.at_us + 1) for each in own]
-                kept.append(_Fit(event, times, own))
+                kept.append(replace(fit, times=times, hits=own))
         return kept, has_all
 
     async def _read_hits(
@@ -227,7 +236,9 @@ class ConditionChecks:
                 bisect_right(starts, at_us + last_us),
             )
             if first < end:
-                kept.append(replace(fit, related=others[end - 1 if is_after else first]))
+                nearest = others[end - 1 if is_after else first]
+                has_weak = fit.is_weak or all(is_weak(others[at]) for at in range(first, end))
+                kept.append(replace(fit, related=nearest, is_weak=has_weak))
         return kept, has_all
 
 

@@ -67,8 +67,6 @@ def _needs_judging(plan: QuestionPlan) -> bool:
 def _find_obstacles(plan: QuestionPlan) -> Iterator[str]:
     further, intent = plan.further, plan.intent
     if intent is Intent.ALERT:
-        if plan.related or plan.per:
-            yield translate("An alert can neither count nor wait for one thing after another.")
         return
     if intent in _WITHOUT_EVENTS and (has_conditions(plan) or plan.per):
         yield translate("That condition applies only to events. Ask for people or things.")

@@ -21,11 +21,13 @@ from kilocam.ask.coverage import (
     wait_for_audio_analysis,
 )
 from kilocam.ask.coverage_text import describe_coverage
+from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import STILL_EXTRA_US, Intent, QuestionPlan
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.ask.text_format import format_period
 from kilocam.ask.types import CameraCoverage, Reply, ReportStep, Step
 from kilocam.ask.wording.event_text import describe_place
+from kilocam.core.languages import translate
 from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
 from kilocam.core.units import DAY_US
 from kilocam.events.rules.stays import StayCondition
@@ -127,6 +129,8 @@ class EventFinder:
         """Return a reply with the coverage in `found`."""
         cameras = len(self.cameras_of(found.plan))
         cited = self.conditions.with_related(found, cited)
+        if self.conditions.rests_on_weak_class(found):
+            answer = _doubt_other_object(answer)
         return self.covered_reply(answer, cited, found.coverage, cameras, found.checked_us)
 
     def covered_reply(
@@ -148,6 +152,8 @@ class EventFinder:
 
     def search_range(self, plan: QuestionPlan) -> tuple[int | None, int]:
         """Return the time to search: by default the last day, or any time for the newest event."""
+        if plan.ever and plan.from_us is None and plan.intent not in (Intent.LAST, Intent.FIND):
+            return min([self.now_us - DAY_US, *self.added_us.values()]), self.now_us
         is_open = plan.from_us is None and (
             plan.newest or plan.intent in (Intent.LAST, Intent.FIND)
         )
@@ -237,6 +243,14 @@ class EventFinder:
             for each in events
             if condition.fits(each.id, (each.start_us, each.end_us), visits, _active_us(plan, each))
         ]
+
+
+def _doubt_other_object(answer: str) -> str:
+    """Pictures are checked for the class of a match only, so no plain "Yes" may remain."""
+    if (rest := answer.removeprefix(translate("Yes."))) != answer:
+        answer = translate("Perhaps. {answer}", answer=rest.lstrip())
+    doubt = translate("The detector is unsure of the other object.")
+    return f"{answer} {mark_doubt(Doubt.UNCHECKED, doubt)}"
 
 
 def _active_us(plan: QuestionPlan, event: Event) -> int:

@@ -11,10 +11,15 @@ from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.text_format import format_clock, join_parts
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.event_text import at_camera, quote
-from kilocam.core.languages import translate
+from kilocam.core.languages import current_language, translate
 from kilocam.core.types.analysis_results import SPEECH
 from kilocam.events.search.lexicon import LINKS
-from kilocam.events.search.near_speech import SpokenWords, find_near_speech, find_said_words
+from kilocam.events.search.near_speech import (
+    MIN_WORDS,
+    SpokenWords,
+    find_near_speech,
+    find_said_words,
+)
 from kilocam.events.search.vocabulary import STOP_WORDS
 from kilocam.events.types import Event, EventFilter
 
@@ -39,9 +44,8 @@ async def add_misheard_speech(finder: EventFinder, plan: QuestionPlan, reply: Re
     cited = {each.event_id for each in reply.citations}
     if not near or any(each.id in cited for each in exact) or (exact and cited and is_about_speech):
         return reply
-    shown = (exact or near)[:_SHOWN]
+    shown, note = _choose(spoken, near)
     text = describe_speech(shown)
-    note = "" if exact else translate("A near match: one word differs, and may have been misheard.")
     if cited - {each.id for each in near} and not (reply.refused or SPEECH in plan.labels):
         more = finder.data.cite([each for each in shown if each.id not in cited])
         answer = join_parts(reply.answer, text, note)
@@ -51,6 +55,34 @@ async def add_misheard_speech(finder: EventFinder, plan: QuestionPlan, reply: Re
         answer=join_parts(text, note), headline=text, doubt=note, citations=finder.data.cite(shown),
         coverage=reply.coverage, cameras=reply.cameras,
     )  # fmt: skip
+
+
+async def find_as_speech(finder: EventFinder, sentence: str) -> Reply | None:
+    """A sentence that is no question may be words that somebody has said."""
+    words = SpokenWords([sentence]).all
+    meaningful = [each for each in words if each not in LINKS | STOP_WORDS]
+    if len(words) < MIN_WORDS or len(meaningful) < 2:
+        return None
+    spoken = (
+        SpokenWords(meaningful) if len(meaningful) >= MIN_WORDS else SpokenWords((), [sentence])
+    )
+    plan = QuestionPlan(intent=Intent.FIND)
+    near = await find_near_speech(partial(_list, finder, plan), _filter(finder, plan), spoken)
+    if not near:
+        return None
+    shown, note = _choose(spoken, near)
+    text = describe_speech(shown)
+    return Reply(
+        answer=join_parts(text, note), headline=text, doubt=note, citations=finder.data.cite(shown),
+        coverage=translate("Only stored events were looked up."), language=current_language(),
+    )  # fmt: skip
+
+
+def _choose(spoken: SpokenWords, near: Sequence[Event]) -> tuple[Sequence[Event], str]:
+    """The transcripts to show, and a note unless they have all words."""
+    if exact := [each for each in near if not spoken.count_mistakes(each.text)]:
+        return exact[:_SHOWN], ""
+    return near[:_SHOWN], translate("A near match: one word differs, and may have been misheard.")
 
 
 async def find_spoken_words(finder: EventFinder, plan: QuestionPlan) -> dict[str, Event]:

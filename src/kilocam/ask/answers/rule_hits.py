@@ -5,11 +5,13 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 
+from kilocam.ask.answers.class_checks import ClassCheck
 from kilocam.ask.answers.counts import are_hits_countable
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.occasions import answer_nothing, divided_reply
 from kilocam.ask.caller_data import CallerData, CameraRule, ToolRefused
 from kilocam.ask.coverage import MAX_CAMERAS
+from kilocam.ask.doubtful_classes import is_doubtful
 from kilocam.ask.grammar.remainder import remove_words
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import PlanResult
@@ -28,6 +30,8 @@ from kilocam.core.languages import (
 )
 from kilocam.core.types.camera_rules import KINDS_WITHOUT_HITS
 from kilocam.core.types.zone_name import ZoneName
+from kilocam.events.rules.hits import HitCount
+from kilocam.events.rules.track_rules import RuleHit
 from kilocam.events.search.query_parser import split_name
 
 _RULE_WORDS = re.compile(
@@ -120,45 +124,54 @@ async def _find_in_words(
     return plan, matching
 
 
-async def count_hits(finder: EventFinder, plan: QuestionPlan, _limit_s: float) -> Reply:
+async def count_hits(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
     """Say whether and how often objects have crossed lines, or other rules had hits."""
+    checks = finder.conditions
     found = await finder.with_coverage(await finder.find(plan))
-    ways = Counter(hit.direction for _, hit in finder.conditions.hits_of(found))
+    counts: list[tuple[RuleHit | HitCount, int]] = [(hit, 1) for _, hit in checks.hits_of(found)]
+    has_all = found.has_all
     if are_hits_countable(plan):
-        found, ways = replace(found, has_all=True), Counter()
-        for _, each in await finder.conditions.count_hits(plan, found.from_us or 0, found.to_us):
-            ways[each.direction] += each.hits
-    if not ways.total():
-        return await answer_nothing(finder, found)
-    text = _describe_hits(found, finder.conditions.rules_of(plan), ways)
-    if not (found.has_all and found.is_complete):
+        counted = await checks.count_hits(plan, found.from_us or 0, found.to_us)
+        counts, has_all = [(each, each.hits) for _, each in counted], True
+    if not counts:
+        return await answer_nothing(finder, replace(found, events=(), has_all=has_all))
+    ways, labels = Counter[str | None](), Counter[str]()
+    for each, count in counts:
+        ways[each.direction] += count
+        labels[each.label] += count
+    text = _describe_hits(found, checks.rules_of(plan), ways, labels)
+    if not (has_all and found.is_complete):
         text = translate("At least {amount}", amount=text)
-    if plan.is_uncertain:
+    is_unsure = {is_doubtful(plan, each) for each in found.events} == {True}
+    if plan.is_uncertain or (is_unsure and plan.intent is Intent.ANY):
         text = translate("Perhaps. {answer}", answer=text)
     elif plan.intent is Intent.ANY:
         text = translate("Yes. {answer}", answer=text)
     has_repeats = ways.total() > 1 and None not in ways
-    return divided_reply(
+    reply = divided_reply(
         finder, found, found.events, headline=text, doubt=found.missing_text,
         details=translate("Each crossing counts, also a repeated one.") if has_repeats else "",
-        verdict="cannot tell" if plan.is_uncertain else "yes",
     )  # fmt: skip
+    return await ClassCheck(finder, limit_s).check_yes(found, reply)
 
 
 def _describe_hits(
-    found: PlanResult, rules: Sequence[CameraRule], ways: Counter[str | None]
+    found: PlanResult, rules: Sequence[CameraRule], ways: Counter[str | None], labels: Counter[str]
 ) -> str:
     plan, count = found.plan, ways.total()
     rest = replace(plan, further=plan.further.model_copy(update={"rules": (), "direction": ""}))
-    rest = replace(rest, labels=rest.labels or tuple({each.label for each in found.events}))
     names = join_first(list(dict.fromkeys(quote(e.title or e.name) for e in rules)), _SHOWN_RULES)
     if any(each.kind != "line" for each in rules):
+        rest = replace(rest, labels=rest.labels or tuple({each.label for each in found.events}))
         return translate_count(
             count, "{count} hit of the rule {rules}{where}{when}: {things}.",
             "{count} hits of the rule {rules}{where}{when}: {things}.",
             rules=names, things=describe_subject(rest, 2), **describe_scope(found),
         )  # fmt: skip
     amount = f"{count} {describe_subject(rest, count)}"
+    if len(plan.class_names) != 1:
+        parts = ((replace(rest, labels=(label,)), many) for label, many in labels.most_common())
+        amount = join_words([f"{many} {describe_subject(each, many)}" for each, many in parts])
     text = translate_count(
         count, *_CROSSINGS[plan.further.direction], amount=amount, amounts=amount, rules=names,
         **describe_scope(found),

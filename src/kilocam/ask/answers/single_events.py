@@ -8,6 +8,7 @@ from kilocam.ask.answers.condition_checks import has_conditions
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.pictures import check_pictures, describe_verdict
 from kilocam.ask.caller_data import ToolRefused
+from kilocam.ask.doubtful_classes import is_doubtful
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion, is_present
 from kilocam.ask.plan_result import MAX_CITATIONS
 from kilocam.ask.text_format import (
@@ -98,9 +99,11 @@ def _lead(plan: QuestionPlan, event: Event, now_us: int) -> str:
         or event.camera not in (plan.cameras or [event.camera])
     ):
         return ""
-    return (
-        translate("Yes.") if is_class and plan.matches_event(event) else translate("Probably not.")
-    )
+    if not (is_class and plan.matches_event(event)):
+        return translate("Probably not.")
+    if is_doubtful(plan, event) and not (plan.colours or plan.now or plan.present):
+        return translate("Perhaps. {answer}", answer="").rstrip()
+    return translate("Yes.")
 
 
 def _describe(event: Event) -> str:

@@ -14,7 +14,7 @@ from kilocam.core.types.analysis_results import SPEECH
 from kilocam.events.types import Event, EventFilter
 
 ListEvents = Callable[[EventFilter], Awaitable[Sequence[Event]]]
-_MIN_WORDS = 3
+MIN_WORDS = 3
 """Of two words, one is too little: the other must then be spelt similarly."""
 _MIN_SIMILARITY = 0.7
 _MAX_WORDS = 40
@@ -45,7 +45,7 @@ class SpokenWords:
     def is_near(self, text: str) -> bool:
         """Whether one misheard word at most tells a transcript from what is searched."""
         wanted, heard = _stems(" ".join(self.all)), _stems(text)
-        is_enough = len(set(wanted)) >= _MIN_WORDS or all(
+        is_enough = len(set(wanted)) >= MIN_WORDS or all(
             get_close_matches(each, heard, n=1, cutoff=_MIN_SIMILARITY) for each in wanted
         )
         return is_enough and self.count_mistakes(text) <= 1

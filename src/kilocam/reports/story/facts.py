@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.core.types.object_classes import UNKNOWN, VEHICLE
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.search.ranking import fetch_events
@@ -21,8 +21,8 @@ _NEAR_EDGE = 0.12
 """Pictures are analysed up to 2 s apart, so an object is seldom seen on the edge itself."""
 _MIN_MOVE = 0.1
 """Both are shares of the picture."""
-_SURE_SCORE = 0.6
-_TRUSTED_LABELS = frozenset({"person", "car", UNKNOWN})
+_SURE_SCORE = 0.7
+_TRUSTED_LABELS = frozenset({"person", "car", "bicycle", VEHICLE, UNKNOWN})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -22,9 +22,11 @@ from tests.integration.events.conftest import EventsFixture
 
 from kilocam.analysis import SkipReason, WindowResult
 from kilocam.core import CameraKey
+from kilocam.core.settings import MailSettings
 from kilocam.events import DayNotStored, DisabledClassLog, InvalidEventRequest
 from kilocam.reports.digest.anomalies import describe_anomaly
 from kilocam.reports.digest.daily_digest import DigestService
+from kilocam.reports.digest.digest_email import write_digest_email
 
 pytestmark = pytest.mark.asyncio
 YARD = CameraKey("default", "yard")
@@ -92,6 +94,9 @@ async def test_digest_has_anomalies_with_their_best_event(
     assert [each.event and each.event.id for each in digest.unusual] == [
         None, best.objects[0].event_id,
     ]  # fmt: skip
+    mail = MailSettings(host="localhost", sender="a@shop.example", to=("b@shop.example",))
+    text, _ = write_digest_email(digest, mail, BERLIN, {}).iter_parts()
+    assert "The bear was in view" in text.get_content()
     assert (digest.compared, digest.unusual_more) == (7, 0)
     assert digest.classes == (("bear", 2), ("person", 1))
     assert digest.cameras == (("yard", 2), ("gate", 1))

@@ -41,8 +41,10 @@ from kilocam.ask import (
     Step,
     ToolRefused,
 )
+from kilocam.ask.plan import TEXT_CLASSES
+from kilocam.ask.wording.question_words import translate_back
 from kilocam.core import format_time
-from kilocam.core.languages import ENGLISH, parse_language
+from kilocam.core.languages import ENGLISH, parse_language, use_language
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
 from kilocam.reports.story.public_story import StoryOut, story_out
@@ -212,6 +214,9 @@ class AskOut(RegionalAnswer):
         str, Field(description="Time zone of the times in `answer`, such as Europe/Berlin.")
     ]
     plan: Annotated[Plan | None, Field(description="Null: the question was not understood.")] = None
+    plan_words: Annotated[
+        tuple[str, ...], Field(description="`words` of the plan in `language`, to show them.")
+    ] = ()
     condition: Annotated[
         Condition | None, Field(description="Of a proposed alert, as `read_condition` gives it.")
     ] = None
@@ -425,6 +430,7 @@ def _out(reply: Reply, steps: list[Step], timezone: str) -> AskOut:
         answered_by=reply.by,
         timezone=timezone,
         plan=reply.plan,
+        plan_words=_shown_words(reply),
         condition=reply.condition,
         language=reply.language,
         unchecked=reply.unchecked,
@@ -441,6 +447,17 @@ def _out(reply: Reply, steps: list[Step], timezone: str) -> AskOut:
         ),
         pictures=tuple(map(_picture, reply.pictures)),
     )
+
+
+def _shown_words(reply: Reply) -> tuple[str, ...]:
+    """Words that were not translated into English, or are searched in texts, stay as typed."""
+    if (plan := reply.plan) is None:
+        return ()
+    if "is_foreign" in plan.options or TEXT_CLASSES.intersection(plan.classes):
+        return plan.words
+    phrases = [each for each in plan.words if each.startswith('"')]
+    with use_language(reply.language):
+        return *translate_back([each for each in plan.words if each not in phrases]), *phrases
 
 
 def _picture(picture: CurrentPicture) -> CurrentPictureOut:

@@ -60,7 +60,7 @@ export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, ask
             ))}
           </div>
         )}
-        {plan && !proposal && <PlanChips {...{ plan, askPlan }} />}
+        {plan && !proposal && <PlanChips {...{ plan, askPlan }} words={reply?.plan_words} />}
         {isBusy && <PictureProgress steps={steps} />}
         <Trouble text={trouble ?? ""} />
         {trouble && <button onClick={askAgain}>{t("Try again")}</button>}
@@ -103,8 +103,8 @@ export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, ask
   );
 }
 
-/** A vision model that fails is a step `model` too, after a step `look`. */
-const isReading = (steps: StepOut[]): boolean => steps.at(-1)?.did === "model" && steps.at(-2)?.did !== "look";
+/** After the step `read`, a step `model` is about the vision model. */
+const isReading = (steps: StepOut[]): boolean => steps.at(-1)?.did === "model" && steps.every(({ did }) => did !== "read");
 
 const isPictureCheck = (step?: StepOut): boolean => step?.did === "look" && "total" in step.given;
 

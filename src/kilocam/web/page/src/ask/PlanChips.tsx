@@ -9,7 +9,13 @@ import { titleZone, useZoneTitle } from "../rules/useZoneTitle";
 import { useCameraName } from "../session";
 import { t } from "../i18n";
 
-export function PlanChips({ plan, askPlan }: { plan: Plan; askPlan: (plan: Plan) => void }) {
+type Given = {
+  plan: Plan;
+  words?: string[]; // its English words in the language of the answer
+  askPlan: (plan: Plan) => void;
+};
+
+export function PlanChips({ plan, words, askPlan }: Given) {
   const zoneTitle = useZoneTitle();
   const rules = plan.further?.rules ?? [];
   const drawn = useDrawnRules({ cameras: plan.cameras }, !!rules.length);
@@ -50,7 +56,7 @@ export function PlanChips({ plan, askPlan }: { plan: Plan; askPlan: (plan: Plan)
   return (
     <div ref={group} class="bar chips" role="group" aria-label={t("How it was understood")} data-testid="plan">
       {shown.map((part) => {
-        const text = part.describe(plan, nameOf, titleOf);
+        const text = part.describe(words?.length ? { ...plan, words } : plan, nameOf, titleOf);
         return (
           <span key={part.label} class="chip">
             {part.Fields ? (

@@ -7,10 +7,9 @@ import { HoursFields, describeHours, readHours } from "../ui/HoursFields";
 import { Plan, PlanPart } from "../operations";
 import { useShared } from "../session";
 import { useZoneOptions } from "../alerts/places";
-import { COLOURS } from "../events/EventCard";
 import { CONDITION_PARTS } from "./conditionParts";
-import { className, translateNoun } from "../ui/classes";
-import { language, t } from "../i18n";
+import { className } from "../ui/classes";
+import { t } from "../i18n";
 
 type NameOf = (camera: string) => string;
 export type Part<P = Plan> = {
@@ -119,20 +118,6 @@ const FOR_EACH: Part = {
   appliesTo: ({ intent }) => intent === "count",
 };
 
-const LINKS = new Map([["with", t("with")], ["without", t("without")], ["and", t("and")], ["or", t("or")]]);
-const COLOUR_NAMES = new Map(Object.entries(COLOURS));
-
-/** A plan's words are English. Those that the page has no name for stay so. */
-function describeWords({ words = [], options, classes }: Plan): string {
-  const isAsTyped = options?.includes("is_foreign") || classes?.some((each) => ["speech", "text"].includes(each));
-  if (language === "en" || isAsTyped) return words.join(" ");
-  return words
-    .filter((word) => !/^(an?|the|in|wearing|is|are)$/.test(word))
-    .map((word) => word.replace(/^(some|any)(one|body)$/, "person"))
-    .map((word) => COLOUR_NAMES.get(word) ?? translateNoun(word) ?? LINKS.get(word) ?? word)
-    .join(" ");
-}
-
 const OBJECTS: Part<PlanPart> = {
   label: t("Objects"),
   describe: ({ classes = [] }) => listed(classes.map((each) => CLASSES.find(([label]) => label === each)?.[1] ?? className(each, 2))),
@@ -149,7 +134,7 @@ const OBJECTS: Part<PlanPart> = {
 
 const WORDS: Part = {
   label: t("Words"),
-  describe: describeWords,
+  describe: ({ words = [] }) => words.join(" "),
   Fields: ({ plan }) => (
     <Field
       name="words"

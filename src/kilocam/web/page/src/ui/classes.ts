@@ -48,12 +48,6 @@ export const classIcon = (label: string): icons.LucideIcon => CLASSES.get(label)
 export const className = (label: string, count = 1): string =>
   CLASSES.get(label)?.[count === 1 ? 2 : 3] ?? humanise(label);
 
-/** The name for an English noun such as `dogs`, if it is that of a class. */
-export function translateNoun(word: string): string | undefined {
-  const one = word === "people" ? "person" : word.replace(/s$/, "");
-  return CLASSES.get(word)?.[2] ?? CLASSES.get(one)?.[3];
-}
-
 /** `3 people`. German nouns keep their capitals. */
 export function countClass(label: string, count: number): string {
   const name = label === "unknown" && count === 1 ? t("Unknown thing") : className(label, count);
