@@ -15,6 +15,7 @@ from kilocam.ask.alert_conditions import (
 )
 from kilocam.ask.answers.alert_proposals import read_condition
 from kilocam.ask.answers.event_finder import EventFinder
+from kilocam.ask.answers.misheard_speech import find_as_speech
 from kilocam.ask.caller_data import MAX_READS, CallerData, OpenData, ToolRefused, TooManyCalls
 from kilocam.ask.headline import (
     Doubt,
@@ -103,7 +104,7 @@ class AskService:
                     self._open(question, data, report) as (reader, finder),
                 ):
                     language = reader.language
-                    return finish(await self._answer(reader, finder))
+                    return finish(await self._answer(question, reader, finder))
         except (TimeoutError, TooManyCalls):
             with use_language(language):
                 reply = _refusal(
@@ -165,10 +166,15 @@ class AskService:
         ):
             yield reader, finder
 
-    async def _answer(self, reader: QuestionReader, finder: EventFinder) -> Reply:
+    async def _answer(
+        self, question: Question, reader: QuestionReader, finder: EventFinder
+    ) -> Reply:
         try:
             plan = await reader.read()
         except InvalidEventRequest as error:
+            is_search = not (reader.is_request or "?" in question.text)
+            if is_search and (heard := await find_as_speech(finder, question.text)):
+                return heard
             text, suggestions = await reader.explain(error)
             return replace(
                 _refusal(text), suggestions=tuple(suggestions), missing_model=reader.missing_model
