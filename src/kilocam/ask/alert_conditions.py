@@ -19,7 +19,6 @@ from kilocam.ask.wording.question_words import (
     english_or,
     quote_description,
     quote_words,
-    translate_back,
 )
 from kilocam.core.languages import translate
 from kilocam.core.types.model_states import VISION_MODEL
@@ -27,6 +26,7 @@ from kilocam.core.types.object_classes import KIND_OF
 from kilocam.core.types.plates import looks_like_plate, name_words
 from kilocam.core.types.reported_events import SIGNAL_LABELS
 from kilocam.events.search import lexicon
+from kilocam.events.search.back_translation import translate_back
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.plate_mentions import names_lists
 from kilocam.events.search.query_parser import SearchQuery

@@ -290,13 +290,18 @@ def test_car_is_not_called_a_van_without_a_model(kind):
 
 
 @pytest.mark.parametrize(
-    "more", [{"options": ["newest"]}, {"min_seconds": 60}, {"hours": {"start": "22:00"}}]
+    ("more", "part"),
+    [
+        ({"options": ["newest"]}, "so far"),
+        ({"min_seconds": 60}, "at least 1 min"),
+        ({"hours": {"start": "22:00"}}, "from 22:00"),
+    ],
 )
-def test_line_refuses_what_it_would_ignore(more):
+def test_line_ignores_no_condition(more, part):
     data = House()
     data.stored_rules = [CameraRule(camera="door-0", name="entry", kind="line")]
     plan = Plan(intent="count", cameras=["door-0"], words=["entry"], **more)
-    assert "only count by class" in ask("", data, plan=plan).answer
+    assert part in ask("", data, plan=plan).answer
 
 
 def test_plan_gives_the_same_answer_and_can_be_changed():

@@ -70,6 +70,17 @@ def test_pictures_decide_about_a_bus(data, verdict, begins, cites):
     assert all(each.description == "a bus" and MAN not in each.events for each in data.requests)
 
 
+def test_opposites_count_towards_the_tokens_of_a_later_check():
+    data = House(BUS, CAR, shown=[])
+    ask("was there a red bus today?", data)
+    assert (data.requests[1].sent_count, data.requests[1].spent_tokens // 1200) == (1, 2)
+
+
+def test_confirmed_class_does_not_deny_the_other():
+    reply = ask("was there a bus or a train today?", Judged(BUS, at("t", 8, "train"), yes=[BUS]))
+    assert reply.headline.startswith("Yes. A bus was")
+
+
 def test_sure_match_needs_no_picture():
     data = Judged(CAR, replace(at("weak", 12, "car"), score=0.4))
     assert (ask("was there a car today?", data).verdict, data.requests) == ("yes", [])

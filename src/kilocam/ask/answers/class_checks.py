@@ -28,7 +28,7 @@ from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core.languages import translate
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.events.search.lexicon import CYCLIST
-from kilocam.events.search.query_parser import stored_labels
+from kilocam.events.search.query_parser import labels_of_class, stored_labels
 from kilocam.events.types import Event
 from kilocam.visual_search.picture_checks.types import PictureModels, PictureResult
 
@@ -57,7 +57,8 @@ class ClassCheck:
         for name in plan.class_names:
             own = [each for each in events if each.label in stored_labels([name])]
             own.sort(key=lambda each: -each.score)
-            if judged := await self._judge(found, own, _describe_class(name), models):
+            of_class = replace(found, plan=replace(plan, labels=labels_of_class(name)))
+            if judged := await self._judge(of_class, own, _describe_class(name), models):
                 if judged.matches.events:
                     return self._confirm(judged)
                 rejected_count, model = rejected_count + judged.result.rejected_count, judged.model
@@ -78,7 +79,8 @@ class ClassCheck:
         result = judged.result if judged else PictureResult()
         late_count = result.unchecked_count - result.unclear_count
         finder.unchecked_count = 0 if result.confirmed else before + late_count
-        is_possible = not found.events and (result.likely or result.unsure_ids)
+        has_candidates = found.is_judged and reply.citations
+        is_possible = not has_candidates and (result.likely or result.unsure_ids)
         if judged and (result.confirmed or is_possible):
             return answer_by_pictures(finder, judged, ())
         if late_count:
@@ -132,7 +134,8 @@ class ClassCheck:
         self, found: PlanResult, events: Sequence[Event], description: str, models: PictureModels
     ) -> JudgedEvents | None:
         chosen = events[: _MAX_RANKED if models.text_image else _MAX_UNRANKED]
-        if not chosen or (left_s := self._end_s - time.monotonic()) <= 0:
+        left_s = self._end_s - time.monotonic()
+        if not chosen or left_s <= 0 or self._finder.model_problem:
             return None
         plan = replace(found.plan, description=description)
         result = await check_pictures(self._finder, plan, chosen, left_s, keeps_unsure=True)

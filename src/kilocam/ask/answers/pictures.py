@@ -27,6 +27,7 @@ from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event
+from kilocam.visual_search.picture_checks.endpoint_model import estimate_further_tokens
 from kilocam.visual_search.picture_checks.types import PictureModels, PictureRequest, PictureResult
 
 _NEED_ONE = frozenset({Intent.ANY, Intent.FIRST, Intent.LAST})
@@ -139,6 +140,7 @@ async def check_pictures(
     )  # fmt: skip
     result = await finder.data.check_pictures(request, report)
     finder.sent_count += result.sent_count
+    finder.spent_tokens += result.sent_count * estimate_further_tokens(plan.description)
     if result.problem:
         finder.model_problem = result.problem
         finder.report_step(Step(did="model", came=result.problem))

@@ -15,9 +15,6 @@ from kilocam.ask.text_format import (
     join_first,
     join_words,
 )
-from kilocam.ask.wording.question_words import (
-    translate_back,
-)
 from kilocam.core.languages import (
     NounPhrase,
     add_colours,
@@ -33,6 +30,7 @@ from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.core.types.zone_name import ZoneName
 from kilocam.core.units import SECOND_US
 from kilocam.events.public_event import describe_plate
+from kilocam.events.search.back_translation import translate_back
 from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST
 from kilocam.events.search.query_parser import class_noun
 from kilocam.events.types import Event

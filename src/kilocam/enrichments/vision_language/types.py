@@ -10,7 +10,7 @@ HEAD_WIDTH = 64
 MAX_POSITIONS = 256
 """Tokens of a picture, a question and its answer together."""
 WORD_NETWORK = "words.onnx"
-"""The file that chooses the next word. A model that release 0.3.0 has installed lacks it."""
+"""The file that chooses the next word. Version d039ab0d-1 of the model lacks it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

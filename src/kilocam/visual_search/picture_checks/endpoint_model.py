@@ -1,17 +1,27 @@
 """A vision-language model at an OpenAI-compatible endpoint, within the limits of the settings."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from kilocam.core.settings import LlmSettings
 from kilocam.llm.client import LanguageModel
 from kilocam.llm.requests import PictureQuestion
 from kilocam.llm.yes_no import ANSWER_TOKENS
-from kilocam.visual_search.picture_checks.questions import UNSURE
+from kilocam.visual_search.picture_checks.questions import UNSURE, PictureConditions
 
 TOKENS_PER_PICTURE = 1_200
 """An upper estimate: OpenAI's gpt-4o counts 1105 for a picture of six tiles."""
 CAPTION_TOKENS = 80
+
+
+def estimate_further_tokens(description: str) -> int:
+    """Of a picture's questions after the first. A later, cheaper check must count them too."""
+    conditions = replace(PictureConditions.parse(description), is_strict=True)
+    return _estimate_tokens(conditions.questions[1:])
+
+
+def _estimate_tokens(questions: Sequence[str]) -> int:
+    return sum(TOKENS_PER_PICTURE + len(each) // 4 + ANSWER_TOKENS for each in questions)
 
 
 @dataclass(slots=True)
@@ -33,9 +43,8 @@ class EndpointVisionModel:
 
     def max_pictures(self, questions: Sequence[str], spent_tokens: int) -> int:
         """By `looks_per_question` and `tokens_per_question`. Each question sends the picture."""
-        tokens = sum(TOKENS_PER_PICTURE + len(each) // 4 + ANSWER_TOKENS for each in questions)
         left = max(0, self.settings.tokens_per_question - spent_tokens)
-        return min(self.settings.looks, left // tokens)
+        return min(self.settings.looks, left // _estimate_tokens(questions))
 
     async def ask(
         self, jpeg: bytes, questions: Sequence[str], *, is_urgent: bool = False
