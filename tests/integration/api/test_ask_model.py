@@ -193,7 +193,7 @@ async def test_question_about_appearance_uses_pictures_once(
 
     async def look(writer: Any) -> None:
         is_last = len({each.jpeg for each in server.asked}) == 3
-        await says("Yes." if is_last else "No.")(writer)
+        await says("Yes." if is_last != (b"without" in server.asked[-1].raw) else "No.")(writer)
 
     server.will(look)
     answer = await gateway.ask(JACKET)
@@ -219,7 +219,7 @@ async def test_question_about_appearance_uses_pictures_once(
         (answers(b'{"error": "this model takes no images"}', 400), "(refused)"),
         (answers(b"", 503), "(busy)"),
         (answers(b"{}"), "(malformed)"),
-        (says("A person walking."), "can't recognise"),
+        (says("A person walking."), "not show it clearly"),
     ],
 )
 @pytest.mark.asyncio(loop_scope="module")
@@ -229,11 +229,12 @@ async def test_model_without_vision_leaves_the_answer_open(
     async with model_server() as server:
         server.will(act)
         answer = await shared.answer(JACKET, server, model_s=2.0 if act is keeps_silent else 20.0)
-    assert answer["answer"].startswith("Perhaps. A person in red was at gate")
-    assert answer["answered_by"] == "built-in"
+    assert answer["answer"].startswith("I can't tell: I found 1 person in red at gate")
+    has_answered = "clearly" in told
+    assert answer["answered_by"].startswith("m-" if has_answered else "built-in")
     assert told in answer["answer"]
-    # A refused request is repeated once, without `logprobs`.
-    assert len(server.asked) == (2 if told == "(refused)" else 1)
+    # A refused request is repeated once, without `logprobs`. An answer leads to the opposite.
+    assert len(server.asked) == (2 if told == "(refused)" or has_answered else 1)
 
 
 @pytest.mark.asyncio(loop_scope="module")

@@ -200,7 +200,8 @@ async def test_silent_region_is_named_and_only_the_region_keeps_the_words(twins,
         assert "Region north did not answer" in (answer.get("note") or answer["answer"])
     assert said["answer"].startswith("I can't tell.")
     assert count["answer"].startswith("At least 21 people")
-    assert (other["answer"][:6], other["silent_regions"]) == ("No dog", [])
+    assert "No dog was seen" in other["answer"]
+    assert (other["refused"], other["silent_regions"]) == (False, [])
     assert "zanzibar" not in caplog.text + str(await twins.linked.centre.audit("zanzibar"))
     assert await twins.linked.sites["south"].api.audit("zanzibar")
 
@@ -255,6 +256,9 @@ async def test_pictures_are_checked_by_the_model_of_their_region(twins, monkeypa
     assert answer["answer"].startswith("At least 14 events")
     assert "region north: the model is missing" in answer["answer"]
     assert [name for name, each in twins.visions.items() if each.pictures] == ["south"]
+    for region, part in (("south", "is walking"), ("north", "Without a vision model")):
+        plan = {"intent": "describe", "cameras": [f"{region}-gate"]}
+        assert part in (await twins.both("/v1/ask", {"plan": plan}))[0]["answer"]
 
 
 @pytest.mark.full

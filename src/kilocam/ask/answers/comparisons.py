@@ -16,6 +16,7 @@ from kilocam.ask.answers.pictures import describe_check, judge_pictures
 from kilocam.ask.answers.unknown_things import add_unknown_things
 from kilocam.ask.coverage import measure_recorded_us
 from kilocam.ask.coverage_text import is_complete
+from kilocam.ask.headline import Doubt, mark_doubt, split_sentences
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.ask.text_format import (
@@ -54,6 +55,7 @@ async def compare_counts(finder: EventFinder, plan: QuestionPlan, limit_s: float
     missing = dict.fromkeys(_describe_missing(side) for side in sides if not side.is_complete)
     if missing or finder.unchecked_count:
         text = translate("Found: {first}, and {second}. The comparison is not proven.", **texts)
+        mark_doubt(Doubt.UNCHECKED, split_sentences(text)[-1])
     elif counts[0] > counts[1]:
         text = translate("More: {first}, against {second}.", **texts)
     elif counts[0] < counts[1]:

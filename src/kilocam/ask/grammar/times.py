@@ -13,6 +13,7 @@ from kilocam.core.languages import translatable
 from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.search.back_translation import translate_phrase_back
 from kilocam.events.search.clock_times import (
     CLOCK_PATTERN,
     DAY_MINUTES,
@@ -70,6 +71,7 @@ _PLAIN_TIMES = compile_replacements(
     (r"\bin the (?:early|small) hours\b", "before 6 am"),
     (r"\b(?:today (?:and|or) yesterday|yesterday (?:and|or) today)\b", "since yesterday"),
     (r"\b(?:this past|the previous) (?=week\b|month|hour|\d)", "the past "),
+    (r"(?:(?<=hour)|(?<=time)) of the day\b", ""),
     (r"\b(of|for|summari[sz]e|summary|was) (?:the|my) day\b(?! before)", r"\1 today"),
     (r"\b(of|for|summari[sz]e|summary|was) (?:the|my) (week|month)\b(?! before)", r"\1 this \2"),
     (r"\b(?:from )?(\w+ \w+ ago) (?:until|till|to) now\b", r"since \1"),
@@ -80,7 +82,7 @@ _PLAIN_TIMES = compile_replacements(
     (r"\bcouple (?=(?:minute|hour|day|week)s)", "couple of "),
     (r"\ba quarter of an hour\b", "15 minutes"), (r"(min\w*|hours?) straight\b", r"\1"),
     (r"\bhalf an hour\b", "30 minutes"), (r"\bhalf a minute\b", "30 seconds"),
-    (r"\b((?:stay|wait|remain|stand|park|linger|loiter)(?:s|ed|ing)?) "
+    (r"\b((?:stay|wait|remain|stand|park|linger|loiter|open)(?:s|ed|ing)?) "
      r"(?=\w+ (?:second|minute|min|hour)s?\b(?! ago))", r"\1 for "),
 )  # fmt: skip
 _HOUR_WORD = re.compile(
@@ -92,7 +94,7 @@ _AFTERNOON = re.compile(
 )
 """Without "morning" or "night", people mean the afternoon by "at 3"."""
 _STAY = re.compile(
-    r"\b(?:(?:for )?(?:(?:more|longer) than|over|above|at least|in excess of|upwards of|exceed(?:s|ing))|for) "
+    r"\b(?:(?:for )?(?:(?:more|longer) than|over|above|at least|in excess of|upwards of|beyond|exceed(?:s|ing))|for) "
     rf"(\d{{1,5}}|an?|a few|several|a couple of|{'|'.join(NUMBERS)})\+? ?"
     r"(s|m|h)(?:ec(?:ond)?|in(?:ute)?|r|our)?s?\b(?! ago)(?: or (?:more|longer))?"
 )
@@ -171,7 +173,7 @@ def read_times(
 def refuse_unread_time(timeless: str) -> None:
     """Refuse "at dawn", which would otherwise be looked for in pictures."""
     if found := _UNREAD.search(timeless):
-        raise refusal(UNREAD_TIME, words=repr(found[0]))
+        raise refusal(UNREAD_TIME, words=repr(translate_phrase_back(found[0])))
 
 
 def _read_stay(text: str) -> tuple[str, int]:
@@ -244,7 +246,8 @@ def _read_hours(text: str, *, has_days: bool = True) -> tuple[str, ActiveHours |
     try:
         minutes = _minutes(clock, part[1] if part else "")
     except ValueError:
-        raise refusal(UNREAD_TIME, words=repr(clock and clock[0])) from None
+        words = repr(clock and translate_phrase_back(clock[0]))
+        raise refusal(UNREAD_TIME, words=words) from None
     start, end = (f"{each // 60 % 24:02}:{each % 60:02}" for each in minutes)
     hours = ActiveHours(start=start, end=end, days=tuple(sorted(days or range(7))))
     return text.replace(clock[0], " ", 1) if clock else text, hours

@@ -13,6 +13,7 @@ from datetime import UTC, date, datetime, timedelta, tzinfo
 from kilocam.core.languages import translatable, translate
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.search.back_translation import translate_phrase_back
 from kilocam.events.search.clock_times import (
     CLOCK_PATTERN,
     DAY_MINUTES,
@@ -283,7 +284,7 @@ class _TimeText:
                 translate(
                     "search cannot read the time {time} beside another one: ask for each time "
                     "by itself, or write 'since yesterday'",
-                    time=repr(second[0]),
+                    time=repr(translate_phrase_back(second[0])),
                 )
             )
         self.reject(*_TIME_PATTERNS)
@@ -427,7 +428,7 @@ def _no_such_day_error(what: str) -> InvalidEventRequest:
     return InvalidEventRequest(
         translate(
             "there is no {day}: mend the day, or write {examples}",
-            day=what,
+            day=translate_phrase_back(what),
             examples=translate(_EXAMPLES),
         )
     )
@@ -438,7 +439,7 @@ def _unparsed_time_error(what: str) -> InvalidEventRequest:
         translate(
             "search cannot read the time {time}: write {examples}, with words that were said or "
             "read in quotation marks, or restrict it with 'from' and 'to'",
-            time=repr(what),
+            time=repr(translate_phrase_back(what)),
             examples=translate(_EXAMPLES),
         )
     )

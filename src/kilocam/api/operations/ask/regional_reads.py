@@ -182,7 +182,7 @@ class RegionalReads(LocalReads):
         sent = ActionOfEvent(request, {event.id: event.start_us})
         try:
             return await self._shared.action.at(self._caller, region, sent)
-        except Problem:  # a region of release 0.3.0 lacks this call
+        except Problem:  # an older region lacks this call
             return ActionCaption(problem="failed")
 
     @override
