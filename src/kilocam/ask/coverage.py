@@ -128,7 +128,10 @@ async def find_coverage(
                 unanalysed = _find_unanalysed_footage(analysis, coverage)
                 problems.append(_describe_unanalysed_footage(unanalysed))
             unanalysed += _find_disabled_times(analysis.disabled, labels or (), coverage)
-        problems.append(_describe_unanalysed_audio(unanalysed_audio, coverage))
+        if late := _find_late_audio(unanalysed_audio, coverage):
+            ranges = _describe_ranges(late)
+            problems.append(translate("the sound from {ranges} is not analysed yet", ranges=ranges))
+            unanalysed += () if uses_pictures else late
         outcomes = dict(windows.get(camera, {}))
         found.append(
             replace(
@@ -383,20 +386,15 @@ def audio_analysed_until(unanalysed: Sequence[UnanalysedAudio], to_us: int) -> i
     return min((each.from_us for each in live), default=to_us)
 
 
-def _describe_unanalysed_audio(
-    unanalysed: Sequence[UnanalysedAudio], coverage: CameraCoverage
-) -> str:
-    """Describe the recorded sound of a camera that is not analysed yet; empty if there is none."""
+def _find_late_audio(unanalysed: Sequence[UnanalysedAudio], coverage: CameraCoverage) -> list[Span]:
+    """The recorded sound of a camera that is not analysed yet."""
     parts = [
         each.within(coverage.start_us, coverage.end_us)
         for each in unanalysed
         if each.camera == coverage.camera
     ]
-    late = [
+    return [
         Span(start_us=each.from_us, end_us=each.to_us)
         for each in parts
         if measure_recorded_us(each.from_us, each.to_us, coverage.gaps) > NORMAL_LAG_US
     ]
-    if not late:
-        return ""
-    return translate("the sound from {ranges} is not analysed yet", ranges=_describe_ranges(late))

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 from tests.unit.ask.test_answer_kinds import MIDNIGHT, House, at, gap
-from tests.unit.ask.test_service import NOW, ask, cited
+from tests.unit.ask.test_service import NOW, ask, cited, unheard
 
 from kilocam.events.backfill.requests import DisabledClassSpan
 from kilocam.visual_search.picture_checks.types import PictureResult
@@ -155,6 +155,21 @@ def test_no_needs_most_of_the_footage(hours, verdict):
     reply = ask("was anyone here yesterday?", data)
     assert reply.verdict == verdict
     assert reply.doubt.startswith("Nothing was recorded")
+
+
+def test_no_needs_analysed_sound():
+    data = House()
+    data.unheard = [unheard(500, 0)]
+    assert ask("did anybody speak in the last 10 minutes?", data).verdict == "cannot tell"
+
+
+@pytest.mark.parametrize(
+    "question", ["when was the last man with a hat?", "what is the man with a hat doing?"]
+)
+def test_unconfirmed_candidate_is_not_taken_for_the_one(question):
+    reply = ask(question, Judged(MAN, late=[MAN]))
+    assert reply.headline.startswith("I can't tell")
+    assert not reply.citations
 
 
 def test_no_needs_the_class_switched_on():

@@ -189,7 +189,9 @@ def answer_by_pictures(
         text, cited = format_answer(matches)
         text = join_parts(text, others_text, describe_check(judged))
     else:
-        cited = list(matches.events or _unconfirmed(judged))[:MAX_CITATIONS]
+        # To "when" and "how many", a citation would say that this is the one.
+        shows_candidates = not matches.events and matches.plan.intent in (Intent.ANY, Intent.FIND)
+        cited = list(_unconfirmed(judged) if shows_candidates else matches.events)[:MAX_CITATIONS]
         text = join_parts(_list_matches(judged), _describe_checked(judged), matches.missing_text)
     if others := [each for each in mentions if each not in cited][: MAX_CITATIONS - len(cited)]:
         listed = "; ".join(map(describe_event, others))
