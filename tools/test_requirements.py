@@ -14,7 +14,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from bench.harness.requirements import LARGE_MODELS, REQUIREMENTS, cache_of_tests, is_present
+from bench.harness.requirements import (
+    FULL_MODELS,
+    LARGE_MODELS,
+    REQUIREMENTS,
+    cache_of_tests,
+    is_present,
+)
 
 _VENV = Path(sys.prefix)
 _SERVICE_POLICY = Path("/usr/sbin/policy-rc.d")
@@ -71,7 +77,7 @@ def _install_from_conda(conda: str, prefix: Path, package: str, programs: tuple[
             link.symlink_to(prefix / "bin" / program)
 
 
-def install_models() -> None:
+def install_models(*, is_full: bool) -> None:
     """Fill the cache of the tests. Files in the folder `KILOCAM_TEST_MODELS` replace downloads."""
     kilocam, cache = _VENV / "bin" / "kilocam", cache_of_tests()
     folder = os.environ.get("KILOCAM_TEST_MODELS")
@@ -80,7 +86,7 @@ def install_models() -> None:
         _run(kilocam, "models", "add", "yolox-nano", "--from", copy, "--cache", cache)
     # Most tests must not see the large models (bench/harness/large_models.py).
     subprocess.run([kilocam, "setup", "--cache", cache], stdout=sys.stderr, check=False)
-    for model in LARGE_MODELS:
+    for model in LARGE_MODELS + FULL_MODELS * is_full:
         _run(kilocam, "models", "add", model, "--cache", cache / "large")
 
 
@@ -108,13 +114,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     steps = parser.add_subparsers(dest="step", required=True)
     steps.add_parser("programs").add_argument("--full", action="store_true")
-    steps.add_parser("models")
+    steps.add_parser("models").add_argument("--full", action="store_true")
     steps.add_parser("report").add_argument("file", type=Path)
     given = parser.parse_args()
     if given.step == "programs":
         install_programs(is_full=given.full)
     elif given.step == "models":
-        install_models()
+        install_models(is_full=given.full)
     else:
         print(describe_missing(given.file.read_text()))
 

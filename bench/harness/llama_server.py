@@ -1,4 +1,4 @@
-"""llama.cpp's server on loopback, with the weights of the built-in vision-language model."""
+"""llama.cpp's server on loopback, with the weights of a built-in model."""
 
 import shutil
 import subprocess
@@ -8,12 +8,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from bench.harness.gguf_files import write_picture_model, write_text_model
 from bench.harness.large_models import large_models_directory
 from bench.harness.ports import free_port
 from bench.harness.recorder_harness import wait_until
 from bench.harness.requirements import find_program, require
 from bench.harness.s3 import DIE_WITH_PARENT
-from bench.harness.smolvlm_gguf import write_picture_model, write_text_model
 
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.model_catalogue.conversion.safetensors_file import SafetensorsFile
@@ -23,14 +23,14 @@ from kilocam.model_catalogue.sources import download_sources
 
 
 @contextmanager
-def llama_server() -> Iterator[str]:
+def llama_server(model: str = VISION_MODEL) -> Iterator[str]:
     """Run the server; yields its `base_url`."""
     require("llama.cpp")
     program = find_program("llama-server")
-    folder, port = _converted_model(), free_port()
+    folder, port = _converted_model(model), free_port()
     command = [
         sys.executable, "-c", DIE_WITH_PARENT, program,
-        "--model", "text.gguf", "--mmproj", "picture.gguf",
+        "--model", "text.gguf", *(["--mmproj", "picture.gguf"] if model == VISION_MODEL else []),
         "--host", "127.0.0.1", "--port", str(port), "--ctx-size", "4096", "--parallel", "1",
         "--threads", "1", "--no-warmup", "--offline",
     ]  # fmt: skip
@@ -49,15 +49,16 @@ def llama_server() -> Iterator[str]:
             server.kill()
 
 
-def _converted_model() -> Path:
-    """The folder with both files; the first call downloads 517 MB and writes 1 GB."""
-    entry = CATALOGUE[VISION_MODEL]
+def _converted_model(model: str) -> Path:
+    """The folder with its files; the first call downloads the model and writes twice as much."""
+    entry = CATALOGUE[model]
     folder = large_models_directory().parent / f"{entry.name}-{entry.version}-gguf"
     if not folder.exists():
         work = folder.with_suffix(".new")
         weights, tokenizer = download_sources(entry, work / "sources", lambda _: None, PATIENCE_S)
         write_text_model(SafetensorsFile(weights), tokenizer, work / "text.gguf")
-        write_picture_model(SafetensorsFile(weights), work / "picture.gguf")
+        if model == VISION_MODEL:
+            write_picture_model(SafetensorsFile(weights), work / "picture.gguf")
         shutil.rmtree(work / "sources")
         work.rename(folder)
     return folder

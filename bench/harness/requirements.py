@@ -175,7 +175,7 @@ REQUIREMENTS = {
     **{
         model: Requirement(
             probe=_is_cached(f"large/models/{model}.json"),
-            command=f"./test{' --full' * (model in FULL_MODELS)} where huggingface.co can be reached",
+            command=f"./test{' --full' * (model in FULL_MODELS)} where huggingface.co answers",
         )
         for model in (*LARGE_MODELS, *FULL_MODELS)
     },

@@ -239,7 +239,7 @@ _ENTRIES = (
                 size_bytes=2_104_556,
             ),
         ),
-        installed_bytes=2_020_000_000,
+        installed_bytes=1_950_000_000,
         converter="smollm.convert",
         trial="try_language_model",
     ),

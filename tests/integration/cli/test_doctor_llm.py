@@ -13,7 +13,7 @@ from kilocam.core.settings import LlmSettings
 from kilocam.core.types.model_states import VISION_MODEL
 
 pytestmark = pytest.mark.asyncio
-PLAN = says('{"intent": "count", "classes": ["car"], "cameras": ["gate"]}')
+PLAN = says('{"sentence": "how many cars at the gate?"}')
 
 
 @pytest.fixture(autouse=True)
@@ -44,7 +44,7 @@ async def test_only_configured_uses_are_tested() -> None:
     ("act", "text", "remedy"),
     [
         (refuses("maximum context length is 512 tokens"), "512", "--max-model-len"),
-        (says("7"), "no plan", "larger model"),
+        (says("7"), "no sentence", "larger model"),
     ],
 )
 async def test_problems_with_plans_and_context_are_named(act: Act, text: str, remedy: str) -> None:

@@ -21,11 +21,12 @@ from tests.fakes.llm_server import (
 )
 
 from kilocam.core.failures import current_failures
-from kilocam.llm import Endpoint, LlmError, LlmFailure, PictureQuestion
+from kilocam.llm import Endpoint, LlmError, LlmFailure, PictureQuestion, TextPrompt
 from kilocam.llm.client import LanguageModel
 
 pytestmark = pytest.mark.asyncio
 KEY = "sk-nobody-may-see-this"
+PROMPT = TextPrompt(instructions="Be brief.", max_tokens=50)
 QUESTION = PictureQuestion(text="What is it?", jpeg=b"\xff\xd8", most_tokens=9)
 MINUTE_US = 60_000_000
 
@@ -162,12 +163,21 @@ async def test_unencrypted_endpoints_are_recognised(url: str, exposed: bool) -> 
 
 async def complete(server: ModelServer) -> str:
     async with LanguageModel(Endpoint(base_url=server.base_url, model="m-1")) as model:
-        return await model.complete("Be brief.", "What is there?", 50)
+        return await model.complete(PROMPT, "What is there?")
+
+
+async def test_refused_schema_is_left_out_from_then_on(server: ModelServer) -> None:
+    server.will(refuses("unknown field"), says("Cars."))
+    async with LanguageModel(Endpoint(base_url=server.base_url, model="m")) as model:
+        assert [await model.complete(PROMPT, "") for _ in range(2)] == ["Cars."] * 2
+    assert ["response_format" in each.body for each in server.asked] == [True, False, False]
 
 
 async def test_text_request_follows_the_api(server: ModelServer) -> None:
     assert await complete(server) == "A person walks by."
-    assert server.asked[0].body == {
+    body = dict(server.asked[0].body)
+    assert body.pop("response_format")["json_schema"]["schema"]["required"] == ["sentence"]
+    assert body == {
         "model": "m-1",
         "max_tokens": 50,
         "temperature": 0,
@@ -217,7 +227,7 @@ async def test_request_form_is_adapted_after_refusals(
 ) -> None:
     server.will(refuses(NEWER_LENGTH), refuses(NO_TEMPERATURE), says("Yes."))
     async with LanguageModel(Endpoint(base_url=server.base_url, model="m"), limit_s=20) as model:
-        assert await model.complete("", "", 50) == "Yes."
+        assert await model.complete(PROMPT, "") == "Yes."
         assert await model.ask(QUESTION) == "Yes."
     *_, third, fourth = (each.body for each in server.asked)
     assert len(server.asked) == 4
@@ -372,7 +382,7 @@ async def test_failing_endpoint_is_in_health_until_it_answers(
         for use in (
             lambda: model.ask(QUESTION),
             lambda: model.ask_yes_no(b"", "A hat?"),
-            lambda: model.complete("", "", 50),
+            lambda: model.complete(PROMPT, ""),
         ):
             server.will(refuses("no credit", status))
             with pytest.raises(LlmError):

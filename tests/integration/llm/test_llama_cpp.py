@@ -1,10 +1,12 @@
-"""The picture check and captions with llama.cpp's real server."""
+"""The picture check, captions and reworded questions with llama.cpp's real server."""
 
 import pytest
 from bench.harness.llama_server import llama_server
 
+from kilocam.ask.reading.rewording import try_rewording
 from kilocam.cli.doctor_llm import try_picture_check
 from kilocam.core.settings import LlmSettings
+from kilocam.core.types.model_states import LANGUAGE_MODEL
 from kilocam.enrichments.captions.service import caption_question
 from kilocam.llm import llm_endpoint
 from kilocam.llm.client import LanguageModel
@@ -35,3 +37,14 @@ async def test_llama_cpp_passes_the_picture_check() -> None:
             caption = (await chat.ask(caption_question("person", jpeg))).lower()
             assert any(each in caption for each in ("camera", "photo", "taking a picture", "black"))
             assert not any(each in caption for each in ("surveillance", "instruction", "lettering"))
+
+
+@pytest.mark.full
+@pytest.mark.timeout(2400)
+@pytest.mark.asyncio
+async def test_llama_cpp_rewords_a_question_within_the_schema() -> None:
+    with llama_server(LANGUAGE_MODEL) as base_url:
+        endpoint = llm_endpoint(LlmSettings(base_url=base_url, model="smollm2"))
+        async with LanguageModel(endpoint, limit_s=1500) as chat:
+            assert await try_rewording(chat) == ""
+            assert not chat._dialect.drops_schema

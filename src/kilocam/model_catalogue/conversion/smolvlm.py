@@ -31,10 +31,9 @@ from kilocam.model_catalogue.conversion.siglip import HEAD_COUNT, LAYER_COUNT, P
 INPUT = (1, 3, PICTURE_SIDE, PICTURE_SIDE)
 MERGED_SIDE = 4
 """So many patches in each direction become one token."""
-ROPE_BASE = 100_000.0
-_TEXT_SHAPE = LlamaShape(
+SHAPE = LlamaShape(
     layer_count=TEXT_LAYER_COUNT, head_count=TEXT_WIDTH // HEAD_WIDTH,
-    key_head_count=KEY_HEAD_COUNT, head_width=HEAD_WIDTH, rope_base=ROPE_BASE,
+    key_head_count=KEY_HEAD_COUNT, head_width=HEAD_WIDTH, rope_base=100_000.0,
     max_positions=MAX_POSITIONS,
 )  # fmt: skip
 _ANSWERS = (" Yes", " yes", " No", " no")
@@ -62,7 +61,7 @@ def _write_text_network(weights: SafetensorsFile, file: Path, answers: Sequence[
     The first output has the probabilities of `answers`: a row for yes, a row for no.
     """
     graph, name = OnnxGraph(file), "model.text_model"
-    layers = LlamaLayers(graph, weights, name, _TEXT_SHAPE)
+    layers = LlamaLayers(graph, weights, name, SHAPE)
     words = graph.look_up("ids", weights, f"{name}.embed_tokens.weight")
     last = layers.add(graph.node("Concat", words, "picture", axis=1), np.array([-1]))
     head = np.concatenate([weights.rows("lm_head.weight", each, 1) for each in answers])

@@ -1,10 +1,12 @@
-"""Converts the makers' SmolVLM-256M into the two GGUF files of llama.cpp.
+"""Converts the makers' SmolVLM-256M and SmolLM2 into the GGUF files of llama.cpp.
 
 llama.cpp's own converter needs torch and is not in its package. A GGUF file (version 3) has a
 header, named values, a list of arrays, and then the arrays' bytes.
 """
 
 import json
+import math
+import re
 import struct
 from collections.abc import Mapping
 from pathlib import Path
@@ -12,8 +14,8 @@ from pathlib import Path
 import numpy as np
 
 from kilocam.enrichments.vision_language import types as shape
-from kilocam.model_catalogue.conversion import siglip, smolvlm
-from kilocam.model_catalogue.conversion.safetensors_file import Floats, SafetensorsFile
+from kilocam.model_catalogue.conversion import siglip, smollm, smolvlm
+from kilocam.model_catalogue.conversion.safetensors_file import SafetensorsFile
 
 _ALIGNMENT = 32
 _NUMBERS = {int: (4, "<I"), np.int32: (5, "<i"), float: (6, "<f"), bool: (7, "<?")}
@@ -23,6 +25,10 @@ _TEMPLATE = (
     "<|im_start|>{% for message in messages %}{{ message.role | capitalize }}:"
     "{{ message.content }}<end_of_utterance>\n{% endfor %}"
     "{% if add_generation_prompt %}Assistant:{% endif %}"
+)
+_CHAT_ML = (
+    "{% for message in messages %}<|im_start|>{{ message.role }}\n{{ message.content }}<|im_end|>\n"
+    "{% endfor %}{% if add_generation_prompt %}<|im_start|>assistant\n{% endif %}"
 )
 _ATTENTION = {f"attn_{each}": f"self_attn.{each}_proj" for each in "qkv"}
 _TEXT_LAYER = _ATTENTION | {
@@ -38,30 +44,27 @@ _PICTURE_LAYER = _ATTENTION | {
 
 def write_text_model(weights: SafetensorsFile, tokenizer: Path, file: Path) -> None:
     """Write the file for `--model`."""
-    arrays = {
-        "token_embd.weight": weights["model.text_model.embed_tokens.weight"],
-        "output_norm.weight": weights["model.text_model.norm.weight"],
-        "output.weight": weights["lm_head.weight"],
-    }
-    for number in range(shape.TEXT_LAYER_COUNT):
-        for name, source in _TEXT_LAYER.items():
-            array = weights[f"model.text_model.layers.{number}.{source}.weight"]
-            if name in ("attn_q", "attn_k"):  # llama.cpp rotates neighbours, not a head's halves
-                halves = array.reshape(-1, 2, shape.HEAD_WIDTH // 2, shape.TEXT_WIDTH)
-                array = halves.swapaxes(1, 2).reshape(array.shape)
-            arrays[f"blk.{number}.{name}.weight"] = array
+    sees = "lm_head.weight" in weights  # the last layer of SmolLM2 is its vocabulary
+    name, llama = ("model.text_model", smolvlm.SHAPE) if sees else ("model", smollm.SHAPE)
+    sources = {"token_embd": f"{name}.embed_tokens", "output_norm": f"{name}.norm"} | {
+        f"blk.{number}.{part}": f"{name}.layers.{number}.{source}"
+        for number in range(llama.layer_count)
+        for part, source in _TEXT_LAYER.items()
+    } | ({"output": "lm_head"} if sees else {})  # fmt: skip
     values = {
         "general.architecture": "llama",
-        "llama.block_count": shape.TEXT_LAYER_COUNT,
+        "llama.block_count": llama.layer_count,
         "llama.context_length": 8192,
-        "llama.embedding_length": shape.TEXT_WIDTH,
-        "llama.feed_forward_length": len(arrays["blk.0.ffn_up.weight"]),
-        "llama.attention.head_count": shape.TEXT_WIDTH // shape.HEAD_WIDTH,
-        "llama.attention.head_count_kv": shape.KEY_HEAD_COUNT,
+        "llama.embedding_length": llama.head_count * llama.head_width,
+        "llama.feed_forward_length": weights.shape(f"{sources['blk.0.ffn_up']}.weight")[0],
+        "llama.attention.head_count": llama.head_count,
+        "llama.attention.head_count_kv": llama.key_head_count,
         "llama.attention.layer_norm_rms_epsilon": 1e-5,
-        "llama.rope.freq_base": smolvlm.ROPE_BASE,
+        "llama.rope.freq_base": llama.rope_base,
     }
-    _write(file, values | _vocabulary(tokenizer), arrays)
+    chat = ("<end_of_utterance>", _TEMPLATE) if sees else ("<|im_end|>", _CHAT_ML)
+    sources = {f"{part}.weight": f"{source}.weight" for part, source in sources.items()}
+    _write(file, values | _vocabulary(tokenizer, *chat), weights, sources)
 
 
 def write_picture_model(weights: SafetensorsFile, file: Path) -> None:
@@ -97,10 +100,10 @@ def write_picture_model(weights: SafetensorsFile, file: Path) -> None:
         "clip.vision.image_mean": [0.5] * 3,
         "clip.vision.image_std": [0.5] * 3,
     }
-    _write(file, values, {name: weights[source] for name, source in sources.items()})
+    _write(file, values, weights, sources)
 
 
-def _vocabulary(tokenizer: Path) -> dict[str, object]:
+def _vocabulary(tokenizer: Path, end: str, template: str) -> dict[str, object]:
     fields = json.loads(tokenizer.read_bytes())
     special = {each["content"]: each["id"] for each in fields["added_tokens"]}
     ids = fields["model"]["vocab"] | special
@@ -111,27 +114,39 @@ def _vocabulary(tokenizer: Path) -> dict[str, object]:
         "tokenizer.ggml.pre": "smollm",
         "tokenizer.ggml.tokens": tokens,
         "tokenizer.ggml.token_type": kinds,
-        "tokenizer.ggml.merges": [" ".join(pair) for pair in fields["model"]["merges"]],
+        "tokenizer.ggml.merges": [
+            e if isinstance(e, str) else " ".join(e) for e in fields["model"]["merges"]
+        ],
         "tokenizer.ggml.bos_token_id": ids["<|im_start|>"],
-        "tokenizer.ggml.eos_token_id": ids["<end_of_utterance>"],
+        "tokenizer.ggml.eos_token_id": ids[end],
         "tokenizer.ggml.add_bos_token": False,
-        "tokenizer.chat_template": _TEMPLATE,
+        "tokenizer.chat_template": template,
     }
 
 
-def _write(file: Path, values: Mapping[str, object], arrays: Mapping[str, Floats]) -> None:
+def _write(
+    file: Path, values: Mapping[str, object], weights: SafetensorsFile, sources: Mapping[str, str]
+) -> None:
     """Arrays keep 32 bits: a build of llama.cpp without AVX is fastest with those."""
     with file.open("wb") as out:
-        out.write(struct.pack("<4sIQQ", b"GGUF", 3, len(arrays), len(values)))
+        out.write(struct.pack("<4sIQQ", b"GGUF", 3, len(sources), len(values)))
         for name, value in values.items():
             kind, data = _encode(value)
             out.write(_encode(name)[1] + struct.pack("<I", kind) + data)
         offset = 0
-        for name, array in arrays.items():
-            place = struct.pack(f"<I{array.ndim}QIQ", array.ndim, *array.shape[::-1], 0, offset)
-            out.write(_encode(name)[1] + place)
-            offset += array.nbytes + -array.nbytes % _ALIGNMENT
-        for array in arrays.values():
+        for name, source in sources.items():
+            sides = weights.shape(source)[::-1]
+            out.write(
+                _encode(name)[1] + struct.pack(f"<I{len(sides)}QIQ", len(sides), *sides, 0, offset)
+            )
+            offset += 4 * math.prod(sides)
+            offset += -offset % _ALIGNMENT
+        for name, source in sources.items():
+            array = weights[source]
+            if re.match(
+                r"blk\.\d+\.attn_[qk]\.", name
+            ):  # it rotates neighbours, not a head's halves
+                array = array.reshape(-1, 2, shape.HEAD_WIDTH // 2, array.shape[1]).swapaxes(1, 2)
             out.write(bytes(-out.tell() % _ALIGNMENT) + array.tobytes())
 
 
