@@ -57,7 +57,8 @@ _CONDITIONS: Mapping[str, Callable[[QuestionPlan, str], object]] = {
     "not_classes": lambda plan, value: (
         {*stored_labels(plan.further.excluded_classes)} == {*stored_labels(value.split())}
     ),
-    "together": lambda plan, _: plan.further.with_classes or re.search(" (?:with|near) ", plan.description),
+    "together": lambda plan, _: plan.further.with_classes or re.search(" (?:with|near"
+    r"|beside) ", plan.description),
     "preceded_by": lambda plan, value: plan.related and plan.related.order == "after" and any(
         each in value for each in plan.related.other.class_names
     ),
@@ -75,6 +76,7 @@ _CONDITIONS: Mapping[str, Callable[[QuestionPlan, str], object]] = {
 """Whether a plan keeps a condition."""
 _SUMMED_UP = {("find", True), ("find", False), ("any", False)}
 """Intents, with or without a class, that a summary answers: "what cars came?", "anything?"."""
+_POSTURES = {"parked", "sit", "sits", "sat", "sitting"}
 _IN_WORDS = {"without", "together", "plate", "state", "sound", "name"}
 _ALSO_ANSWERED_BY = {
     "find": ("any", "when"), "any": ("find", "count"), "when": ("find",), "first": ("when",),
@@ -251,6 +253,7 @@ def _with_equivalents(expected: LabelledSentence, plan: QuestionPlan) -> Labelle
             "together" in fields
             and own <= wanted <= own.union(plan.further.with_classes, plan.description.split())
         )
+        or (plan.together and plan.description and expected.words and wanted < own)
         or ("van" in plan.body_styles and wanted and wanted | own <= {"car", "truck"})
         or (not wanted and own - {"unknown"} == {"person", "vehicle", "animal"})
         or ("sound" in fields and own <= {"sound", "speech"})
@@ -259,7 +262,7 @@ def _with_equivalents(expected: LabelledSentence, plan: QuestionPlan) -> Labelle
     ):
         expected = replace(expected, classes=plan.class_names)
     restricts = plan.description or plan.words or plan.colours or plan.phrases
-    if all(kind_of(each) or each == "parked" for each in plan.remainder):  # "van", "workers"
+    if all(kind_of(each) or each in _POSTURES for each in plan.remainder):  # "van", "workers"
         restricts = ""
     if fields.keys() & _IN_WORDS or not (restricts or expected.words):
         expected = replace(expected, words=["*"])
@@ -292,15 +295,20 @@ def _field_text(plan: QuestionPlan, name: str) -> str:
 
 
 async def score_file(path: Path, model: RewordingModel | None, *, is_verbose: bool) -> list[Check]:
-    counts = Counter[str]()
+    counts, untold_count = Counter[str](), 0
     for sentence in read_file(path):
         verdict, details = await judge(sentence, model)
         counts[verdict] += 1
+        is_past = sentence.intent != "look now"
+        untold_count += (
+            verdict == "right" and is_past and bool({"name", "state"} & {*sentence.fields})
+        )
         if is_verbose or verdict != "right":
             print(f"{verdict}: {' >> '.join(sentence.texts)}: {details}", file=sys.stderr)
     total = counts.total()
     return [
         at_least(f"{path.name}: right, of {total}", counts["right"], round(MIN_RIGHT * total)),
+        Check(f"{path.name}: of these about names and states", untold_count),
         Check(f"{path.name}: refused", counts["refused"]),
         at_most(f"{path.name}: wrong", counts["wrong"], 0),
     ]

@@ -20,9 +20,10 @@ _POLITE = (
     r"|(?:i|we)(?: want| wish| need|'d like| would like)(?: you)?(?: to)?),? )*"
 )
 _NOTIFY = (
-    r"(?:(?:notify|alert|ping|warn|text|message|e-?mail|mail|call|ring|inform|wake|buzz|beep|dm|advise|nudge|write to|page|remind)"
-    rf" (?:me|us)(?: up)?|(?:send|shoot|drop|push|give|have|get|receive|create|make|add|set(?: up)?|raise|trigger|sound)"
-    rf"(?: me| us)? {_MESSAGE}|(?:be|get) (?:notified|alerted|told|warned|informed)"
+    r"(?:(?:notify|alert|ping|warn|text|message|e-?mail|mail|call|ring|inform|wake|buzz|beep|dm"
+    r"|advise|nudge|write to|page|remind) (?:me|us)(?: up)?|(?:send|shoot|drop|push|give|have|get"
+    r"|receive|create|make|add|set(?: up)?|raise|trigger|sound)"
+    rf"(?: me| us)? {_MESSAGE}|(?:be|get) (?:notified|pinged|alerted|told|warned|informed)"
     r"|keep (?:me|us) (?:posted|informed)|drop (?:me|us) a line|send word"
     r"|(?:buzz|ping|ring|alert|notify) my phone|(?:holler|yell|shout)(?: at me)?(?= if| when))"
     r"(?: (?:by|via|with|on|to) (?:an? |my )?(?:e-?mail|text|sms|push|phone))?"

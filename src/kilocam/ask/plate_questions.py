@@ -19,10 +19,12 @@ from kilocam.events.search.plate_mentions import (
     names_plates,
 )
 from kilocam.events.search.query_parser import has_meaning, normalise_characters
-from kilocam.events.search.vocabulary import COMMON_WORDS
+from kilocam.events.search.vocabulary import COMMON_WORDS, STOP_WORDS
 from kilocam.events.types import Event, EventFilter
 
 _MAX_SHOWN = 10
+_FRAME_WORDS = COMMON_WORDS | STOP_WORDS | {"today", "back", "again"}
+"""In "plate AB 12 last seen", these are no part of the plate."""
 
 Parse = Callable[[str], QuestionPlan]
 
@@ -63,7 +65,9 @@ async def plan_for_plates(question: str, data: CallerData, parse: Parse) -> Ques
             wanted = EventFilter(plates=mention.wanted.restrict(kind))
             if (await data.events(wanted, newest_only=True))[0]:
                 return plan
-    return next((plan for mention, plan in plans if mention.plate and names_plates(text)), None)
+    unseen = [each for each in plans if each[0].plate and names_plates(text)]
+    plain = [each for each in unseen if _FRAME_WORDS.isdisjoint(each[0].plate.split())]
+    return next((plan for _, plan in (*plain, *reversed(unseen))), None)
 
 
 async def resolve_plates(plan: QuestionPlan, data: CallerData) -> QuestionPlan:

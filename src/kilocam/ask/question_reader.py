@@ -23,11 +23,11 @@ from kilocam.ask.plan import (
 from kilocam.ask.plate_questions import resolve_plates
 from kilocam.ask.public_plan import Plan, from_public
 from kilocam.ask.question_parser import MAX_LENGTH
-from kilocam.ask.reading.known_words import has_doubtful_subject
 from kilocam.ask.reading.rewording import RewordingModel, UnusableRewording, check_support
 from kilocam.ask.reading.sentence_parser import SentenceParser
 from kilocam.ask.reading.small_talk import Message, complete_request, split_message
 from kilocam.ask.reading.suggestions import describe_reading, list_choices, list_near_questions
+from kilocam.ask.reading.unread_words import has_doubtful_subject
 from kilocam.ask.text_format import join_parts
 from kilocam.ask.types import Question, Step, Suggestion
 from kilocam.ask.wording.event_text import quote
@@ -84,6 +84,11 @@ class QuestionReader:
         """The language of the answer."""
         self._message = self._split()
         self._sentence = self._parser.translate(self._message.request, language or ENGLISH)
+        self._remarks = list(map(self._to_english, self._message.remarks))
+        self._whole: str | None = self._sentence.english
+        """The request in English with what the remarks add; None if that is unclear."""
+        if self._remarks and not self._sentence.refusal:
+            self._whole = complete_request(self._sentence.english, self._remarks, context)
         self.read_as = ""
         """The sentence of the plan, if that is not the typed one."""
         self.note = ""
@@ -138,7 +143,8 @@ class QuestionReader:
             return text, list_choices(error, self._corrected, sentence)
         text = join_parts(text if text[-1] in ".?'" else f"{text}.", self.note)
         near = list_near_questions(sentence, self._parser.context, is_alert=self.is_request)
-        for question in near if 0 < len(self._typed) <= MAX_LENGTH else ():
+        has_sentence = 0 < len(self._typed) <= MAX_LENGTH
+        for question in await asyncio.to_thread(list[str], near) if has_sentence else ():
             with suppress(InvalidEventRequest):
                 await self._parser.parse(question, self.language)
                 advice = translate(
@@ -201,11 +207,7 @@ class QuestionReader:
             with suppress(InvalidEventRequest):  # the name on a list of plates is no typo
                 if (plan := await parser.parse(self._typed, self.language)).plates is not None:
                     return plan
-        whole: str | None = english
-        if message.remarks and not self._sentence.refusal:
-            remarks = list(map(self._to_english, message.remarks))
-            whole = await asyncio.to_thread(complete_request, english, remarks, parser.context)
-        if whole is None:
+        if (whole := self._whole) is None:
             raise refusal(translatable("I can't tell which of your words are the question."))
         if whole != english:
             return self._note_reading(await parser.parse(whole, ENGLISH), whole)
@@ -240,12 +242,10 @@ class QuestionReader:
         return plan
 
     async def _reword(self, model: RewordingModel) -> QuestionPlan:
-        parser, request = self._parser, self._sentence.english
-        remarks = list(map(self._to_english, self._message.remarks))
+        parser, request, remarks = self._parser, self._sentence.english, self._remarks
         text = self._corrected
         if not model.translates:  # it does better with less to read, and in rough English
-            whole = complete_request(request, remarks, parser.context) if remarks else request
-            text = (whole or " ".join([*remarks, request])).lower()
+            text = (self._whole or " ".join([*remarks, request])).lower()
         self._finder.spent_tokens = model.estimate_tokens(text)
         async with asyncio.timeout(self._model_s):
             sentence = await model.reword(text)

@@ -144,7 +144,7 @@ class Reply:
     refused: bool = False
     """The text is no answer but the reason why there is none."""
     by: str = BUILT_IN
-    """The model that judged pictures or filled in the plan."""
+    """The model that judged pictures or reworded the question."""
     plan: Plan | None = None
     """None if the question was not understood."""
     condition: Condition | None = None

@@ -17,7 +17,7 @@ _LATE_US = 10_000_000
 
 
 class EndpointHealth:
-    """The state of one use of an endpoint: a model may fill in plans, but see no pictures."""
+    """The state of one use of an endpoint: a model may reword questions, but see no pictures."""
 
     def __init__(self, label: str, use: str, clock: Clock) -> None:
         self._label = label

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from bench.plans import FILES, read_file
 from tests.unit.ask.test_alert_sentences import CONDITIONS, REFUSALS, TRANSLATED, Shop, read
+from tests.unit.ask.test_service import TalkingModel, ask
 
 from kilocam.alerts.condition import check_condition
 from kilocam.ask.plan import Intent
@@ -61,3 +62,13 @@ def test_spliced_alerts_are_refused_or_give_a_valid_condition():
             assert condition.filled_fields(), text
             if not condition.problems:
                 check_condition(condition)
+
+
+def test_spliced_messages_and_rewordings_are_read_or_explained():
+    chance = random.Random(4)
+    texts = [each.texts[-1] for path in FILES if "typed" in path.name for each in read_file(path)]
+    for _ in range(ROUNDS // 4):
+        one, other, reworded = chance.choices(texts, k=3)
+        text = one[: chance.randrange(70)] + chance.choice([*NOISE, ", ", ". ", " "] + [" "] * 9)
+        text += other[chance.randrange(20) :]
+        assert ask(text, Shop(rules=[]), TalkingModel(reworded).model).answer, text

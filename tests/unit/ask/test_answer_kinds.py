@@ -1,7 +1,6 @@
 """Summaries, comparisons, follow-ups, proposed alerts, and answers by pictures."""
 
 from dataclasses import replace
-from datetime import UTC
 from types import SimpleNamespace
 from zoneinfo import ZoneInfo
 

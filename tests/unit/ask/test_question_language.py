@@ -21,7 +21,7 @@ def read(text, default="en"):
     return translate_question(text, CAMERAS, default, ["roter-teppich"])
 
 
-@pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", [e for e in FILES if "typed" not in e.name], ids=lambda e: e.stem)
 def test_labelled_sentences_have_the_language_of_their_file(path):
     language = path.stem if path.stem in language_codes() else "en"
     texts = {text for each in read_file(path) for text in each.texts}

@@ -15,11 +15,11 @@ from kilocam.ask import (
     CameraRule,
     CameraState,
     Citation,
-    RewordingModel,
     Question,
     RecordedFootage,
     Reply,
     ReportStep,
+    RewordingModel,
     Step,
 )
 from kilocam.core import Gap, GapCause, Span

@@ -30,7 +30,8 @@ from kilocam.events.search.plate_mentions import names_plates
 
 _TELL = r"(?:tell|notify|alert|warn|ping|text|message|let) (?:me|us)\b"
 _REQUESTS = compile_replacements(
-    (r"^(?:going forward|from now on),? |^(?=(?:tell|let|report).*\bfrom now on\b)", "from now on "),
+    (r"^(?:going forward|from now on),? |^(?=(?:tell|let|report).*\bfrom now on\b)",
+     "from now on "),
     (r"^(?:new (?:alert|notification)|notifications?) (?=for|on)", "alert me "),
     (r"\bi (?:want|need|wanna)(?: to)? (?:hear about it|telling|know about it)\b", "tell me"),
     (r"^(?:from now on|in (?:the )?future),? (?:tell me|let me know|(?:alert|notify|warn) me)\b",
@@ -39,10 +40,17 @@ _REQUESTS = compile_replacements(
     (r"^(?:(?:from now on|in (?:the )?future),? report|flag(?: up)?(?! it| if| when)"
      r"|(?:new |add |create )?(?:alert|rule|notification):|(?:alert|warn) (?:me|us) to"
      r"|listen (?:out )?for) (?:every )?", "alert me about "),
-    (r"^(?!if|when|once|should|as soon|next|watch|alert|look|keep)(.+?)(?:[,?]| ->| =)(?: then)? (?:alert|notify|ping|warn) (?:me|us)\W*$",
+    (r"^(?!if|when|once|should|as soon|next|watch|alert|look|keep)(.+?)(?:[,?]| ->"
+     r"| =)(?: then)? (?:alert|notify|ping|warn|text) (?:me|us)\W*$",
      r"alert me when \1"),
-    (r"^should (?!i|we)|^in the event (?:of|that) ", "if "), (r"^(?:from now on|in (?:the )?future),? (?=i\b)", ""),
-    (rf"^((?:alert|watch|look out|keep an eye out) (?:for|me) .+?)(?:,| and) {_TELL}(?: know)?\W*$", r"\1"),
+    (r"^(.+) should (?:trigger|send|raise|give)(?: me)? an? (?:alert|notification)\W*$",
+     r"alert me when \1"),
+    (r"(?<=\w),? i (?:want|need) an? (?:alert|notification|message)\W*$", " alert me"),
+    (r"^(?:put|add) (.+) (?:on|to) (?:the |my |a )?watch(?: ?list)?\W*$", r"alert me about \1"),
+    (r"^should (?!i|we)|^in the event (?:of|that) ", "if "),
+    (r"^(?:from now on|in (?:the )?future),? (?=i\b)", ""),
+    (rf"^((?:alert|watch|look out|keep an eye out) (?:for|me) .+?)(?:,"
+     rf"| and) {_TELL}(?: know)?\W*$", r"\1"),
     (r"^let (?:me|us) know (?=(?:about|of) any)", "alert me "),
     (rf"^((?:watch|monitor) .+ for .+?),? and {_TELL}(?: know)?\W*$", r"\1"),
     (r"^(?:watch|monitor|keep an eye on) ((?:the|my|our) .{1,60}?) for (?!more|over|\d)(.+)",
@@ -52,7 +60,8 @@ _REQUESTS = compile_replacements(
      r"\2 \1"),
     (r"^(?:make|turn|save) (?:that|this|it) (?:into |as )?an alert\b", "alert me about that"),
     (rf"^({_TELL}(?: know)?) only\b", r"\1"),
-    (r"^(?:i|we)(?: want| need|'d like| would like) (?=(?:an? )?(?:alert|notification|ping))", "send "),
+    (r"^(?:i|we)(?: want| need|'d like| would like) (?=(?:an? )?(?:alert|notification|ping))",
+     "send "),
 )  # fmt: skip
 _REFERS_BACK = re.compile(
     r"^(?:that|this|it|he|she|they|those|these|them|one)\b|\banother(?: one)?\b|^\W*$"

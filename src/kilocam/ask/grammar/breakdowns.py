@@ -9,8 +9,8 @@ Unit = Literal["", "hour", "day", "camera"]
 _UNITS: dict[str, Unit] = {"h": "hour", "d": "day", "c": "camera"}
 _UNIT = r"(hour|hr|day|cam(?:era)?)"
 _EACH = re.compile(
-    rf",? ?(?:\b(?:broken down|split(?: it| that| them)?(?: up)?|grouped|hour|day|camera) )?(?:\b(?:per|by) |/){_UNIT}\b"
-    r"(?! (?:\d|or night))"
+    rf",? ?(?:\b(?:broken down|split(?: it| that| them)?(?: up)?|grouped|hour|day"
+    rf"|camera) )?(?:\b(?:per|by) |/){_UNIT}\b(?! (?:\d|or night))"
 )
 _COUNTS_EACH = re.compile(
     rf"\b(?:(?:for|on|at|in|by) )?(?:each|every) {_UNIT}\b|\b(hourly|daily)\b"

@@ -28,9 +28,10 @@ _ANY_CAMERA = re.compile(
 """The word after this is what the camera did, not its name."""
 _ELSEWHERE = re.compile(
     r",? (?:(?:any|every)where,? (?:but|other than)|(?:(?:on|at) )?(?:all|any|every) cam\w* but"
-    r"|except(?: for)?|excluding|other than|apart from|besides|(?:but|though|(?<=, )) ?not(?: counting)?"
-    r"|not counting|(?:but )?(?:leav\w+ out|(?<=camera )bar|(?:that|which|who) (?:was|were) not|skip|ignor(?:e|ing)|exclude|minus))"
-    r"(?: at| in| on| from)?(?: the)? ~(?: (?:and|or)(?: the)? ~)*"
+    r"|except(?: for)?|excluding|other than|apart from|besides|(?:but|though"
+    r"|(?<=, )) ?not(?: counting)?|not counting|(?:but )?(?:leav\w+ out|(?<=camera )bar|(?:that"
+    r"|which|who) (?:was|were) not|(?<!the )(?<!a )skip|ignor(?:e|ing)|exclude|minus))(?: at| in"
+    r"| on| from)?(?: the)? ~(?: (?:and|or)(?: the)? ~)*"
 )
 _INTO_ZONE = re.compile(
     r"(?:\b(?:enter(?:s|ed|ing)?|onto|across|near|or|and) |^|(?<=\baround )|(?<=\bto )|(?<=\bby ))"

@@ -17,8 +17,8 @@ _WEEKDAY, _PART = "|".join(WEEKDAYS), "|".join(PARTS_OF_DAY)
 _DAY = rf"(?:{_WEEKDAY}|today|yesterday|this)"
 _SHORT_DAY = re.compile(
     r"\b(?:mon|tues?|weds?|thu(?:rs?)?|fri)\b\.?|(?:(?<=\bon )|(?<=last )|(?<=since )|(?<=[~-] )"
-    rf"|(?<=-))(?:sat|sun)\b|\b(?:sat|sun)(?= (?:{_PART}|[ap]m\b|\d+(?::| ?[ap]m|th)|(?:and|or) sun)|-sun)"
-    r"|(?<=sat and )sun\b|(?<=sat or )sun\b"
+    rf"|(?<=-))(?:sat|sun)\b|\b(?:sat|sun)(?= (?:{_PART}|[ap]m\b|\d+(?::| ?[ap]m|th)|(?:and"
+    r"|or) sun)|-sun)|(?<=sat and )sun\b|(?<=sat or )sun\b"
 )
 """Without a word of time, "sat" is a verb and "sun" a thing."""
 _HOUR_MINUTE = r"([01]\d|2[0-4])([0-5]\d)"
@@ -36,7 +36,8 @@ _SHORT_FORMS = compile_replacements(
     (rf"\b({_DAY}) a\.?m\b", r"\1 morning"), (rf"\b({_DAY}) (?:p\.?m|arvo|aft)\b", r"\1 afternoon"),
     (rf"\b({_DAY}) eve\b", r"\1 evening"), (rf"\b({_DAY}) morn\b", r"\1 morning"),
     (rf"\b({_DAY}) (\d{{1,2}}) ?- ?(\d{{1,2}})(?=\W*$| ~)", r"\1 between \2 and \3"),
-    (rf"(?<![\w.])(\d{{1,2}})\.([0-5]\d)({_TO}| and )(\d{{1,2}})\.([0-5][05])\b(?!\.)", r"\1:\2\3\4:\5"),
+    (rf"(?<![\w.])(\d{{1,2}})\.([0-5]\d)({_TO}| and )(\d{{1,2}})\.([0-5][05])\b(?!\.)",
+     r"\1:\2\3\4:\5"),
     (r"\b(between|from) (\d{1,2}) (?:in the evening|at night) (and|to|until|till) (\d{1,2}) in the "
      r"morning", r"\1 \2 pm \3 \4 am"),
     (rf"\bof the day (?=on |{_DAY})", ""),
@@ -45,6 +46,9 @@ _SHORT_FORMS = compile_replacements(
     (r"\b(at|around|after|before|since|until) (\d{1,2})h\b(?! ago)", r"\1 \2:00"),
     (r"(?<=\d[05] )nightly\b|(?<=[ap]m )nightly\b", ""),
     (r"(?<=[ap]m )(?:each|every) (?:day|night)\b(?= (?:this|last|since))", ""),
+    (rf"^(?=(?:{_PART})\W*$)", "in the "),
+    (rf"^(?!.*\b(?:{MONTH_PATTERN})\b)(.*\w{{3}}(?<!the)(?<!since)(?<!from)"
+     rf"(?<!and)) (\d\d{_NTH})$", r"\1 on \2"),
     (r"\bxmas\b", "christmas"), (r"\bapprox\b\.?", "around"),
     (r"\b(last|past) (\d+) ?d\b", r"\1 \2 days"), (r"\b(last|past) (\d+) ?m\b", r"\1 \2 minutes"),
     (r"\b(last|past) fortnight\b", r"\1 14 days"), (r"\b(last|past) couple(?: of)? ", r"\1 2 "),
@@ -71,8 +75,9 @@ _NUMERIC = re.compile(
 )
 _TWO_DATES = re.compile(rf"(?:from )?(\d{{4}}-\d\d-\d\d){_TO}(?=\d{{4}}-)")
 _DAY_OF_MONTH = re.compile(
-    rf"(?<!\w)(on|since|from|for|of|to|and|between|until|than|~|^(?=the)|(?<=, )) ?(?:the )?(\d{{1,2}}){_NTH}\b"
-    rf"(?=\W*$|,| (?:at|in|on|ar|be|af|and|to|from|until|with|asap|please|{_PART}))"
+    rf"(?<!\w)(on|since|from|for|of|to|and|between|until|than|~|^(?=the)"
+    rf"|(?<=, )) ?(?:the )?(\d{{1,2}}){_NTH}\b(?=\W*$|,| (?:at|in|on|ar|be|af|and|to|from|until"
+    rf"|with|asap|please|{_PART}))"
 )
 
 
@@ -93,7 +98,9 @@ def write_dates(text: str, today: date) -> str:
         days = (today - timedelta(days=back) for back in range(62))
         return next((f"{found[1]} {day}" for day in days if day.day == int(found[2])), found[0])
 
-    text = re.sub(rf"\b(?:in|during|for) {today:%B}\b(?! \d)".lower(), "this month", text)
+    text = re.sub(
+        rf"(?:\b(?:in|during|for)|(?<=[a-z]s)) {today:%B}\b(?! \d)".lower(), " this month", text
+    )
     text = _NUMERIC.sub(lambda found: _write_numeric(found, today), text)
     return _TWO_DATES.sub(r"from \1 to ", _DAY_OF_MONTH.sub(name_month, text))
 

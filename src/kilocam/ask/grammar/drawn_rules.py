@@ -20,8 +20,8 @@ _OWNER = r"(?:(?:the|an?|any|my|our|his|her|their) )?"
 _GO = r"(?:c[ao]mes?|coming|gets?|getting|walk\w*|dr[io]v\w+|runs?|steps?|go(?:es|ing)?)"
 _ENDS = (
     rf"(?=\W*$| {_MARK}| (?:through|at|via|by|over|across|after|before|between|on|from|during|with"
-    r"|except|but|in the (?:morning|afternoon|evening|night|last|past)|\w+day|this|last|since|so far"
-    r"|per|each|around)\b)"
+    r"|except|but|in the (?:morning|afternoon|evening|night|last|past)|\w+day|this|last|since"
+    r"|so far|per|each|around)\b)"
 )
 """What follows "goes in" if it means a direction; not so in "goes in the garden"."""
 _BAG = r"(?:(?:\w+ )?(?:bag|backpack|suitcase|handbag|rucksack|purse|luggage)s?)"
@@ -36,7 +36,7 @@ _KINDS = {
     rf"(?:({_BAG})|{_THING})(?: behind| alone| unattended)?\b",
     "speed": r"(?:\b(?:some|any)(?:one|body) (?:is |drives |goes )?)?\b(?:speed(?:s|ing)"
     r"|too fast|faster than allowed|(?:exceeds?|breaks?|over|above) the speed limit)\b",
-    "crowd": rf"\b{_OWNER}crowds?\b(?! of (?:at|more|over|\d))(?: of people)?"
+    "crowd": rf"\b{_OWNER}crowds?\b(?! of (?:at|more|over|\d|\w+ or more))(?: of people)?"
     r"(?: (?:forms?|gathers?|builds up))?|\b(?:too |over)?crowded\b|\btoo many\b",
     "loitering": r"\b(?:loiter|linger|lurk)(?:s|ed|ing)?\b|\bhang(?:s|ing)? (?:around|about)\b",
 }  # fmt: skip

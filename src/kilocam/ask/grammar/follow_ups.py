@@ -31,9 +31,10 @@ _NO_PREVIOUS = translatable("I don't remember earlier questions, so please ask i
 _MARKER = re.compile(
     r"^(?:(?:(?:what|how) about|what of|and|then|also|but|only|just|now|no|i meant?"
     r"|make (?:it|that)"
-    r"|(?:do )?(?:the )?same(?: thing| question| again| search)?|(?:narrow|limit|filter|restrict)(?: it| that)?"
-    r"(?: down)?(?: to| by)?|try|plus|do(?= (?:\w+day|th(?:e|is|at)|last|\w+s)\b))\b(?! one\b| now\b),? )+"
-    r"|,? (?:only|instead|too|as well)(?=\W{0,3}$)|(?:(?<=^show )|(?<=^show me ))(?:only|just) "
+    r"|(?:do )?(?:the )?same(?: thing| question| again| search)?|(?:narrow|limit|filter"
+    r"|restrict)(?: it| that)?(?: down)?(?: to| by)?|try|plus|check(?= (?:all|every|the other))"
+    r"|do(?= (?:\w+day|th(?:e|is|at)|last|\w+s)\b))\b(?! one\b| now\b),? )+|,? (?:only|instead|too"
+    r"|as well)(?=\W{0,3}$)|(?:(?<=^show )|(?<=^show me ))(?:only|just) "
 )
 _ADDS = re.compile(r"\b(?:also|too|as well|plus)\b")
 _ALL_CAMERAS = re.compile(
@@ -83,11 +84,13 @@ def is_fragment(clause: Clause, context: QuestionContext, *, has_marker: bool) -
     intent = named_intent(text)
     has_previous = context.previous is not None
     if has_marker:
-        return has_previous or not (intent and words)
+        return has_previous or not (intent and (words or intent is Intent.SUMMARY))
     if SHOW.match(text):
         return plan.from_us is None and not plan.phrases and not plan.zones
     if plan.intent is Intent.BUSIEST:
-        return False
+        return has_previous and not (words or plan.cameras or plan.from_us)
+    if has_previous and re.match(r"(?:show (?:me )?)?the one\b", text):
+        return True
     if SUBSET.search(text) or (_OTHER_CAMERAS.search(text) and len(words) == 1):
         return True
     if plan.asks_who and len(split_words(clause.original)) == 1:
@@ -149,7 +152,7 @@ def read_fragment(clause: Clause, context: QuestionContext, sentence: str) -> Qu
     if SHOW.match(text) or (intent is Intent.SUMMARY and text.startswith("which")):
         intent = plan.intent if plan.intent is Intent.LOOK_NOW else Intent.FIND
     intent = intent or named_intent(text)
-    if intent is not None and plan.intent is Intent.ALERT and plan.further.absence:
+    if named_intent(text) and plan.intent is Intent.ALERT and plan.further.absence:
         raise refusal(NOT_UNDERSTOOD)  # "how many?" may mean the pauses, or the things
     if intent is None and own.labels and plan.intent in FOOTAGE_INTENTS:
         intent = Intent.FIND

@@ -23,15 +23,17 @@ def replace_all(replacements: Replacements, text: str) -> str:
 
 
 _POLITENESS = compile_replacements(
-    (r"^(?:(?:hi|hello|hey|excuse me|sorry|thanks|thank you|ok|okay|so|well|great|actually|yo|k(?= [a-z]{3})|wait|cool(?=,)|nice(?=,)|alright|hiya|ugh|um+|hmm+|oh"
-     r"|quick question|good (?:morning|afternoon|evening|day))\b(?! far)(?: there| kilocam)?"
-     r"[\s,.!:]*)+", ""),
+    (r"^(?:(?:hi|hello|hey|excuse me|sorry|thanks|thank you|ok|okay|so|well|great|actually|yo"
+     r"|k(?= [a-z]{3})|wait|cool(?=,)|nice(?=,)|alright|hiya|ugh|um+|hmm+|oh|quick question"
+     r"|good (?:morning|afternoon|evening|day))\b(?! far)(?: there| kilocam)?[\s,.!:]*)+", ""),
     (r"^(?:please|kindly),? |(?:,? (?:please|thanks|thank you|for me|cheers|lol|mate))+(?=\W{0,3}$)"
      r"|\bby any chance\b|\b(?:be so (?:good|kind) as to|happen to)\b", ""),
-    (r"\b(what|who|where|how|when|there|that|it|he|she)'s\b|\b(what|who|where|there)s\b", r"\1\2 is"),
+    (r"\b(what|who|where|how|when|there|that|it|he|she)'s\b|\b(what|who|where|there)s\b",
+     r"\1\2 is"),
     (r"\b((?:some|any)(?:one|body|thing))'s\b", r"\1 is"),
     (r"(?<=\w)(?<!let)'s(?= (?:at|in|on|here|home|back\W*$|been|left|parked|not)\b)", " is"),
-    (r"\bwhoever\b", "people who"), (r"\bshould like\b", "would like"), (r"^whereabouts\b", "where"), (r"^do (?=let|tell|show)", ""),
+    (r"\bwhoever\b", "people who"), (r"\bshould like\b", "would like"),
+    (r"^whereabouts\b", "where"), (r"^do (?=let|tell|show)", ""),
     (r"\b(is|are|was|were|do|does|did|has|have)n'?t\b", r"\1 not"),
     (r"\bi'?m\b", "i am"), (r"\b(we|they)'re\b", r"\1 are"), (r"\b(i|we)'ve\b", r"\1 have"),
     (r"\bdoor bell\b", "doorbell"), (r"\b(any|some) (one|body)\b", r"\1\2"),
@@ -46,8 +48,9 @@ _REQUESTS = compile_replacements(
     (r"^(?:whether|if)\b", "did"),
     (r"^(?:can|could|would|will) you (?:please )?(?!see\b|hear\b)", ""),
     (r"^(?:i(?: am)? (?:need|want|looking for|trying to find)|i(?:'d| would) like|looking for"
-     r"|(?:can|could|may) i (?:see|get|have)|let(?: me|'s) see|(?:pull|bring|dig) (?:up|out)|pull|track down|grab|fetch|look (?:for|up)"
-     r"|(?:check|scan) for|help me find|play|replay|locate)\b(?: to (?:see|find))?", "show me"),
+     r"|(?:can|could|may) i (?:see|get|have)|let(?: me|'s) see|(?:pull|bring|dig) (?:up|out)|pull"
+     r"|track down|grab|fetch|look (?:for|up)|(?:check|scan) for|help me find|play|replay"
+     r"|locate)\b(?: to (?:see|find))?", "show me"),
     (r"^show me (?=how (?:many|long)|what|who|where)", ""),
     (r"\b(?:did|has) (?:any|some)(?:one|body) (?:seen?|notice|spot)\b", "was there"),
     (r"[.,] (?:(?:can|could) you )?(?:please )?(?:find|show me|check)(?: it| that| them)?\W*$", ""),
@@ -55,12 +58,21 @@ _REQUESTS = compile_replacements(
     (r"^(?:i|we) (?:was|were|have been) (?:away|out|gone) ([^,.]{1,40})[,.] (.+?)\??$", r"\2 \1?"),
     (r"(?:#|\b(?:no|nr|num)\b\.?) ?of\b|^# ?|\b(?:tally|qty)\b", "number of "),
     (r"^((?:ha(?:s|ve)|was|were|did) (?!he|she|it|th(?:ey|at|is))\b.+) before\W*$", r"\1 ever?"),
-    (r"^((?:apart from|other than|besides|except|excluding|not counting|ignoring|following|after|before) "
-     r"[^,]{1,60}), (.+?)(\??)$", r"\2 \1\3"),
+    (r"^((?:apart from|other than|besides|except|excluding|not counting|ignoring|following|after"
+     r"|before) [^,]{1,60}), (.+?)(\??)$", r"\2 \1\3"),
     (r"^(is|was|were|did|has|have) not (?=an?\b|any|some|the)", r"\1 "), (r"\ba single\b", "a"),
-    (r"^no (?=\w+ .*\?$)(?!th|just|only|i |at |on |in )", "were there no "), (r", (?:right|correct)\?$|,? (?:yes )?or not?\W*$", "?"),
-    (r"^(?:confirm|verify|make sure)(?: that| whether| if)? ", "was there "), (r"^(?:need|want)\b(?: to see)?", "show me"),
-    (r"^(?:let me|(?:can|may) i|show me) (?:listen to|hear|watch|(?:have |take )?a look(?: at)?)\b", "show me"),
+    (r"^(?:so |still )?nothing (?=.*\?$)", "anything "), (r"^still (?=no)", ""),
+    (r"^((?:ha(?:s|ve)|did|was|were) (?:the|my|our) \w+) (?:really |still )?not (?=been|come|show"
+     r"|turn)", r"\1 "),
+    (r", (\w+) (?:excluded|aside|do not count)\b", r" except \1"),
+    (r"^there (was|were) not (any .+?)(?:, \1 there)?\W*$", r"\1 there \2?"),
+    (r"^not (?:a|one) (?=.*\?$)", "was there a "),
+    (r"^no (?=\w+ .*\?$)(?!th|just|only|i |at |on |in )", "were there no "),
+    (r", (?:right|correct)\?$|,? (?:yes )?or not?\W*$", "?"),
+    (r"^(?:confirm|verify|make sure)(?: that| whether| if)? ", "was there "),
+    (r"^(?:need|want)\b(?: to see)?", "show me"),
+    (r"^(?:let me|(?:can|may) i|show me|give me) (?:listen to|hear|watch|(?:have "
+     r"|take )?a look(?: at)?)\b", "show me"),
     (r"^(?:am i right|is it the case) that (?=no )", "was there "),
     (r"^(?:so )?((?:the|my|our) (?:\w+ ){1,2})(?:never|did not) (.+)\?$", r"did \1\2?"),
     (r"^how is (.+) looking\b", r"what do you see at \1"),
@@ -68,7 +80,8 @@ _REQUESTS = compile_replacements(
     (r"\bwith the exception of\b", "except"), (r"\bmost crowded\b", "most people"),
     (r"\ban account of\b", "a summary of"), (r"^does (the .{1,30}) look (?!like)", r"is \1 "),
     (r"(?<=\w) v\.? (?=\w)|\bstack up (?:against|to)\b", " versus "),
-    (r"^how (?!many|long|often)(.{1,30}) went\b", r"summary of \1"), (r"\b(?:heaviest|liveliest)\b", "busiest"),
+    (r"^how (?!many|long|often)(.{1,30}) went\b", r"summary of \1"),
+    (r"\b(?:heaviest|liveliest)\b", "busiest"),
     (r"\bof who\b", "of people who"),
     (r"\b(?:main|key|major) (?=events|things)", ""),
     (r"\bany (?:signs?|trace) of\b", "any"),
@@ -92,7 +105,8 @@ _CAMERAS = compile_replacements(
 )  # fmt: skip
 _VAGUE_NUMBER = r"(?:no|many|(?:a )?lots? of|(?:a )?few|several|enough)"
 _QUESTIONS = compile_replacements(
-    (rf"\b(?:the )?(?:last|latest|newest) (?!one\b)(?:\d+|few|couple of|{'|'.join(NUMBERS)}) "
+    (rf"\b(?:the )?(?:last|latest|newest) (?!one\b|.*at once)(?:\d+|few|couple of"
+     rf"|{'|'.join(NUMBERS)}) "
      r"(?!(?:\w+ ){0,3}(?:second|sec|minute|min|hour|hr|h|day|night|week|month)s?\b)", "recent "),
     (r"^what (?:did|have) (?:i|we) miss(?:ed)?\b"
      r"|^(?:did|have) (?:i|we) miss(?:ed)? (?:anything|much)\b(?: important| interesting| big)?"
@@ -101,7 +115,8 @@ _QUESTIONS = compile_replacements(
      r"|^(?:sum up|catch (?:me|us) up|fill (?:me|us) in|bring (?:me|us) up to (?:speed|date))\b"
      r"|^(?:update|brief) (?:me|us)\b|^(?:walk|take|run) me through\b|\bwhat went on\b"
      r"|^how (?:was|did) (?=(?:the|my|last|this) (?:day|night|morning|week)|today|yesterday)"
-     r"|\b(?:report|update|review|brief)(?= (?:of|on|for|about|from)\b|\W*$)", "summary of "),
+     r"|\b(?:report|update|review|brief)(?= (?:of|on|for|about|from|\w+day|since|last|this)\b"
+     r"|\W*$)", "summary of "),
     (r"\b(?:short|quick|brief|full|detailed|security|incident|activity) (?=summary)", ""),
     (r"^(?:write|generate|create|make|prepare|provide)(?: me)? (?=(?:\w+ ){0,2}summary)", ""),
     (r"\bdaily summary(?=(?: of)?\W*$)", "summary of today"), (r"\bdaily summary", "summary"),
@@ -109,7 +124,8 @@ _QUESTIONS = compile_replacements(
     (r"(?:\b((?:any|some)thing|what)(?: (?:was|is|happen\w*|look|seem))? )"
      r"(?:strange|weird|odd|suspicious|abnormal|unexpected|notable|noteworthy|interesting|important"
      r"|special|of (?:note|interest)|worth \w+ing|to worry about|st(?:ood|ands?) out"
-     r"|(?:that )?(?:i|we) (?:should|need to|ought to) (?:know|worry|see|be (?:aware|worried|concerned)))\b",
+     r"|(?:that )?(?:i|we) (?:should|need to|ought to) (?:know|worry|see|be (?:aware|worried"
+     r"|concerned)))\b",
      r"\1 unusual"),
     (r"\b(?:strange|weird|odd|suspicious|abnormal|notable|important) (?=activit|event|thing)"
      r"|\bout of the ordinary\b|\banomal(?:y|ies)\b", "unusual "),
@@ -142,12 +158,18 @@ _QUESTIONS = compile_replacements(
     (r"^(?:(?:how much|what was (?:the|our)) )?(?:foot ?traffic|footfall)\b|\bhead ?count\b",
      "how many people"),
     (r"\bfoot ?traffic\b|\bfootfall\b", "people"),
-    (r"^(.*?)\b(?:total|dwell) time\b", r"how long \1"), (r"^total\b|(?<!in )\btotals?\b(?! num)", "count"),
+    (r"^(.*?)\b(?:total|dwell) time\b", r"how long \1"),
+    (r"^total\b|(?<!in )\btotals?\b(?! num)", "count"),
+    (r"^how recently\b", "when last"), (r"^time (?=.*\bspent\b)", "how long "),
     (r"^how early\b(?!.*first)", "when first"), (r"^how late\b(?!.*last)", "when last"),
-    (r"^how did (?:things|it) go\b", "summary"), (r"\b(?:top|best|biggest)(?= day| hour)", "busiest"),
-    (r"(?<=which )mic(?:rophone)?\b", "camera"), (r"^what (?:have you got|do you have) (?:of|on)", "show"),
+    (r"^how (?:did|has) (?:things|it|(.{1,20})) (?:go|been)\b", r"summary of \1"),
+    (r"(?<=peak )hr\b|(?<=busiest )hr\b", "hour"),
+    (r"\b(?:top|best|biggest)(?= day| hour)", "busiest"),
+    (r"(?<=which )mic(?:rophone)?\b", "camera"),
+    (r"^what (?:have you got|do you have) (?:of|on)", "show"),
     (r"^how (?:early|late) (?=.*\b(?:first|last)\b)", "when "), (r"\bfinal\b", "last"),
-    (r"(?<!\w )\b1st\b(?! (?:of|floor|[a-z]{3}\b(?<!car)(?<!van)(?<!bus)(?<!dog)(?<!cat)))", "first"),
+    (r"(?<!\w )\b1st\b(?! (?:of|floor|[a-z]{3}\b(?<!car)(?<!van)(?<!bus)(?<!dog)(?<!cat)))",
+     "first"),
     (r"\bcross(?:ed|ing)? (?=(?:the |my |our )?~(?! line))", "at "),
     (r"^what (?:was|is|were|made) (?:all )?th(?:at|e|ose) (?=(?:\w+ )?(?:bang|noise|sound|crash))",
      "show the "),
@@ -201,16 +223,22 @@ _DESCRIPTIONS = compile_replacements(
     (r"\bleft (?=open\b)", ""),
     (r"\bback(?:s|ed|ing) (?:up|in(?:to)?)\b", "reversing"),
     (r"\bcr(?:y|ies|ied)\b", "crying"), (r"\bknocks\b", "knock"),
-    (r"\bglass (?:breaks?|breaking|broke|shatter\w*|smash\w*)\b|\b(?:break|smash|shatter)ing glass\b", "breaking glass heard"),
+    (r"\bglass (?:breaks?|breaking|broke|shatter\w*|smash\w*)\b|\b(?:break|smash"
+     r"|shatter)ing glass\b", "breaking glass heard"),
     (r"\bhonk(?:s|ed|ing)?\b", "horn"), (r"\b(?:alongside|accompanied by)\b", "together with"),
-    (r"\bma(?:de|kes?) it\b|\bcall(?:ed)?(?= (?:at|on|since|\w+day|this|last)\b)", "come"), (r" in (?:it|them)\b", ""),
+    (r"\bma(?:de|kes?) it\b|\bcall(?:ed)?(?= (?:at|on|since|\w+day|this|last)\b)", "come"),
+    (r" in (?:it|them)\b", ""),
     (r"\bnon-(\w+) (\w+)", r"\2 except \1"), (r"(?<=s) plus ", " and "),
     (rf"\bmissing(?= (?:[\w-]+ )?(?:{'|'.join(sorted(GARMENTS))})s?\b)", "without"),
     (r"\b(truck|car|vehicle|bike|customer|visitor) traffic\b", r"\1s"),
-    (r"\bnext door'?s\b", "the"), (r"\b(?:queue|line) of (?=at |more|\w+ or more|\d)", "group of "),
-    (r"\braised voices\b", "shouting"), (r"\b(?:loud crash|crashing (?:sound|noise)|thud)\b", "bang"),
+    (r"\bnext door'?s\b(?! cam)", "the"),
+    (r"\b(?:queue|line) of (?=at |more|\w+ or more|\d)", "group of "),
+    (r"\braised voices\b", "shouting"),
+    (r"\b(?:loud crash|crashing (?:sound|noise)|thud)\b", "bang"),
     (r" while (?:there was )?(an? \w+) was (?:there|here|present|parked)\b", r" together with \1"),
-    (r"\bcash (?:register|desk)\b", "checkout"), (r"\bs(?:at|its?|itting)(?=.* (?:min|hour))", "standing"),
+    (r"\bcash (?:register|desk)\b", "checkout"),
+    (r"\bs(?:at|its?|itting)(?=.* (?:min|hour))", "standing"),
+    (r"\bsmoke detector\b", "smoke alarm"), (r" on it\b(?= \w+day| this| last)", ""),
     (r"\bdog[ -]walkers?\b", "person with a dog"),
     (rf"(?<=\w )walk(?:s|ed|ing)?(?= (?:{_OWNER} )?(?:\w+ )?(?:dog|pupp|bike|bicycle))", "with"),
     (r"\b(delivery|ups|fedex|amazon|dhl) (?:guy|man|people)\b", r"\1 driver"),

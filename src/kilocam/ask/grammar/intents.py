@@ -34,7 +34,8 @@ _INTENTS = (
     (Intent.DESCRIBE, r"^what (?:is|are|was|were)\b.* (?:doing|up to)\b|^what did do\b"),
     (Intent.COUNT, r"\bhow (?:many(?! cam(?:era)?s?\b)|often)\b|\bcount\b|\bnumber of\b"),
     (Intent.HOW_LONG, r"\bhow long\b|\bhow much time\b|\bduration\b"),
-    (Intent.WHICH_CAMERA, r"\b(?:which|what|how many)(?: of (?:the|my|our))? cam(?:era)?s?\b|^where\b"),
+    (Intent.WHICH_CAMERA, r"\b(?:which|what|how many)(?: of (?:the|my|our))? cam(?:era)?s?\b"
+     r"|^where\b"),
     (Intent.COLOUR, r"\b(?:what|which) (?:(?:is|was) the )?colou?rs?\b"
      rf"|^what (?:was|were|is|did) .*\bwearing\b(?! (?:an?|the|{'|'.join(COLOURS)})\b)"),
     (Intent.FIRST, r"\bfirst\b(?! (?:floor|aid|door|gate)\b)|\bearliest\b"
@@ -140,7 +141,9 @@ def read_view_question(clause: Clause) -> QuestionPlan | None:
     plan = _without_now(clause.plan)
     words = split_words(clause.text)
     is_plain = _VIEW_WORDS.issuperset(w for w in words if is_content(w) or lexicon.kind_of(w))
-    is_view = _VIEW.search(clause.text) or (clause.plan.now and clause.text.startswith("show"))
+    is_view = _VIEW.search(clause.text) or (
+        clause.plan.now and clause.text.startswith(("show", "~"))
+    )
     if is_plain and is_view and plan.from_us is None and not plan.away and words[0] != "is":
         return replace(plan, intent=Intent.LOOK_NOW)
     return None

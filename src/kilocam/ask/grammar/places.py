@@ -49,7 +49,7 @@ def find_places(text: str, cameras: Sequence[NamedCamera]) -> NamedPlaces:
 
 
 def _add_preposition(found: re.Match[str]) -> str:
-    """Write "trucks dock today" with its "at"; "garage door" is one place, and "cars drive" none."""
+    """Write "trucks dock today" with its "at". "Garage door" is one place, "cars drive" none."""
     before, word = found[1], found[2]
     if not is_place(word) or word in _ALSO_OTHER_WORDS or f"{before} {word}" == "car door":
         return found[0]

@@ -19,9 +19,14 @@ _NO_LEAST = translatable('Name a least number up to 100: "at least 3 people".')
 _NOUN = re.compile(r"(?:(?:an?|the|any|my|our) )?([a-z][\w-]*)")
 _BUT = re.compile(
     r",? ?\b(?:(?:that |which )?(?:is|are|was|were) not|except(?: for)?|other than|besides|minus"
-    r"|(?:apart|aside) from|unless it is|(?<=, )no|neither|(?:(?:but|and) )?(?:(?:(?:do )?not|without)"
-    r" (?:count|includ)\w*|exclud(?:e|ing)|ignor(?:e|ing)|skip(?:ping)?|(?:leav|filter)\w* out|hide|^drop"
-    r"|(?:i )?do not (?:care about|show(?: me)?|need|want)|not(?: for)?)|without(?= the)|but) "
+    r"|(?:apart|aside) from|unless it is|(?<=, )no|neither|never mind|(?:(?:but"
+    r"|and) )?(?:(?:(?:do )?not|without) (?:count|includ)\w*|exclud(?:e|ing)|ignor(?:e|ing)"
+    r"|skip(?:ping)?|(?:leav|filter)\w* out|hide|^drop|(?:i )?do not (?:care about|show(?: me)?"
+    r"|need|want)|not(?: for)?)|without(?= the)|but) "
+)
+_WITHOUT_KIND = re.compile(
+    r"(\b(?:vehicles|animals|events|everything)\b.*) (?:without|but no) (?=(?:car|truck|lorrie|buse"
+    r"|bicycle|bike|motor\w+|cat|dog|bird)s?\b)"
 )
 _AND = re.compile(r",? (?:and|or|nor) |, ")
 _WITH = re.compile(
@@ -29,11 +34,13 @@ _WITH = re.compile(
     r"| and (?=an? )| and (?=.*\b(?:together|at once|same|simultaneously|both)\b)"
 )
 _AT_ONCE = re.compile(
-    r"\b(?:both|together|(?:all )?at once|(?:at |in )?(?:the )?same (?:time|moment)|at (?:a|one) time"
-    r"|gather(?:s|ed|ing)?|simultaneously|side by side|in (?:the same|one) (?:shot|frame|picture|clip))\b"
+    r"\b(?:both|together|(?:all )?at once|(?:at |in )?(?:the )?same (?:time|moment)|at (?:a"
+    r"|one) time|gather(?:s|ed|ing)?|simultaneously|side by side|in (?:the same|one) (?:shot|frame"
+    r"|picture|clip))\b"
 )
 _COUNT = re.compile(
-    r"(?:\b(?:an? )?(?:group|crowd)s? of )?\b(?:(?:(more than|over)|at least|(?:a )?minimum(?: of)?) )?"
+    r"(?:\b(?:an? )?(?:group|crowd)s? of )?\b(?:(?:(more than|over)|at least"
+    r"|(?:a )?minimum(?: of)?) )?"
     rf"(?<![\w:.-])(\d{{1,3}}|{'|'.join(NUMBERS)}|several|multiple"
     r"|(?:a )?(?:couple|pair|group) of)"
     r"(?:\+| or more)? (?=(?:(\w+) )?([\w-]+))"
@@ -66,16 +73,18 @@ def read_asked_quantities(clause: Clause) -> Clause:
     """The same for a question. "Did 3 cars come?" does not mean that they came at once."""
     if re.search(r"\b(?:sa(?:id|ys?)|mention\w*)\b", clause.text):
         return clause
+    clause = replace(clause, text=_WITHOUT_KIND.sub(r"\1 except ", clause.text))
     is_least = re.search(
-        r"\b(?:(?:group|crowd)s? of (?:at|more|\d|t[wh]|f[io]|six)|or more)|\d\+ |^(?!did|ha[sv]).*(?:more than|at least) ",
+        r"\b(?:(?:group|crowd)s? of (?:at|more|\d|t[wh]|f[io]|six)|or more)|\d\+ |^(?!did"
+        r"|ha[sv]).*(?:more than|at least|over(?= (?:\d|two|three|four|five|six|ten))) ",
         clause.text,
     )
     if is_least or _AT_ONCE.search(re.sub(r"\bboth (?:the )?~", "", clause.text)):
-        text = re.sub(r" at the same time as ", " together with ", clause.text)
+        text = re.sub(r" at the same (?:time|moment) as ", " together with ", clause.text)
         return read_quantities(replace(clause, text=text))
     text, excluded = _cut_classes(clause.text, _BUT)
     plan = clause.plan.with_further(excluded_classes=excluded)
-    if excluded and not text.strip(" ?."):
+    if excluded and not (text.strip(" ?.") or plan.cameras or plan.from_us):
         text = "those"  # of the last answer
     elif excluded and not _has_subject(text):
         text = re.sub(

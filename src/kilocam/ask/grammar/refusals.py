@@ -30,19 +30,22 @@ ONE_AT_A_TIME = translatable("These are two alerts. Make one for each.")
 WHO = translatable("I can't tell who somebody is.")
 _FUTURE = translatable("I can't tell what will happen.")
 _COMMAND = (
-    r"^(?:delete|remove|erase|wipe|stop(?! sign)|start(?! alert| notif| tell)|restart|disable|enable|turn|switch|add"
-    r"|create|change|set|(?:open|close|record|sound) (?:the|my|all)|unlock|lock|send|e-?mail|call"
-    r"|reboot|export|forget|arm|disarm|mute|download|save|share|zoom|pan|cancel|rename|ignore"
-    r"|do not(?! let me)|never|say\b|(?:post|shut|text|forward|upload|print|move|point|rotate|tilt|pause|reset"
-    r"|clear|blur|ring|phone|raise|lower|let(?!.* know)|put|make|tell|buzz|silence|activate|spray|scare)"
-    r" (?:the|that|this|my|all|him|her|them|off|\w+'s|last night)|get rid|get .* (?:towed|removed|fixed|arrested)|play (?:some|a song|music)|put plate|order|buy|book)\b"
+    r"^(?:delete|remove|erase|wipe|stop(?! sign)|start(?! alert| notif| tell)|restart|disable"
+    r"|enable|turn|switch|add(?! up)|create|change|set|(?:open|close|record|sound) (?:the|my|all)"
+    r"|unlock|lock|send|e-?mail|call|reboot|export|forget|arm|disarm|mute|download|save|share|zoom"
+    r"|pan|cancel|rename|ignore|do not(?! let me)|never|say\b|(?:post|shut|text|forward|upload"
+    r"|print|move|point|rotate|tilt|pause|reset|clear|blur|ring|phone|raise|lower|let(?!.* know)"
+    r"|put|make|tell|buzz|silence|activate|spray|scare) (?:the|that|this|my|all|him|her|them|off"
+    r"|\w+'s|last night)|get rid|get .* (?:towed|removed|fixed|arrested)|play (?:some|a song|music)"
+    r"|put plate|order|buy|book)\b"
 )
 _IMPOSSIBLE = (
     (_COMMAND, translatable("I can only answer questions, not change, send or switch anything.")),
     (r"\b(?:address|phone number|password|salary|criminal|religion|nationality|ethnicity|married"
      r"|registered|insur(?:ed|ance)|immigra\w+|pregnant|instagram|revenue|invoice|weigh\w*|costs?"
      r"|temperature|for a living)\b(?!.*\b(?:said|mentioned))|^where do(?:es)? .* (?:live|work)\b"
-     r"|^how much (?:did|does|do|was|is|money)\b|^what (?:is|was) in(?:side)? th\w+ (?:box|pa[cr])",
+     r"|^how much (?:did|does|do|was|is|money)\b|^what (?:is|was) in(?:side)? th\w+ (?:\w+ )?(?:box"
+     r"|pa[cr])",
      translatable("Cameras do not show that. I can tell what was seen, read and heard.")),
     (r"\bwhose\b|\bfaces?\b(?! (?:mask|cover))(?<!covered face)|recogni[sz]|\bidentify\b"
      r"|\bname of\b|(?:'s|\bhis|\bher|\btheir) names?\b|\bwho owns\b", WHO),
@@ -53,7 +56,8 @@ _IMPOSSIBLE = (
      r"|\bdid (?:i|we) (?:come|arrive|get (?:home|back|in)|go|leave\W*(?:$|the house|home|for))",
      WHO),
     (r"\b(?:angry|happy|sad|upset|afraid|scared|nervous|drunk|tired|bored|friendly|suspicious\w*"
-     r"|dangerous|honest|feel\w*|think\w*|(?<!not )(?<!\bi )(?<!\bwe )want\w*|trust\w*|intend\w*|plan(?:s|ned|ning))\b",
+     r"|dangerous|honest|feel\w*|think\w*|(?<!not )(?<!\bi )(?<!\bwe )want\w*|trust\w*|intend\w*"
+     r"|plan(?:s|ned|ning))\b",
      translatable("I can't tell what somebody feels, thinks or plans.")),
     (r"\bpermi(?:t\w*|ssion)\b|\ballowed\b|\b(?:un)?authori[sz]|\b(?:il)?legal|\btrespass"
      r"|\bsupposed to\b", translatable("I can't tell who is allowed to be where.")),
@@ -102,8 +106,9 @@ _ASKABLE = frozenset(
 """The fields of `further` for questions. They have their own way to say each of the others."""
 _TOPIC = re.compile(r"(?:(?<=\bsaid )|(?<=\bsay )|(?<=\bsays )|(?<=\bmention )).*")
 _THROUGHOUT = re.compile(
-    r"^(?:is|are|was|were|(?:did|has|have|had)(?=.*\b(?:been|stay\w*|remain\w*|stand|stood|parked)\b))"
-    r"\b.*\b(?:all|the (?:whole|entire)) (?:day|night|time|morning|afternoon|evening|week)\b"
+    r"^(?:is|are|was|were|(?:did|has|have|had)(?=.*\b(?:been|stay\w*|remain\w*|stand|stood"
+    r"|parked)\b))\b.*\b(?:all|the (?:whole|entire)) (?:day|night|time|morning|afternoon|evening"
+    r"|week)\b"
 )
 
 

@@ -41,7 +41,8 @@ _NUMBER_ENDS = rf"(?=\W*$| (?:at|on|in|near|today|yesterday|{_WEEKDAY})\b)"
 _PLAIN_TIMES = compile_replacements(
     (r"\b(\w+day|night|morning|afternoon|evening|week|weekend)'s\b", r"\1"),
     (r"(?<!for )\b(\d+ (?:min|hour|sec)\w*) or (?:more|longer)\b", r"for \1"),
-    (r"(?<!for )\b(\d+)\+ ?(?=min|hour|hr|sec)", r"for \1 "), (r"^(week|month) (?=summary)", r"this \1 "),
+    (r"(?<!for )\b(\d+)\+ ?(?=min|hour|hr|sec)", r"for \1 "),
+    (r"^(week|month) (?=summary)", r"this \1 "),
     (r"\b(yesterday|today|(?<=last )night)s\b", r"\1"),
     (rf"\b(?:on )?any ({_PART})\b", r"in the \1"), (r"\b(?:on )?any day\b|\bat any point\b", ""),
     (r"\b(?:on )?any week(day|end)\b", r"on week\1s"),
@@ -94,7 +95,8 @@ _AFTERNOON = re.compile(
 )
 """Without "morning" or "night", people mean the afternoon by "at 3"."""
 _STAY = re.compile(
-    r"\b(?:(?:for )?(?:(?:more|longer) than|over|above|at least|in excess of|upwards of|beyond|exceed(?:s|ing))|for) "
+    r"\b(?:(?:for )?(?:(?:more|longer) than|over|above|at least|in excess of|upwards of|beyond"
+    r"|exceed(?:s|ing))|for) "
     rf"(\d{{1,5}}|an?|a few|several|a couple of|{'|'.join(NUMBERS)})\+? ?"
     r"(s|m|h)(?:ec(?:ond)?|in(?:ute)?|r|our)?s?\b(?! ago)(?: or (?:more|longer))?"
 )
@@ -117,8 +119,8 @@ _DAYS = re.compile(
 _RECURRING_DAYS = re.compile(rf"\b(?:weekend|weekday|workday|{_WEEKDAY})s\b")
 _TIME = rf"({CLOCK_PATTERN}|\d{{1,2}}\b)"
 _BETWEEN = re.compile(
-    rf"\b(?:(outside)(?: of)?|between|from|after|(?=\d[\d:-]* ?[ap]m|\d\d?:\d\d|midnight|noon)) ?{_TIME} ?"
-    rf"(?:(?:and|or|but) before|and|to|until|till|-) ?{_TIME}"
+    rf"\b(?:(outside)(?: of)?|between|from|after|(?=\d[\d:-]* ?[ap]m|\d\d?:\d\d|midnight"
+    rf"|noon)) ?{_TIME} ?(?:(?:and|or|but) before|and|to|until|till|-) ?{_TIME}"
 )
 _LIMIT = re.compile(rf"\b(after|past|from|before|until|till|around) {_TIME}")
 _PART_OF_DAY = re.compile(
@@ -154,8 +156,8 @@ def read_times(
         text, is_home = _AT_HOME.subn(" ", text)
         return text, replace(plan, hours=hours, away=bool(is_away or is_home))
     if not re.search(_PART, text) and (later := _AFTERNOON.sub(r"\1 pm", text)) != text:
-        has_come = (_read_period(later, plan, now_us, zone)[1].from_us or 0) <= now_us
-        text = later if has_come else text
+        am_us, pm_us = (_read_period(e, plan, now_us, zone)[1].from_us or 0 for e in (text, later))
+        text = later if am_us <= pm_us <= now_us else text
     text, plan = _read_period(text, plan, now_us, zone)
     text, is_now = _NOW.subn(" ", text)
     if plan.from_us is not None:

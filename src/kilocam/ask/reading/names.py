@@ -3,70 +3,69 @@
 import re
 from collections.abc import Collection
 from dataclasses import replace
+from itertools import pairwise
 
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.plan import QuestionPlan
 from kilocam.ask.question_language import TranslatedQuestion
-from kilocam.ask.reading.known_words import is_known
-from kilocam.ask.reading.word_lists import is_word
+from kilocam.ask.reading.unread_words import has_doubtful_subject
+from kilocam.ask.reading.word_lists import is_known, is_word
 from kilocam.core.languages import ENGLISH
 from kilocam.events.search import lexicon
 
 _KIN = r"grand?(?:ma|pa|d?ad)|granny|gran|nana?|m[uo]m|dad|[Oo][mp]a|abuel[ao]|mamá|papá"
+_TITLE = r"(?:Mr|Mrs|Ms|Dr|[Aa]unt(?:ie)?|[Uu]ncle)\.? |(?:la|el) (?=abuel)"
+_CAPITAL = r"(?:(?<=\s)|^(?=\w+ (?:came|was|is|arrived|left|home|last seen)\b))[A-ZÀ-Þ][a-zß-ÿ]+"
 _NAME = re.compile(
-    r"(?<![\w'-])(?:(?:Mr|Mrs|Ms|Dr|[Aa]unt(?:ie)?|[Uu]ncle)\.? |(?:la|el) (?=abuel))?"
-    rf"(?P<name>(?:(?<=\s)|^(?=\w+,? (?:came|was|is|arrived|left|home)\b))[A-ZÀ-Þ][a-zß-ÿ]+|{_KIN})(?:'s(?= (?:most|last|first|visit|clip|arriv|trip)))?(?!'(?!s (?:at|in|on|not|home|here|back)\b)|[\w-])"
+    rf"(?<![\w'-])(?:{_TITLE})?(?P<name>{_CAPITAL}|{_KIN})"
+    r"(?:'s(?= (?:most|last|first|visit|clip|arriv|trip)))?"  # "Anna's car" is no person
+    r"(?!'(?!s (?:at|in|on|not|home|here|back)\b)|[\w-])"
 )
-_BEFORE_NAME = re.compile(
-    r"(?:^|\b(?:did|has|was|is|see|seen|saw|spot|when|whenever|if|once|as|of|for|find|me|show|time"
-    r"|times|by|^and|with|about|not|moment|minute|second) )$"
-)
-_NOT_OF_PEOPLE = re.compile(
-    r'"|\d[a-z]{3}|\b(?:sa(?:id|ys?|ying)|mention\w*|reads|plates?|signs?\b(?! of))'
-)
-
-
-def read_bare_word(plan: QuestionPlan, sentence: str) -> QuestionPlan:
-    """No picture is asked for "a chloe": a subject without an article, or no word, is a name."""
-    word = plan.text
-    if not word.isalpha() or re.search(rf"\b(?:an?|the|any|my|our) {word}", sentence.lower()):
-        return plan
-    is_person = not word.endswith(("s", "ing")) and re.search(
-        rf"{word} (?:gets|comes|arrives|is home|shows up)|\b(?:when|if|(?:clip|video|picture)s of) {word}",
-        sentence.lower(),
-    )
-    is_person = is_person or re.search(rf"^(?:[Aa]nd|[Ww]hat about) {word.title()}", sentence)
-    is_person = is_person or (
-        sentence.startswith(f"{word.title()}, ") and not is_word(word, ENGLISH)
-    )
-    if is_person or (plan.from_us and not is_word(word, ENGLISH)):
-        plan = replace(plan, is_name=True, labels=("person",) if is_person else ())
-    return apply_remainder(plan, plan.remainder)
+_BEFORE_THINGS = lexicon.LINKS - {"of", "for", "by", "with", "and"}
+_NOT_OF_PEOPLE = re.compile(r'"|\d[a-z]{3}')
 
 
 def find_person_name(
     typed: str, sentence: TranslatedQuestion, place_names: Collection[str]
 ) -> re.Match[str] | None:
-    """The name in "when did Emma come?": a word with a capital that stands like a subject."""
+    """The name in "when did Emma come?": a word with a capital, where no class is named."""
     english, places = sentence.english.lower(), " ".join(place_names).lower()
+    words = re.findall("[a-z]+", english.replace("sign of", ""))
     if _NOT_OF_PEOPLE.search(english) or typed.istitle():
         return None
     for found in _NAME.finditer(typed):
         name = found["name"].lower()
-        before, _, after = english.partition(found[0].lower())
-        following = after.split()[0].strip("?.,!") if after.strip() else ""
-        if is_known(name) and name != "mum" or name in places or lexicon.kind_of(name):
-            continue
+        is_make = any(one == name and lexicon.is_thing(two) for one, two in pairwise(words))
+        if is_make or any(lexicon.kind_of(each) for each in words if each not in (name, "text")):
+            continue  # "Acme boxes", "a van with Acme on it"
         if re.fullmatch(_KIN, name):
-            is_subject = not re.search(r"\b(?:my|our|an?|meine?|mi) $", typed[: found.start()])
-        elif sentence.language == ENGLISH:
-            is_alone = not any(map(lexicon.kind_of, re.findall("[a-z]+", english)))
-            has_article = lexicon.LINKS.intersection(before.split()[-1:])
-            is_subject = bool(_BEFORE_NAME.search(before) or (is_alone and not has_article))
+            is_name = not re.search(r"\b(?:my|our|an?|meine?|mi) $", typed[: found.start()])
         else:
-            is_subject = name in sentence.unknown_words and (
-                lexicon.LINKS - {"at", "of"}
-            ).isdisjoint(before.split()[-1:])
-        if is_subject and not (lexicon.kind_of(following) or lexicon.is_thing(following)):
+            before = english.partition(found[0].lower())[0].split()[-1:]
+            is_name = not (is_known(name) or name in places) and _is_name(name, before, sentence)
+        if is_name:
             return found
     return None
+
+
+def read_bare_word(plan: QuestionPlan, sentence: str) -> QuestionPlan:
+    """No picture is asked for "a chloe": a subject without an article, or no word, is a name."""
+    word, plain = plan.text, sentence.lower()
+    if plan.labels or not word.isalpha() or not (plan.is_name or has_doubtful_subject(plan)):
+        return plan
+    if re.search(rf"\b(?:an?|the|any|my|our) {word}", plain):
+        return plan
+    acts = rf"{word} (?:gets|comes|arrives|is home|shows up)|\b(?:when|if|\w+s of) {word}"
+    is_person = plan.is_name or (not word.endswith(("s", "ing")) and re.search(acts, plain))
+    if not is_person and (not (plan.from_us or plan.cameras) or is_word(word, ENGLISH)):
+        return plan
+    labels = ("person",) if is_person or sentence.startswith(word.title()) else ()
+    return apply_remainder(replace(plan, is_name=True, labels=labels), plan.remainder)
+
+
+def _is_name(word: str, before: Collection[str], sentence: TranslatedQuestion) -> bool:
+    if sentence.language == ENGLISH:
+        return _BEFORE_THINGS.isdisjoint(before)
+    is_noun = sentence.language == "de" and is_word(word, "de")  # these have a capital, too
+    is_bare = (_BEFORE_THINGS - {"at"}).isdisjoint(before)  # Spanish has "a" before a person
+    return is_bare and word in sentence.unknown_words and not is_noun

@@ -11,12 +11,14 @@ from typing import Protocol
 
 from kilocam.ask.grammar.alerts import is_alert_request
 from kilocam.ask.grammar.clauses import QuestionContext
+from kilocam.ask.grammar.idioms import replace_idioms
 from kilocam.ask.grammar.intents import named_intent
 from kilocam.ask.grammar.remainder import QUOTED
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.question_parser import EVENT_ID, parse_question
-from kilocam.ask.reading.known_words import TIME_WORDS, has_doubtful_subject
 from kilocam.ask.reading.mentions import Mentions, find_mentions
+from kilocam.ask.reading.unread_words import has_doubtful_subject
+from kilocam.ask.reading.word_lists import TIME_WORDS
 from kilocam.events.errors import EventsError, InvalidEventRequest
 from kilocam.events.search import lexicon
 from kilocam.events.search.place_words import is_place
@@ -34,12 +36,14 @@ _CONDITIONS = tuple(map(word_set, (
     "not no without except excluding exclude ignore ignoring skip minus apart besides nobody never "
     "nothing none neither lacking missing forgot other",
     "more fewer less than versus vs compare compared busier quieter against most least busiest",
-    "after then followed following afterwards later", "before earlier", "together both once same",
+    "after then followed following afterwards later next", "before earlier",
+    "together both once same",
     "twice alone average always", "second third fourth longest shortest", "each every per",
 )))  # fmt: skip
 """Each set has words for one condition. It may change its word, but neither come nor go."""
 _AWAITS = re.compile(
-    r"\b(?:me|us) (?:if|when\w*|once|in case)\b|^(?:if|once|whenever)\b|\b(?:alert|notif|future|be told)"
+    r"\b(?:me|us) (?:if|when\w*|once|in case)\b|^(?:if|once|whenever)\b|\b(?:alert|notif|future"
+    r"|be told)"
 )
 _DESCRIBED = re.compile(r"\b(?:with|without|wearing|carrying|holding|in|into) (?:an?|the) (\w+)")
 
@@ -140,10 +144,10 @@ def check_support(
         raise UnusableRewording(f"its sentence has {part} that the question does not name")
     for part in _lost_parts(new, own, others, is_alert=is_alert):
         raise UnusableRewording(f"its sentence lacks {part} of the question")
-    asked = named_intent(" ".join(own.words))
+    asked = _asked_intent(own)
     is_past = re.match(r"(?:did|was|were|has|have|who|what|when did|how)\b", request.lower())
     if (
-        (asked in _EXACT_INTENTS and asked != named_intent(" ".join(new.words)))
+        (asked in _EXACT_INTENTS and asked != _asked_intent(new))
         or (is_past if is_alert else is_alert_request(request.lower()))
         or (_AWAITS.search(request.lower()) and not (is_alert or plan.from_us))
         or not (
@@ -158,6 +162,10 @@ def check_support(
         or not (new.labels or new.cameras or new.timing or _details(new))
     ):
         raise UnusableRewording("its sentence asks something else")
+
+
+def _asked_intent(found: Mentions) -> Intent | None:
+    return named_intent(replace_idioms(" ".join(found.words), is_question=True))
 
 
 def _added_parts(plan: QuestionPlan, new: Mentions, typed: Sequence[Mentions]) -> Iterator[str]:

@@ -15,9 +15,11 @@ from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plate_questions import plan_for_plates, resolve_plates
 from kilocam.ask.question_language import TranslatedQuestion, translate_question
 from kilocam.ask.question_parser import MAX_LENGTH, parse_question
-from kilocam.ask.reading.known_words import find_unread_words, has_doubtful_subject
 from kilocam.ask.reading.names import find_person_name, read_bare_word
 from kilocam.ask.reading.spelling import correct_typos
+from kilocam.ask.reading.unread_words import (
+    find_unread_words,
+)
 from kilocam.ask.wording.event_text import quote_all
 from kilocam.core.languages import ENGLISH, language_codes, translatable, translate, use_language
 from kilocam.core.names import fold_name
@@ -26,6 +28,8 @@ from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.query_parser import normalise_characters
 
 _MAX_SHOWN_WORDS = 3
+_MIN_FIT = 0.6
+"""With a smaller share of known words, typos may have hidden the language."""
 
 
 class SentenceParser:
@@ -59,7 +63,7 @@ class SentenceParser:
         if len(text) > MAX_LENGTH:
             return text, language
         best = correct_typos(text, language or default, self._place_names)
-        if best.fit < 0.6 * len(text.split()):
+        if best.fit < _MIN_FIT * len(text.split()):
             others = (correct_typos(text, code, self._place_names) for code in language_codes())
             best = max((best, *others), key=lambda each: each.fit)
         is_clear = best.text != text and (language or best.fit > len(text.split()) / 2)
@@ -79,7 +83,11 @@ class SentenceParser:
             await self._load_rules()
             if self.context.rules:  # their names are not translated
                 sentence = await asyncio.to_thread(self.translate, text, language)
-        name = None if self._is_alert else find_person_name(text, sentence, self._place_names)
+        name = (
+            None
+            if self._is_alert
+            else await asyncio.to_thread(find_person_name, text, sentence, self._place_names)
+        )
         try:
             plan = await self._parse_english(sentence)
             if name is None or plan.plates is not None:
@@ -104,9 +112,7 @@ class SentenceParser:
         plan = await plan_for_plates(text, self._data, parse) or parse(text)
         if not self._is_alert:
             await self._check_words(plan, sentence)
-        if plan.is_name and not plan.labels and plan.text.isalpha():
-            plan = apply_remainder(replace(plan, labels=("person",)), plan.remainder)
-        elif has_doubtful_subject(plan) and sentence.language == ENGLISH and not self._is_alert:
+        if sentence.language == ENGLISH and not self._is_alert:
             plan = await asyncio.to_thread(read_bare_word, plan, text)
         if set(sentence.unknown_words) & set(plan.description.split()):
             plan = replace(plan, is_foreign=True)
@@ -114,7 +120,7 @@ class SentenceParser:
 
     async def _check_words(self, plan: QuestionPlan, sentence: TranslatedQuestion) -> None:
         place = "" if plan.intent is Intent.ALERT else find_unknown_place(plan)
-        unread = await asyncio.to_thread(find_unread_words, plan, sentence.english)
+        unread = await asyncio.to_thread(find_unread_words, plan, sentence)
         if place or unread:
             await self._load_rules()
         of_rules = " ".join(fold_name(each.name + each.title) for each in self.context.rules)

@@ -16,21 +16,26 @@ from kilocam.ask.grammar.noun_phrases import split_words
 from kilocam.ask.grammar.refusals import is_command
 from kilocam.ask.grammar.subjects import is_content
 from kilocam.ask.plan import Intent
-from kilocam.ask.reading.known_words import TIME_WORDS, is_known
-from kilocam.ask.reading.mentions import find_mentions, find_time_words
+from kilocam.ask.reading.mentions import Mentions, find_mentions, find_time_words
+from kilocam.ask.reading.word_lists import TIME_WORDS, is_known
 from kilocam.events.search import lexicon
 from kilocam.events.search.place_words import is_place
 from kilocam.events.search.vocabulary import COLOURS, SOUND_WORDS
 
 _MAX_CLAUSES = 8
-_BREAK = re.compile(r"(?<=[,;!?])\s+|(?<=[^\W\d]{2}[.:]|\.\.\.)\s+|\s-+\s|\s(?=¿)")
+_BREAK = re.compile(
+    r"(?<=[,;!?])\s+|(?<=[^\W\d]{2}[.:]|\.\.\.)(?<!\b[Nn]o\.)(?<!\b[MD]r\.)(?<!vs\.)\s+|\s-+\s|\s(?=¿)"
+)
 _UNMARKED_BREAK = re.compile(
-    r"(?<= to know)\s(?=if|whether|wh(?:en|o|ich|at))|\s(?:(?:so|and|but) )?(?=(?:please |just )?(?:(?:can|could|would) you|how (?:many|long|often)"
-    r"|(?:did|has|was|is) (?:any|some)(?:one|body|thing)|did (?:an?|the|any|you)|(?:was|were|is|are) there an?y?|when (?:did|was)"
-    r"|what (?:time|happened)|(?:show|give|tell|alert|notify|warn|ping|text) me|let me know|pull up"
-    r"|who (?:was|came)|which camera)\b)",
+    r"(?<= to know)\s(?=if|whether|wh(?:en|o|ich|at))"
+    r"|\s(?:(?:so|and|but) )?(?=(?:please |just )?(?:(?:can|could|would) you"
+    r"|how (?:many|long|often)|(?:did|has|was|is) (?:any|some)(?:one|body|thing)"
+    r"|did (?:an?|the|any|you)|(?:was|were|is|are) there an?y?|when (?:did|was)"
+    r"|what (?:time|happened)|(?:show|give|tell|alert|notify|warn|ping|text) me|let me know"
+    r"|pull up|who (?:was|came)|which camera)\b)",
     re.IGNORECASE,
 )
+"""Where a request begins in a message without punctuation."""
 _ASKS = re.compile(
     r"(?:(?:so|and|but|just|now|anyway|please|roughly|about|on|at|in|for) )*"
     r"(?:wh(?:at|en|ere|ich|o|y)|how|show|find|list|search|give|get me|count|compare|summar\w+|tell"
@@ -57,7 +62,8 @@ _FIRST_NAME = re.compile(
 _DETERMINER = re.compile(r"\b(?:an?|the|my|our|their|some|this|that) ")
 _REPORTED = re.compile(
     r".*\b(?:says?|said|swears?|claims?|thinks?|thought|reckons?|insists?|mentioned|told \w+|saw"
-    r"|seen|^i heard|reported|apparently|wants?|needs?)(?: that)?(?: there (?:was|were)| (?:i|s?he|they) heard)? "
+    r"|seen|^i heard|reported|apparently|wants?|needs?)(?: that)?(?: there (?:was|were)| (?:i|s?he"
+    r"|they) heard)? "
 )
 _SUBJECT = re.compile(r"(?:an?|the|their|his|her|some\w*|every)\b")
 _TIMELESS = re.compile(r"\b(?:is|are|still|ever|last)\b")
@@ -78,11 +84,13 @@ def split_message(text: str, to_english: Callable[[str], str], context: Question
         return remove_politeness(to_english(clause).lower())
 
     clauses = _split(text, plain)
-    if not 1 < len(clauses) <= _MAX_CLAUSES or (len(clauses) == 2 and _is_one_alert(plain(text))):
+    if len(clauses) < 2:
         return Message(text)
     english = [plain(each) for each in clauses]
     asking = [n for n, e in enumerate(english) if clauses[n][0] == "¿" or _is_request(e)]
     whole = [n for n in asking if not _is_tag(english[n], context)] or asking
+    if not whole and clauses[-2][-1] in ".!" and _is_search(english[-1], context):
+        whole = [len(clauses) - 1]
     if not whole:
         return Message(text)
     first = last = next((n for n in whole if clauses[n][0] == "¿"), whole[-1])
@@ -108,12 +116,9 @@ def complete_request(request: str, remarks: Sequence[str], context: QuestionCont
         return _ask_for_claim(plain, remarks, context)
     text = request.rstrip("?.! ")
     if _PRONOUN.search(text) and not own.labels and not any(map(lexicon.is_thing, own.words)):
-        subjects = {subject for each in others for subject in _find_subjects(each.words)}
-        subjects = subjects or {name for each in remarks for name in _FIRST_NAME.findall(each)}
-        is_thing = any(lexicon.is_thing(each.split()[-1]) for each in subjects)
-        if len(subjects) != 1 or (is_thing and not re.search(r"\bit\b", plain)):
+        if not (subject := _find_antecedent(plain, remarks, others)):
             return None
-        text = _PRONOUN.sub(lambda _: min(subjects), text, count=1)
+        text = _PRONOUN.sub(lambda _: subject, text, count=1)
     cameras = sorted({camera for each in others for camera in each.cameras})
     if cameras and not (own.cameras or own.zones or re.search(r"where\b|\bcameras?\b", plain)):
         text += f" at {' or '.join(cameras)}"
@@ -123,6 +128,18 @@ def complete_request(request: str, remarks: Sequence[str], context: QuestionCont
             return None
         text += f" {words}"
     return text + "?" * request.endswith("?") if text != request.rstrip("?.! ") else request
+
+
+def _find_antecedent(request: str, remarks: Sequence[str], named: Sequence[Mentions]) -> str:
+    """What "she" or "it" means; empty unless the remarks name one thing, in one place."""
+    subjects = {subject for each in named for subject in _find_subjects(each.words)}
+    subjects = subjects or {name for each in remarks for name in _FIRST_NAME.findall(each)}
+    looks = {word for each in named for word in each.words if word in COLOURS | lexicon.GARMENTS}
+    if len(subjects) != 1:
+        return ""
+    words = min(subjects).split()
+    is_other_kind = lexicon.is_thing(words[-1]) and not re.search(r"\bit\b", request)
+    return "" if is_other_kind or looks.difference(words) else min(subjects)
 
 
 def _ask_for_claim(tag: str, remarks: Sequence[str], context: QuestionContext) -> str | None:
@@ -141,28 +158,39 @@ def _ask_for_claim(tag: str, remarks: Sequence[str], context: QuestionContext) -
 
 def _split(text: str, plain: Callable[[str], str]) -> list[str]:
     """Quoted text is never split."""
-    before, mark, quoted = text.partition('"')
-    clauses = _BREAK.split(before)
-    clauses[-1] += mark + quoted
+    hidden = re.sub(r'"[^"]*"?', lambda quoted: "_" * len(quoted[0]), text)
+    ends = [0, *(at for each in _BREAK.finditer(hidden) for at in each.span()), len(text)]
+    clauses = [text[start:end] for start, end in zip(ends[::2], ends[1::2], strict=True)]
+    if len(clauses) > _MAX_CLAUSES:
+        return [text]
     parts: list[str] = []
     for clause in filter(str.strip, clauses):
         found = _UNMARKED_BREAK.search(clause.partition('"')[0])
-        lead = plain(clause[: found.start()]) if found and len(parts) < _MAX_CLAUSES else ""
+        lead = plain(clause[: found.start()]) if found else ""
         if found and _STATEMENT.search(lead) and not _is_request(plain(clause)):
             parts += [clause[: found.start()], clause[found.end() :]]
+        elif parts and _are_one_alert(parts[-1], clause, plain):
+            parts[-1] += f" {clause}"
         else:
             parts.append(clause)
     return parts
 
 
-def _is_one_alert(text: str) -> bool:
-    return bool(_CONDITION.match(text)) and is_alert_request(text)
+def _are_one_alert(first: str, second: str, plain: Callable[[str], str]) -> bool:
+    has_condition = any(_CONDITION.match(plain(each)) for each in (first, second))
+    return has_condition and is_alert_request(plain(f"{first} {second}"))
 
 
 def _is_request(clause: str) -> bool:
     plain = replace_idioms(remove_request(clause), is_question=True)
     is_polite = _ASKS.match(clause) or remove_request(clause) != clause
     return bool(is_polite or _ASKS.match(plain) or is_command(plain) or is_alert_request(clause))
+
+
+def _is_search(clause: str, context: QuestionContext) -> bool:
+    """Such as "people at the dock last night"."""
+    found = find_mentions(clause, context)
+    return bool(found.labels and found.timing) and not _STATEMENT.search(clause)
 
 
 def _is_tag(clause: str, context: QuestionContext) -> bool:
@@ -180,7 +208,8 @@ def _leads_in(clause: str, context: QuestionContext, *, may_be_statement: bool) 
     if _CONDITION.match(clause) and not re.match(r"if (?:you|it|poss)(?! (?:see|hear))", clause):
         return True
     if re.match(
-        r"(?:after|before|leaving|aside|without|minus|only|apart|other than|besides|except|exclud|not count|ignor)",
+        r"(?:after|before|leaving|aside|without|minus|only|apart|other than|besides|except|exclud"
+        r"|not count|ignor)",
         clause,
     ):
         return not re.search(r"\b(?:i|we)\b", clause)
@@ -227,7 +256,7 @@ def _find_subjects(words: Sequence[str]) -> list[str]:
         nouns = [at for at, word in enumerate(part) if lexicon.labels_of(word)]
         nouns = [n for n in nouns if lexicon.kind_of(part[n]) not in lexicon.TEXT_AND_AUDIO_CLASSES]
         if nouns:
-            noun = " ".join(part[0 if nouns[0] < 3 else nouns[0] : nouns[0] + 1])
+            noun = " ".join(part[0 if nouns[0] < 5 else nouns[0] : nouns[0] + 1])
             found.append("somebody" if noun.endswith(("one", "body")) else f"the {noun}")
         found += [
             f"the {each}"

@@ -8,9 +8,9 @@ import re
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cache
+from itertools import pairwise
 
-from kilocam.ask.reading.known_words import CORE_WORDS, KNOWN_WORDS, is_known
-from kilocam.ask.reading.word_lists import RARE, USUAL, is_word
+from kilocam.ask.reading.word_lists import CORE_WORDS, KNOWN_WORDS, RARE, USUAL, is_known, is_word
 from kilocam.core.languages import ENGLISH
 from kilocam.core.languages.dictionary import load_dictionary
 from kilocam.core.languages.language_file import language_paths
@@ -32,12 +32,16 @@ _CONFUSED = tuple((re.compile(pattern, re.IGNORECASE), right) for pattern, right
     (r"\b(can|could|did|do|if|when|have) (?:u|ya)\b", r"\1 you"),
     (r"\b(?:how|hw|ho|hoe|who) (?:many|may|man|meny|mny|any)\b(?<!how many)", "how many"),
     (r"^(?:witch|wich)\b", "which"), (r"^(?:shoe|sow|sho) (?=me\b)", "show "),
-    (r"\bsliver (?=car|van|truck|suv)", "silver "), (r"\b(?-i:ben) (?=here|at|in|to|on)\b(?<!as ben )", "been "),
+    (r"\bsliver (?=car|van|truck|suv)", "silver "),
+    (r"\b(?-i:ben) (?=here|at|in|to|on)\b(?<!as ben )", "been "),
     (r"\b(?:form|fro) (?=yesterday|today|last|this|the|\w+day)", "from "),
     (r"\b(more|less|fewer|longer|busier) then\b", r"\1 than"),
     (r"\b(at|in|on|to) (?:th|te|he|da)\b", r"\1 the"), (r"\bb4\b", "before"),
-    (r"\bhw\b", "how"), (r"(?<!you )\b(last|been|was|one|body) hear\b(?=\W*$| \w+day)", r"\1 here"), (r" ?@ ?", " at "), (r"(?<=[a-z]) \+ (?=[a-z])", " and "),
-    (r"\b(some|any)(one|body)s (?=in|at|on)", r"\1\2 is "), (r"\bwhat'?d\b", "what did"), (r"\bover night\b", "overnight"), (r"^ws\b", "was"), (r"^dd\b", "did"),
+    (r"\bhw\b", "how"), (r" com (?=by|to|in|home)", " come "),
+    (r"(?<!you )\b(last|been|was|one|body) hear\b(?=\W*$| \w+day)", r"\1 here"),
+    (r" ?@ ?", " at "), (r"(?<=[a-z]) \+ (?=[a-z])", " and "),
+    (r"\b(some|any)(one|body)s (?=in|at|on)", r"\1\2 is "), (r"\bwhat'?d\b", "what did"),
+    (r"\bover ?ni(?:te|ght)\b(?<!overnight)", "overnight"), (r"^ws\b", "was"), (r"^dd\b", "did"),
     (r"\b(cars?|trucks?|people|any\w+|some\w+) (?:cam|com|cum)\b", r"\1 came"),
 ))  # fmt: skip
 """Errors that give another English word, and so show only beside their neighbours."""
@@ -92,7 +96,7 @@ class _Speller:
             return word
         if not _MIN_LETTERS <= len(key) <= _MAX_LETTERS:
             return None
-        right = self._nearest(key)
+        right = (dictionary and dictionary.find_by_sound(key)) or self._nearest(key)
         if right is None or (dictionary and _is_other_ending(key, fold_name(right))):
             return None
         is_frame = right in self._name_words or self._meaning(right).endswith(
@@ -100,7 +104,7 @@ class _Speller:
         )
         if (is_topic or (may_be_name and len(key) < _TWO_ERRORS_LETTERS)) and not is_frame:
             return None
-        is_core = not dictionary and (right in CORE_WORDS or right in self._name_words)
+        is_core = not dictionary and self._is_core(right) and right[0] == word[0]
         return None if is_word(word, self._language, USUAL if is_core else RARE) else right
 
     def begins_topic(self, word: str) -> bool:
@@ -156,7 +160,7 @@ def _correct_confused(text: str, language: str) -> str:
 def _correct_names(text: str, names: Collection[tuple[str, ...]]) -> str:
     """In a name of two words, one right word shows that the other is wrong: "loading doc"."""
     words = list(_WORD.finditer(text))
-    for first, second in reversed(list(zip(words, words[1:], strict=False))):
+    for first, second in reversed(list(pairwise(words))):
         typed = first[0].lower(), second[0].lower()
         if typed not in names and text[first.end() : second.start()] == " ":
             meant = [name for name in names if len(name) == 2 and _is_misspelt(typed, name)]

@@ -112,6 +112,19 @@ class QuestionDictionary:
         inflected = {key: key for key in self._entries if key.isalpha()}
         return inflected | {fold_name(e): e for e in re.findall(f"{_LETTER}+", listed.lower())}
 
+    def find_by_sound(self, word: str) -> str | None:
+        """The word that sounds like a folded one."""
+        return self._by_sound.get(self._sound(word))
+
+    @cached_property
+    def _by_sound(self) -> Mapping[str, str]:
+        return {self._sound(key): word for key, word in self.spellings.items()}
+
+    def _sound(self, word: str) -> str:
+        for old, _, new in (each.partition(">") for each in self._tables.same_sounds):
+            word = word.replace(old, new)
+        return word
+
     def knows(self, word: str) -> bool:
         """Whether it has a word, alone or as a compound."""
         is_listed = fold_name(word) in self.spellings or word in self._rule_words

@@ -32,6 +32,8 @@ class QuestionTables(_Table):
     """Kinds of words that are also recognised with a typing error."""
     short_forms: Mapping[str, str] = {}
     """Abbreviations, and frequent errors that are too short or too like a word to be corrected."""
+    same_sounds: tuple[str, ...] = ()
+    """Letters that people write for each other, as `v>b`."""
     unread_endings: tuple[str, ...] = ()
     """An unknown word that ends so is a time or a negation."""
     endings: Mapping[str, tuple[str, ...]] = {}

@@ -10,7 +10,13 @@ from functools import lru_cache
 
 from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT
 from kilocam.core.types.object_classes import OBJECT_GROUPS, UNKNOWN
-from kilocam.events.search.vocabulary import CLOTHING_WORDS, COMMON_WORDS, STOP_WORDS, word_set
+from kilocam.events.search.vocabulary import (
+    CLOTHING_WORDS,
+    COMMON_WORDS,
+    SOUND_WORDS,
+    STOP_WORDS,
+    word_set,
+)
 
 CLASS_GROUPS = {**OBJECT_GROUPS, TEXT: (TEXT,), SPEECH: (SPEECH,), SOUND: (SOUND,)}
 """Classes and groups that a question can name, with their labels."""
@@ -182,7 +188,7 @@ PRESENCE_VERBS = frozenset(_forms("""
     noticing/notice occurring/occur finding/find/found receiving/receive showing/show logging/log
     counting/count spending/spend registering/register triggering/trigger reaching/reach
     containing/contain featuring/feature involving/involve sighting/sight catching/catch
-    rolling/roll chilling/chill
+    landing/land rolling/roll chilling/chill
 """))  # fmt: skip
 """They only say that something is there."""
 FILLERS = word_set("""
@@ -192,11 +198,17 @@ FILLERS = word_set("""
     kindly usually typically normally lot lots each those these whenever either might describe
     rough exact honestly basically literally definitely anyway though round sometime anytime
     triggers stuff mic microphone cctv whatsoever tally totals amount
-    whatever asap audible cams sort audio timestamps timestamp arrival arrivals
+    whatever asap numbers audible cams sort audio timestamps timestamp arrival arrivals
 """)
 _KNOWN = (
     COMMON_WORDS | GARMENTS | THINGS | MASS_NOUNS | UNSEEN_QUALITIES | PRESENCE_VERBS | FILLERS
-).union(VISIBLE_VERBS, UNSEEN_VERBS) - {"traffic", "luggage", "cycle", "said", "written"}
+).union(VISIBLE_VERBS, UNSEEN_VERBS, SOUND_WORDS) - {
+    "traffic",
+    "luggage",
+    "cycle",
+    "said",
+    "written",
+}
 """These are not misspelt classes, as "carts" is not "cars"."""
 _IRREGULAR = {
     "people": "person", "children": "child", "thieves": "thief", "knives": "knife", "mice": "mouse",

@@ -107,7 +107,11 @@ def _place_before(
     is_camera = following in ("camera", "cam", "cams")
     starts = range(end - 1, max(end - _MAX_NAME_WORDS, 0) - 1, -1)
     start = next((n for n in starts if n == 0 or words[n - 1][0] in _BEFORE_PLACE), None)
-    if start is None or is_place(following) or (is_thing(following) and following != "light"):
+    if (
+        start is None
+        or is_place(following)
+        or (is_thing(following) and not following.startswith("light"))
+    ):
         return end - 1, []
     before, typed = text[: words[start].start()], text[words[start].start() : last.end()]
     is_listed = _LISTED.search(before) or _LIST_GOES_ON.match(text, last.end())

@@ -26,7 +26,8 @@ _MAX_GROUPS = 6
 _MAX_GROUP_LETTERS = 5
 _PLATE = (
     r"(?:(?:(?:licen[cs]e|number|registration|reg) )?plates?(?: numbers?)?"
-    r"|(?:registration|reg|rego|tag|(?<=car )number)(?: number| no)?(?=:? (?:[a-z]{1,3}[ -]){0,2}[a-z]*\d))"
+    r"|(?:registration|reg|rego|tag|(?<=car )number)(?: number"
+    r"| no)?(?=:? (?:[a-z]{1,3}[ -]){0,2}[a-z]*\d))"
 )
 _VEHICLES = r"cars?|vehicles?|trucks?|vans?"
 _ON_LIST = r"(?:that |which )?(?:is |are |was |were )?{}on (?:a|any|the|my|our) lists?"

@@ -82,7 +82,8 @@ _DAY_MONTH = re.compile(
     rf"(?:,? (\d{{4}}){_END})?"
 )
 _MONTH_DAY = re.compile(
-    rf"{_START}(?:on )?({MONTH_PATTERN}) (\d{{1,2}})(?:st|nd|rd|th)?(?![\w:-])(?:,? (\d{{4}}){_END})?"
+    rf"{_START}(?:on )?({MONTH_PATTERN}) (\d{{1,2}})(?:st|nd|rd"
+    rf"|th)?(?![\w:-])(?:,? (\d{{4}}){_END})?"
 )
 _PART = re.compile(
     rf"{_START}(?:(this|last) |(?:in |during )?the |at |(?<={_DAY_MARK} )|(?<={_DAY_MARK}'s ))"
@@ -123,8 +124,8 @@ _PREVIOUS_PERIOD = re.compile(
 )
 """The calendar week or month before this one; "the last week" is the last seven days."""
 TIME_START = re.compile(
-    rf"\d|(?:now|noon|midday|midnight|today|tonight|yesterday|this|last|the|{_HOURS}|{MONTH_PATTERN}"
-    rf"|{'|'.join([*WEEKDAYS, *PARTS_OF_DAY])})\b"
+    rf"\d|(?:now|noon|midday|midnight|today|tonight|yesterday|this|last|the|{_HOURS}"
+    rf"|{MONTH_PATTERN}|{'|'.join([*WEEKDAYS, *PARTS_OF_DAY])})\b"
 )
 """The first word of a time."""
 _SINCE = re.compile(rf"{_START}since (?:the )?(?={_ANY_MARK})")
@@ -145,7 +146,9 @@ _VAGUE_AGO = re.compile(
 )
 """Times such as "two or three days ago", of which only the end would be read."""
 _MODIFIED_TIME = re.compile(
-    rf"{_START}(?:since|before|until|till|after|between|(?<!go )(?<!went )(?<!ed )(?<!ve )(?<!me )(?<!ing )(?<!walk )past|than|every|each|except|not|early|late)"
+    rf"{_START}(?:since|before|until|till|after|between"
+    r"|(?<!go )(?<!went )(?<!ed )(?<!ve )(?<!me )(?<!ing )(?<!walk )past|than|every|each|except|not"
+    r"|early|late)"
     rf"(?: (?:the|and|\d+))* {_ANY_MARK}"
     rf"|\b\d{{1,2}}(?:st|nd|rd|th)? (?:and|to|until|till) {_DAY_MARK}"
 )

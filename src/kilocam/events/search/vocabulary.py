@@ -80,7 +80,9 @@ SOUND_WORDS = word_set("""
     bang bangs banging honk honks honked honking beeping yelling howling gunfire footsteps music
 """)  # fmt: skip
 """Words for sounds: "did the dog bark?" does not ask for a picture of a dog."""
-SOUND_VERBS = word_set("ring rings ringing rang rung off sounded sounding like")
+SOUND_VERBS = word_set(
+    "ring rings ringing rang rung off sounded sounding like beep beeps beeped blaring"
+)
 """Verbs for some sounds."""
 CLOTHING_WORDS = word_set("""
     jacket jackets coat coats shirt shirts t-shirt hoodie hoodies jumper sweater pullover top
