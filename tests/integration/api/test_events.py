@@ -312,7 +312,8 @@ async def test_search_results_link_to_footage(gateway: GatewayFixture) -> None:
         )
     assert set(found) == {
         "score", "kind", "camera", "start", "end", "title", "text", "description",
-        "described_by", "box", "event_id", "source", "snapshot_url", "clip_url", "by_picture", "near_match",
+        "described_by", "box", "event_id", "source", "snapshot_url", "clip_url", "by_picture",
+        "near_match",
         "plate", "known_plates", "plate_match", "class", "colours", "tags",
     }  # fmt: skip
     assert answer.json()["unmatched"] == ["wooden"]

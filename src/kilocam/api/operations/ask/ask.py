@@ -42,10 +42,10 @@ from kilocam.ask import (
     ToolRefused,
 )
 from kilocam.ask.plan import TEXT_CLASSES
-from kilocam.ask.wording.question_words import translate_back
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, parse_language, use_language
 from kilocam.core.types.api_model import ApiModel
+from kilocam.events.search.back_translation import translate_back
 from kilocam.fleet import Role
 from kilocam.reports.story.public_story import StoryOut, story_out
 
