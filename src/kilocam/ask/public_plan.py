@@ -142,7 +142,7 @@ def to_public(plan: QuestionPlan) -> Plan:
         cited=UUID(plan.cited) if plan.cited else None,
         further=None if plan.further == NO_CONDITION else plan.further,
         per=plan.per,
-        related=plan.related and _public_related(plan.related),
+        related=_public_related(plan.related) if plan.related else None,
     )
 
 
