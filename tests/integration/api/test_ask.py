@@ -79,7 +79,7 @@ async def test_answer_has_the_documented_shape(shared: QuestionGateway) -> None:
     assert set(answer) == {
         "silent_regions",
         "answer", "citations", "coverage", "steps", "cameras", "refused", "answered_by", "timezone",
-        "plan", "language", "unchecked", "missing_model", "sections", "pictures",
+        "plan", "plan_words", "language", "unchecked", "missing_model", "sections", "pictures",
         "unknown_things", "condition", "headline", "doubt", "verdict", "read_as", "suggestions",
     }  # fmt: skip
     assert (answer["refused"], answer["answered_by"]) == (False, "built-in")
