@@ -34,8 +34,8 @@ MODELS = DESCRIPTION_MODEL, STRONG_MODEL, VISION_MODEL
 MIN_RIGHT, MAX_WRONG = 48, 2
 PACE = Pace(lead_s=100, tail_s=45)
 """The lead includes Kilocam's start."""
-_FOOTAGE_S = 1800
-"""No take is repeated, even if each question uses all of its time."""
+_FOOTAGE_S = 480
+"""Then it repeats, which changes no true answer. The simulator holds all of it in memory."""
 
 
 @dataclass(frozen=True, slots=True)

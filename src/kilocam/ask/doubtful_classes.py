@@ -1,6 +1,7 @@
 """Tells when the detector's class is too weak for a plain "Yes", and what it confuses."""
 
 import math
+from dataclasses import replace
 
 from kilocam.ask.plan import QuestionPlan
 from kilocam.core.ids import EventSource
@@ -22,6 +23,8 @@ _SURE_SCORES = {
     **dict.fromkeys(("truck", "motorcycle", "cat", "dog", ANIMAL), 0.7),
 }
 """By the class or group that is asked for. The others are so rare that no score is enough."""
+_SURE_PERSON_IN_THE_DARK = 0.7
+"""Without colours, detectors take a deer for a person."""
 
 
 def is_doubtful(plan: QuestionPlan, event: Event) -> bool:
@@ -29,6 +32,8 @@ def is_doubtful(plan: QuestionPlan, event: Event) -> bool:
     if event.source is not EventSource.ANALYSIS or not event.shows_object or plan.plates:
         return False
     names = [each for each in plan.class_names if event.label in stored_labels([each])]
+    if plan.labels == ("person",) and not event.colours:
+        return event.score < _SURE_PERSON_IN_THE_DARK
     return event.score < min((_SURE_SCORES.get(each, math.inf) for each in names), default=0)
 
 
@@ -39,4 +44,11 @@ def lookalike_labels(plan: QuestionPlan) -> tuple[str, ...]:
     kind = kind_of_label(plan.class_names[0]) if len(plan.class_names) == 1 else UNKNOWN
     if kind == UNKNOWN or kind not in KINDS:
         return ()
-    return *CAMERA_GROUPS.get(kind, KINDS[kind]), UNKNOWN
+    return *CAMERA_GROUPS.get(kind, KINDS[kind]), UNKNOWN, *(["person"] if kind == ANIMAL else [])
+
+
+def is_lookalike(plan: QuestionPlan, event: Event) -> bool:
+    """Whether an event with one of these labels is worth a check: a sure person is no animal."""
+    if event.label == "person" and {"person", CYCLIST}.isdisjoint(plan.labels):
+        return is_doubtful(replace(plan, labels=("person",)), event)
+    return event.shows_object

@@ -92,6 +92,14 @@ def test_model_never_rules_a_person_out():
     assert ask("was there a dog today?", Judged(at("thing", 9, "unknown"))).verdict == "no"
 
 
+def test_weak_person_in_the_dark_may_be_an_animal():
+    deer = replace(at("deer", 2), score=0.65, colours=())
+    assert ask("was anyone here today?", House(deer)).verdict == "cannot tell"
+    data = Judged(deer, MAN, yes=[deer])
+    assert ask("was there an animal today?", data).verdict == "yes"
+    assert data.requests[0].events == [deer]
+
+
 def test_colour_is_looked_for_in_similar_classes():
     data = Judged(BUS, yes=[BUS])
     assert ask("was there a red car today?", data).verdict == "yes"

@@ -16,7 +16,7 @@ from kilocam.ask.answers.pictures import (
     describe_model,
 )
 from kilocam.ask.answers.unknown_things import add_unknown_things
-from kilocam.ask.doubtful_classes import is_doubtful, lookalike_labels
+from kilocam.ask.doubtful_classes import is_doubtful, is_lookalike, lookalike_labels
 from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import Intent, QuestionPlan, is_present
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
@@ -123,7 +123,7 @@ class ClassCheck:
             return None
         wider = replace(plan, labels=labels, colours=(), words=(), description="")
         others, ids = await self._finder.find_again(found, wider), {each.id for each in checked}
-        events = [each for each in _relevant(others) if each.shows_object and each.id not in ids]
+        events = [e for e in _relevant(others) if is_lookalike(plan, e) and e.id not in ids]
         events.sort(key=lambda each: (set(plan.colours).isdisjoint(each.colours), each.score))
         others = replace(
             others, plan=replace(wider, labels=tuple(sorted({e.label for e in events})))

@@ -187,8 +187,10 @@ class _CheckRun:
                 self._max_pictures = len(events) if most is None else most - self.request.sent_count
         if not self._has_enough(self.result()):
             undecided = [each for each in events if verdicts.by_id.get(each.id) is None]
-            with _noting_failure(self._problems):
-                await self.ranking.begin(verdicts.conditions, undecided)
+            # A text-image model that starts slowly leaves half of the time to the other one.
+            with suppress(TimeoutError), _noting_failure(self._problems):
+                async with asyncio.timeout(self.request.limit_s / 2 if self.vision_name else None):
+                    await self.ranking.begin(verdicts.conditions, undecided)
 
     def result(self) -> PictureResult:
         events, verdicts = self.request.events, self.verdicts.by_id
