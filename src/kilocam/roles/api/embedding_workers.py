@@ -25,6 +25,7 @@ from kilocam.analysis.errors import WorkerStartError
 from kilocam.analysis.models.manifest import is_installed
 from kilocam.analysis.retry import read_footage
 from kilocam.core import CameraKey, Clock
+from kilocam.core.background import cancel_tasks
 from kilocam.core.cache import Cache
 from kilocam.core.failures import task_failure
 from kilocam.core.types.geometry import Box
@@ -72,6 +73,8 @@ class EmbeddingWorkers:
         self._texts = Cache[tuple[str, str], Sequence[float]](_MAX_CACHED_TEXTS)
         self._text_failure = "", 0
         """Why the last text was not embedded, and when to try again."""
+        self.shielded: list[asyncio.Task[Sequence[float]]] = []
+        """At most one text, which is embedded even if its caller gives up."""
 
     def appearance_model(self) -> str:
         """Reference of the model that embeds every object; empty if there is none."""
@@ -98,6 +101,15 @@ class EmbeddingWorkers:
         """
         if (vector := self._texts.get((model, text))) is not None:
             return vector
+        if not all(each.done() for each in self.shielded):
+            return await self._encode(model, text)
+        # Cancelling stops the worker. On a busy machine, no question would outlast its start.
+        task = asyncio.create_task(self._encode(model, text))
+        task.add_done_callback(lambda done: done.cancelled() or done.exception())  # it is logged
+        self.shielded = [task]
+        return await asyncio.shield(task)
+
+    async def _encode(self, model: str, text: str) -> Sequence[float]:
         problem, retry_us = self._text_failure
         if self._clock.monotonic_us() >= retry_us:
             failure = task_failure("search by description", "models")
@@ -189,4 +201,5 @@ async def embedding_workers(
     try:
         yield workers
     finally:
+        await cancel_tasks(workers.shielded)
         await asyncio.gather(*(pool.__aexit__() for pool in workers.pools.values()))
