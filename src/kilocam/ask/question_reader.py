@@ -146,7 +146,8 @@ class QuestionReader:
         has_sentence = 0 < len(self._typed) <= MAX_LENGTH
         for question in await asyncio.to_thread(list[str], near) if has_sentence else ():
             with suppress(InvalidEventRequest):
-                await self._parser.parse(question, self.language)
+                if (await self._parser.parse(question, self.language)).remainder:
+                    continue  # a part of its time was not read
                 advice = translate(
                     "You can ask, for example: {question}.", question=quote(question)
                 )

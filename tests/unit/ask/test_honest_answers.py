@@ -61,8 +61,8 @@ def test_yes_needs_classes_that_are_joined_by_or(question, begins):
 @pytest.mark.parametrize(
     "question",
     [
-        "find all forklifts", "package on the porch", "amazon delivery driver at the till",
-        "raccoon in the backyard last night", "show me parcels", "wheelchair", "list every ladder",
+        "find all forklifts", "package at the till", "amazon delivery driver at the till",
+        "raccoon last night", "show me parcels", "wheelchair", "list every ladder",
         "search for smoke today", "FedEx car",
     ],
 )  # fmt: skip
@@ -132,7 +132,8 @@ def test_follow_up_without_a_previous_plan_is_refused(question):
         ("how many people were at till today?", "1 person at Till today"),
         ("how many people were in the shop today?", "1 person at the Shop cameras today"),
         ("was a car next to the till?", "Yes. A car"),
-        ("people at camera garage", "Which one: Cash desk or Till?"),
+        ("people at camera garage",
+         'I cannot tell which camera shows "garage". Which one: Cash desk or Till?'),
     ],
 )  # fmt: skip
 def test_wording_is_understood(question, begins):

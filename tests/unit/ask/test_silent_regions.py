@@ -50,7 +50,7 @@ def test_count_is_a_minimum(question, count, region):
 
 
 def test_plan_of_a_language_model_gets_the_same_wording():
-    chat = TalkingModel('{"intent": "any", "classes": ["dog"]}')
+    chat = TalkingModel("was there a dog?")
     reply = ask("犬はいましたか", without_north(), chat.model)
     assert (reply.by, reply.refused) == ("m", True)
     assert reply.answer.startswith("I can't tell. Region north")

@@ -148,7 +148,7 @@ _QUESTIONS = compile_replacements(
     (r"^did (?:i|we) (?:close|shut) (?:the|my|our) ([^?]{1,40})\W*$", r"is the \1 closed"),
     # The answer to all of these is a number.
     (r"^(?:is|are) (?:there )?(?:nobody|no one)\b", "how many people now"),
-    (r"^(?:(?:was|were|has|have|did) )?(?:there )?(?:nobody|no one)\b", "how many people"),
+    (r"^(?:(?:was|were|has|have|had|did) )?(?:there )?(?:nobody|no one)\b", "how many people"),
     (rf"^(?:is|are) there {_VAGUE_NUMBER} (?=\w)", "how many now "),
     (rf"^(?:(?:was|were) there|did|have|has) {_VAGUE_NUMBER} (?=\w)", "how many "),
     (r"^(?:is|are) (?:the |my |our )?~ (?:empty|deserted)\b", "how many people now at ~"),

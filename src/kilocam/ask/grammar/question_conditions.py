@@ -33,7 +33,7 @@ _BUILDING = re.compile(r"(?:shop|store|building|house|office|premises)$")
 _DOOR = re.compile(r"door|entr(?:y|ance|ada)|gate|eingang|tür|puerta", re.IGNORECASE)
 _PAUSE = re.compile(r"\b(?:for|than) (?:[\w ]{1,20} )?(?:min(?:ute)?|hour)s?\b")
 _ABSENT = compile_replacements(
-    (r"^((?:when )?(?:was|were)|has|have) ((?:the|my|our) .+?)(?: ever| been| left)* "
+    (r"^((?:when )?(?:was|were)|has|have) ((?!an? |there )\w.+?)(?: ever| been| left)* "
      r"(?:unattended|unmanned|unstaffed|deserted|empty)\b", r"\1 somebody at \2"),
     (r"^((?:when )?(?:was|were))(?: there)?(?: ever)? (?:nobody|no[ -]?one)\b", r"\1 somebody"),
     (r"^((?:when )?(?:was|were)) there(?: ever)? no\b", r"\1 there any"),

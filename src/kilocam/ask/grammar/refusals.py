@@ -13,7 +13,7 @@ from kilocam.ask.plan import (
     QuestionPlan,
     UnsupportedQuestion,
 )
-from kilocam.core.languages import translatable, translate
+from kilocam.core.languages import ENGLISH, current_language, translatable, translate
 
 NOT_UNDERSTOOD = translatable("I don't understand the question.")
 TOO_MUCH = translatable("That is too much at once. Please ask in fewer words.")
@@ -22,7 +22,7 @@ NO_COMPARISON = translatable("I can only compare counts of two times, cameras or
 NO_NUMBER = translatable(
     "I can't check a number, only count. Ask 'how many people were there at once?'"
 )
-NO_RELATION = translatable("I can't connect two things in one question, or leave one out.")
+NO_RELATION = translatable("I can't connect two things, or leave one out, in this way.")
 NO_DATE = translatable("An alert can have times of day and weekdays, but no date.")
 NO_LIST = translatable("Name one plate, or a list of plates that exists.")
 NO_SEQUENCE = translatable("An alert can neither count nor wait for one thing after another.")
@@ -138,8 +138,11 @@ def refuse_unsupported(timeless: str) -> None:
         timeless: the question without its time, with `~` for each camera.
     """
     for pattern, reason in _UNSUPPORTED:
-        if re.search(pattern, timeless):
-            raise refusal(reason)
+        if found := re.search(pattern, timeless):
+            error = refusal(reason)
+            if reason == NO_RELATION and found[0].isalpha() and current_language() == ENGLISH:
+                error = UnsupportedQuestion(f'I don\'t understand "{found[0]}" here. {error}')
+            raise error
 
 
 def refuse_whole_time(text: str) -> None:

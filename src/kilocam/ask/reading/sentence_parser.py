@@ -1,6 +1,7 @@
 """Reads a sentence of any known language with the grammar, and insists on every word."""
 
 import asyncio
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -21,11 +22,13 @@ from kilocam.ask.reading.unread_words import (
     find_unread_words,
 )
 from kilocam.ask.wording.event_text import quote_all
+from kilocam.core.ids import EventSource
 from kilocam.core.languages import ENGLISH, language_codes, translatable, translate, use_language
 from kilocam.core.names import fold_name
 from kilocam.core.types.zone_name import ZoneName, spell_zone
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.query_parser import normalise_characters
+from kilocam.events.types import EventFilter
 
 _MAX_SHOWN_WORDS = 3
 _MIN_FIT = 0.6
@@ -121,8 +124,9 @@ class SentenceParser:
     async def _check_words(self, plan: QuestionPlan, sentence: TranslatedQuestion) -> None:
         place = "" if plan.intent is Intent.ALERT else find_unknown_place(plan)
         unread = await asyncio.to_thread(find_unread_words, plan, sentence)
-        if place or unread:
-            await self._load_rules()
+        if not (place or unread) or await self._has_stored_words(plan, [*unread, *place.split()]):
+            return
+        await self._load_rules()
         of_rules = " ".join(fold_name(each.name + each.title) for each in self.context.rules)
         of_rules += " ".join(map(fold_name, self.context.zone_names))
         if unread := [each for each in unread if fold_name(each) not in of_rules]:
@@ -130,6 +134,21 @@ class SentenceParser:
             raise refusal(translatable("I don't understand {words} here."), words=words)
         if fold_name(place) not in of_rules:
             raise unknown_camera_error(place, self.context.cameras)
+
+    async def _has_stored_words(self, plan: QuestionPlan, words: Sequence[str]) -> bool:
+        """Captions and events from outside, such as those of a till, can have any word."""
+        if not {*words} <= {*plan.words}:
+            return False
+        wanted = EventFilter(
+            cameras=plan.cameras,
+            labels=plan.class_names,
+            text=plan.full_text,
+            to_us=self.context.now_us,
+        )
+        events, _ = await self._data.events(wanted, newest_only=True)
+        return any(
+            each.description or each.source is EventSource.EXTERNAL or each.text for each in events
+        )
 
     async def _load_rules(self) -> None:
         if not self._has_rules:

@@ -12,7 +12,9 @@ TIME_WORDS = word_set("""
     today yesterday tonight tomorrow morning afternoon evening night overnight midnight noon midday
     week weekend weekends weekday weekdays month year hour hours minute minutes seconds ago
     christmas
-""").union(WEEKDAYS, (name.lower() for name in calendar.month_name[1:]))
+""").union(
+    WEEKDAYS, (f"{each}s" for each in WEEKDAYS), (name.lower() for name in calendar.month_name[1:])
+)
 CORE_WORDS = TIME_WORDS | COLOURS | word_set("""
     how many much long when what which where who was were did has there the this last first any
     anyone anybody anything someone somebody show find me alert notify tell know summary happened

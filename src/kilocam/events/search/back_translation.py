@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
+from itertools import filterfalse
 from pathlib import Path
 
 from kilocam.core.languages import ENGLISH, capitalise, current_language
@@ -56,6 +57,6 @@ def _index_meanings(path: Path) -> Mapping[str, str]:
             first.setdefault(meanings[0], word)
             for meaning in meanings:
                 further.setdefault(meaning, word)
-                for part in meaning.split():
+                for part in filterfalse(str.isdigit, meaning.split()):
                     parts.setdefault(_PARTICIPLES.get(part, part), word)
     return parts | further | first
