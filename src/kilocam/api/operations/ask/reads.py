@@ -161,7 +161,9 @@ class LocalReads:
 
     def classifies_sounds(self) -> bool:
         """Whether the cameras of the question are known to have the model for sounds."""
-        return self._sources.has_sound_model() and not any(map(self.inquiry.region_of, self.cameras))
+        return self._sources.has_sound_model() and not any(
+            map(self.inquiry.region_of, self.cameras)
+        )
 
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:
         """A model's answer about the newest picture, None if it is unsure, and the time."""

@@ -103,8 +103,8 @@ export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, ask
   );
 }
 
-/** After the step `read`, a step `model` is about the vision model. */
-const isReading = (steps: StepOut[]): boolean => steps.at(-1)?.did === "model" && steps.every(({ did }) => did !== "read");
+/** After the step with the plan, a step `model` is about the vision model. */
+const isReading = (steps: StepOut[]): boolean => steps.at(-1)?.did === "model" && steps.every(({ given }) => !("intent" in given));
 
 const isPictureCheck = (step?: StepOut): boolean => step?.did === "look" && "total" in step.given;
 
