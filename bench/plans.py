@@ -65,7 +65,7 @@ _CONDITIONS: Mapping[str, Callable[[QuestionPlan, str], object]] = {
     "at_least": lambda plan, value: plan.further.min_count == int(value),
     "per": lambda plan, value: value == (plan.unit if plan.intent == "busiest" else plan.per),
     "days": lambda plan, _: plan.hours and len(plan.hours.days) < 7,
-    "plate": lambda plan, value: value in re.sub(r"\W", "", plan.plate_words or plan.text),
+    "plate": lambda plan, value: value == re.sub(r"\W", "", plan.plate_words or plan.text),
     "state": lambda plan, value: _keeps(plan, value.split()[0]),
     "sound": lambda plan, value: not plan.description and (
         _keeps(plan, value) or SOUND_WORDS.intersection(plan.words) or plan.searches_text

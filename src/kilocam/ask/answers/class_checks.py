@@ -80,8 +80,7 @@ class ClassCheck:
         late_count = result.unchecked_count - result.unclear_count
         finder.unchecked_count = 0 if result.confirmed else before + late_count
         has_candidates = found.is_judged and reply.citations
-        is_possible = not has_candidates and (result.likely or result.unsure_ids)
-        if judged and (result.confirmed or is_possible):
+        if judged and (result.confirmed or (not has_candidates and _is_possible(plan, judged))):
             return answer_by_pictures(finder, judged, ())
         if late_count:
             reply = _add_doubt(reply, translate("Not all similar objects are checked yet."))
@@ -164,6 +163,15 @@ class ClassCheck:
         return replace(
             self._finder.make_reply(found, text, found.events), by=model, headline=headline
         )
+
+
+def _is_possible(plan: QuestionPlan, judged: JudgedEvents) -> bool:
+    """A model that is only unsure does not outweigh the measured colours of an object."""
+    unsure = (each for each in judged.candidates.events if each.id in judged.result.unsure_ids)
+    return bool(judged.result.likely) or any(
+        not (plan.colours and each.colours) or set(plan.colours).intersection(each.colours)
+        for each in unsure
+    )
 
 
 def _add_doubt(reply: Reply, text: str) -> Reply:

@@ -184,7 +184,7 @@ _GO = r"(?:c[ao]mes?|coming|go(?:es|ing|ne)?|went|gets?|getting|got(?:ten)?|walk
 _OWNER = r"(?:an?|the|my|our|his|her|their|any)"
 _COLOUR = f"(?:{'|'.join(sorted(COLOURS.union(COLOUR_NAMES)))})"
 _DESCRIPTIONS = compile_replacements(
-    (r"\b(?:licen[cs]e|number|registration) plate", "plate"),
+    (r"\b(?:licen[cs]e|number|registration) plate|\breg(?:istration)?(?= [a-z]*\d)", "plate"),
     (r"(?<=[\w~]) who\b", ""), (r"(?<=[a-z])/(?=[a-z])", " or "), (r" & ", " and "),
     (rf"\b({_COLOUR}) or an? (?={_COLOUR}\b)", r"\1 or "),
     (rf"\b({_COLOUR}) (\w+) or an? ({_COLOUR}) one\b", r"\1 or \3 \2"),

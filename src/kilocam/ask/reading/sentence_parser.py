@@ -129,7 +129,7 @@ class SentenceParser:
         await self._load_rules()
         of_rules = " ".join(fold_name(each.name + each.title) for each in self.context.rules)
         of_rules += " ".join(map(fold_name, self.context.zone_names))
-        if unread := [each for each in unread if fold_name(each) not in of_rules]:
+        if unread := [each for each in unread if fold_name(each) not in f"{of_rules} {place}"]:
             words = quote_all([sentence.typed_for(e) for e in unread[:_MAX_SHOWN_WORDS]], "and")
             raise refusal(translatable("I don't understand {words} here."), words=words)
         if fold_name(place) not in of_rules:

@@ -24,10 +24,11 @@ _MAX_NAMES = 3
 _MAX_GROUPS = 6
 """Words of one plate or name."""
 _MAX_GROUP_LETTERS = 5
+_BEFORE_PLATE = r"(?:registration|reg|rego|tag|(?<=car )number)(?: number| no)?"
+"""These mean a plate only where one follows."""
 _PLATE = (
     r"(?:(?:(?:licen[cs]e|number|registration|reg) )?plates?(?: numbers?)?"
-    r"|(?:registration|reg|rego|tag|(?<=car )number)(?: number"
-    r"| no)?(?=:? (?:[a-z]{1,3}[ -]){0,2}[a-z]*\d))"
+    rf"|{_BEFORE_PLATE}(?=:? (?:[a-z]{{1,3}}[ -]){{0,2}}[a-z]*\d))"
 )
 _VEHICLES = r"cars?|vehicles?|trucks?|vans?"
 _ON_LIST = r"(?:that |which )?(?:is |are |was |were )?{}on (?:a|any|the|my|our) lists?"
@@ -64,7 +65,8 @@ class PlateMention:
 
     def rest(self, instead: str = "") -> str:
         """The question without the mention and without the words "plate" and "list"."""
-        text = _PLATE_WORDS.sub(" ", f"{self.before} {instead} {self.after}")
+        before = re.sub(rf"\b{_BEFORE_PLATE}:? $", "plate ", self.before)
+        text = _PLATE_WORDS.sub(" ", f"{before} {instead} {self.after}")
         return " ".join((text if self.plate else _LIST_WORDS.sub(" ", text)).split())
 
 
