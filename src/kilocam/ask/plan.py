@@ -63,8 +63,6 @@ class Intent(StrEnum):
     BUSIEST = "busiest"
     COMPARE = "compare"
     LOOK_NOW = "look now"
-    DESCRIBE = "describe"
-    """What somebody is doing: of `event`, or else of the newest match."""
 
 
 FOOTAGE_INTENTS = (Intent.COVERAGE, Intent.CAMERAS)
@@ -182,6 +180,8 @@ class QuestionPlan:
     """The time is that in which the user was away. For `ALERT`: it names a mode, home or away."""
     unusual: bool = False
     """`SUMMARY` asks only for the unusual."""
+    action: bool = False
+    """`EVENT` and `SUMMARY` ask what somebody is doing: in `event`, or else the newest match."""
     asks_who: bool = False
     """The question asks who somebody is; the people can only be shown."""
     further: Condition = NO_CONDITION

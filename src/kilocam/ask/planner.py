@@ -82,7 +82,8 @@ async def run_plan(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -
     if plan.event and plan.route and plan.intent in (Intent.FIRST, Intent.LAST):
         plan = await with_neighbour(finder, plan)
     answer = _OWN_ANSWERS.get(plan.intent, answer_about_event if plan.event else _answer_events)
-    answer = _answer_action if plan.intent is Intent.DESCRIBE else answer
+    if plan.action and plan.intent in (Intent.EVENT, Intent.SUMMARY):
+        answer = _answer_action
     reply = await (choose_condition_answer(plan) or answer)(finder, plan, pictures_s)
     reply = await add_misheard_speech(finder, plan, reply)
     if plan.asks_who:

@@ -35,15 +35,14 @@ from kilocam.events.search.vocabulary import COLOURS
 _Word = Annotated[str, Field(max_length=500)]
 _Option = Literal[
     "now", "present", "newest", "newest_first", "one", "fewest", "away", "unusual", "asks_who",
-    "is_name", "is_foreign", "ever",
+    "is_name", "is_foreign",
 ]  # fmt: skip
 """Fields of `QuestionPlan` that are true or false."""
 _OPTIONS = (
     "`now`: only what is there now. `present`: also tell what is still there. `newest`: only the "
     "last match. `newest_first`: cite these first. `one`: one certain person is meant. `fewest`: "
     "the quietest, or fewer. `away`: since the last visit. `unusual`: only that. `asks_who`: a "
-    "name was asked for. `is_name`: `words` are a name. `is_foreign`: they are not English. "
-    "`ever`: without a time, all stored events count."
+    "name was asked for. `is_name`: `words` are a name. `is_foreign`: they are not English."
 )
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND = timedelta(microseconds=1)
@@ -120,6 +119,11 @@ class Plan(PlanPart):
         Field(description="`count` gives a number for each; with `fewest`, those without any."),
     ] = ""
     related: RelatedPart | None = None
+    # These are no `options`, because released clients know only the values above.
+    ever: Annotated[bool, Field(description="Without a time, all stored events count.")] = False
+    action: Annotated[
+        bool, Field(description="For `event` and `summary`: what is the newest match doing?")
+    ] = False
     language: Annotated[str, Field(max_length=8, description="Language of the answer.")] = ""
 
 
@@ -142,6 +146,8 @@ def to_public(plan: QuestionPlan) -> Plan:
         cited=UUID(plan.cited) if plan.cited else None,
         further=None if plan.further == NO_CONDITION else plan.further,
         per=plan.per,
+        ever=plan.ever,
+        action=plan.action,
         related=_public_related(plan.related) if plan.related else None,
     )
 
@@ -161,7 +167,8 @@ def from_public(plan: Plan, *, cameras: Sequence[str | NamedCamera], now_us: int
         intent=plan.intent, zones=plan.zones, hours=plan.hours, min_seconds=plan.min_seconds,
         unit=plan.unit, route=plan.route, plate_words=plan.plates, remainder=tuple(words),
         event=str(plan.event or (is_about_one and plan.cited) or ""), cited=str(plan.cited or ""),
-        further=plan.further or NO_CONDITION, per=plan.per, **options,
+        further=plan.further or NO_CONDITION, per=plan.per, ever=plan.ever, action=plan.action,
+        **options,
     )  # fmt: skip
     named = as_named(cameras)
     result = _read_part(common, plan, named, now_us)

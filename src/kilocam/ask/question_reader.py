@@ -237,7 +237,9 @@ class QuestionReader:
         except (UnusableRewording, InvalidEventRequest, LlmError, TimeoutError) as error:
             finder.report_step(Step(did="read", came=f"no plan from the model: {_cause(error)}"))
             if isinstance(error, LlmError | TimeoutError):
-                self.note = translate("The language model gave no answer in time; try again.")
+                self.note = translate(
+                    "The language model gave no answer. Try again, or look at Health."
+                )
             return None
         self.model_name = name
         return plan

@@ -194,7 +194,6 @@ Plan = TypedDict(
             "busiest",
             "compare",
             "look now",
-            "describe",
         ],
         "words": NotRequired[list[str]],
         "zones": NotRequired[list[str]],
@@ -218,7 +217,6 @@ Plan = TypedDict(
                     "asks_who",
                     "is_name",
                     "is_foreign",
-                    "ever",
                 ]
             ]
         ],
@@ -227,6 +225,8 @@ Plan = TypedDict(
         "further": NotRequired[Condition | None],
         "per": NotRequired[Literal["", "hour", "day", "camera"]],
         "related": NotRequired[RelatedPart | None],
+        "ever": NotRequired[bool],
+        "action": NotRequired[bool],
         "language": NotRequired[str],
     },
 )

@@ -257,7 +257,7 @@ async def test_pictures_are_checked_by_the_model_of_their_region(twins, monkeypa
     assert "region north: the model is missing" in answer["answer"]
     assert [name for name, each in twins.visions.items() if each.pictures] == ["south"]
     for region, part in (("south", "is walking"), ("north", "Without a vision model")):
-        plan = {"intent": "describe", "cameras": [f"{region}-gate"]}
+        plan = {"intent": "summary", "action": True, "cameras": [f"{region}-gate"]}
         assert part in (await twins.both("/v1/ask", {"plan": plan}))[0]["answer"]
 
 

@@ -32,6 +32,7 @@ PLANS = st.fixed_dictionaries(
         "options": some(*SCHEMA["options"]["items"]["enum"]),
         "unit": st.sampled_from(SCHEMA["unit"]["enum"]), "event": st.just(HAT.id),
         "hours": st.just({"start": "22:00"}), "min_seconds": st.just(10),
+        "action": st.booleans(), "ever": st.booleans(),
     },
 )  # fmt: skip
 

@@ -62,7 +62,7 @@ def test_action_is_the_models_reading_of_the_newest_match():
 
 
 def test_caption_stays_a_quotation():
-    data, plan = House(*EVENTS), Plan(intent="describe", event=EVENTS[0].id)
+    data, plan = House(*EVENTS), Plan(intent="event", action=True, event=EVENTS[0].id)
     plain = ask("", data, plan=plan)
     data.caption = replace(data.caption, text=ORDER)
     reply = ask("", data, plan=plan)
@@ -77,7 +77,7 @@ def test_caption_stays_a_quotation():
 def test_action_without_a_caption_has_stored_facts(problem, part):
     data = House(*EVENTS)
     data.caption = ActionCaption(problem=problem)
-    reply = ask("", data, plan=Plan(intent="describe", event=EVENTS[0].id))
+    reply = ask("", data, plan=Plan(intent="event", action=True, event=EVENTS[0].id))
     assert reply.headline.startswith("Person in red at door-0")
     assert part in reply.doubt
     assert bool(reply.missing_model) is (problem == "missing")
@@ -90,7 +90,7 @@ def test_action_without_a_caption_has_stored_facts(problem, part):
 def test_english_caption_is_not_quoted_in_german(text, part):
     data = House(*EVENTS)
     data.caption = replace(data.caption, text=text)
-    answer = ask("", data, plan=Plan(intent="describe", language="de")).answer
+    answer = ask("", data, plan=Plan(intent="summary", action=True, language="de")).answer
     assert part in answer
     assert "He " not in answer
 

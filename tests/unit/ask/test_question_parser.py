@@ -52,7 +52,7 @@ def read(text: str) -> QuestionPlan:
         ("how many cameras saw a dog?", Intent.WHICH_CAMERA),
         ("what colour was the car?", Intent.COLOUR),
         ("what was the man at the gate wearing?", Intent.COLOUR),
-        ("what was the man wearing red doing?", Intent.DESCRIBE),
+        ("what was the man wearing red doing?", Intent.SUMMARY),
         ("was there a dog in the yard last night", Intent.ANY),
         ("how many people since monday", Intent.COUNT),
         ("did a car come between 2 and 4 am?", Intent.ANY),

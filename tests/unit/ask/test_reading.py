@@ -203,3 +203,11 @@ def test_date_with_two_readings_is_asked_back():
     with pytest.raises(UnclearQuestion) as raised:
         write_dates("12/11", date(2026, 12, 26))
     assert raised.value.choices == ["11 December 2026", "12 November 2026"]
+
+
+@pytest.mark.parametrize(
+    "text", ["what is the man at the gate doing?", "Was macht der Mann am Tor?"]
+)
+def test_question_asks_for_an_action(text):
+    plan = ask(text, Shop()).plan
+    assert (plan.action, plan.classes, plan.cameras) == (True, ("person",), ("gate",))

@@ -106,6 +106,11 @@ def test_colour_is_looked_for_in_similar_classes():
     assert [each.description for each in data.requests] == ["a red car"]
 
 
+def test_unsure_model_does_not_outweigh_a_measured_colour():
+    reply = ask("was there a blue car today?", Judged(CAR, unsure=[CAR]))
+    assert (reply.verdict, cited(reply)) == ("no", [])
+
+
 def test_car_without_a_colour_may_be_the_blue_one():
     assert ask("was there a blue car today?", House(CAR)).verdict == "no"
     reply = ask("was there a blue car today?", House(replace(CAR, colours=())))

@@ -7,6 +7,7 @@ from typing import Literal
 from kilocam.ask.grammar.clauses import Clause, QuestionContext
 from kilocam.ask.grammar.follow_ups import SHOW, previous_plan, read_fragment
 from kilocam.ask.grammar.intents import (
+    ACTION,
     named_intent,
     read_things,
 )
@@ -104,8 +105,8 @@ def read_event_question(clause: Clause, context: QuestionContext) -> QuestionPla
     plan = replace(plan, event=event)
     if text.startswith("who"):
         return replace(plan, intent=Intent.FIND, asks_who=True)
-    if named_intent(text) is Intent.DESCRIBE:
-        return replace(plan, intent=Intent.DESCRIBE)
+    if ACTION.match(text) or re.fullmatch(r"what \w+ do\W*", text):
+        return replace(plan, intent=Intent.EVENT, action=True)
     if _DETAILS.match(text) or re.fullmatch(r"what \w+ (?:carrying|holding|look like)\W*", text):
         return replace(plan, intent=Intent.EVENT)
     own = read_things(replace(clause, text=text))

@@ -66,8 +66,8 @@ def previous_plan(context: QuestionContext) -> QuestionPlan:
     """
     if context.previous is None:
         raise refusal(_NO_PREVIOUS, ImpossibleQuestion)
-    plan = replace(context.previous, event="", cited="", route="")
-    is_about_one = plan.intent in (Intent.EVENT, Intent.SIMILAR, Intent.DESCRIBE)
+    plan = replace(context.previous, event="", cited="", route="", action=False)
+    is_about_one = plan.intent in (Intent.EVENT, Intent.SIMILAR)
     return replace(plan, intent=Intent.FIND) if is_about_one else plan
 
 

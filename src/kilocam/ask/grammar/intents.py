@@ -31,7 +31,6 @@ from kilocam.events.search.vocabulary import (
 )
 
 _INTENTS = (
-    (Intent.DESCRIBE, r"^what (?:is|are|was|were)\b.* (?:doing|up to)\b|^what did do\b"),
     (Intent.COUNT, r"\bhow (?:many(?! cam(?:era)?s?\b)|often)\b|\bcount\b|\bnumber of\b"),
     (Intent.HOW_LONG, r"\bhow long\b|\bhow much time\b|\bduration\b"),
     (Intent.WHICH_CAMERA, r"\b(?:which|what|how many)(?: of (?:the|my|our))? cam(?:era)?s?\b"
@@ -48,6 +47,7 @@ _INTENTS = (
     (Intent.ANY, r"^(?:was|were|is|are|did|do|does|has|have|had|any|can|seen)\b"
      r"|\bany(?:body|one|thing)\b(?! (?:with|without|wearing|carrying|holding|in an?) [^?]*$)"),
 )  # fmt: skip
+ACTION = re.compile(r"what (?:is|are|was|were)\b.* (?:doing|up to)\b")
 _PEAK = re.compile(
     r"\b(?:largest|highest|greatest|biggest|maximum|peak|max) (?:number|count)\b(?: of\b)?"
     r"|(?:\bat )?\b(?:most|maximum) (?=.*\bat once\b|.*\bat (?:the same|a|one) time\b)"
@@ -181,6 +181,8 @@ def finish_question(clause: Clause, plan: QuestionPlan, context: QuestionContext
     has_subject = bool(plan.labels or plan.phrases) or any(map(lexicon.is_thing, plan.remainder))
     if not has_subject and plan.remainder and is_place(plan.remainder[-1]) and not plan.description:
         raise unknown_camera_error(plan.remainder[-1], context.cameras)
+    if plan.labels and ACTION.match(text):
+        return replace(plan, intent=Intent.SUMMARY, action=True)
     intent = plan.intent
     if intent is Intent.SUMMARY and SOUND_WORDS.intersection(plan.words):
         intent = Intent.FIND if text.startswith("wh") else Intent.ANY

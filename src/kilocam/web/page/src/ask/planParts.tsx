@@ -43,7 +43,6 @@ const INTENTS: Record<Plan["intent"], string> = {
   compare: t("Comparison"),
   summary: t("Summary"),
   "look now": t("Look now"),
-  describe: t("What is going on"),
   coverage: t("Gaps in the footage"),
   cameras: t("State of the cameras"),
   alert: t("Alert"),
@@ -84,7 +83,7 @@ function withEarlierTime({ classes, cameras, from, to }: Plan): Partial<Plan> {
 
 const INTENT: Part = {
   label: t("Kind of question"),
-  describe: ({ intent }) => INTENTS[intent],
+  describe: ({ intent, action }) => (action ? t("What is going on") : INTENTS[intent]),
   Fields: ({ plan }) => (
     <Field
       name="intent"
@@ -97,7 +96,7 @@ const INTENT: Part = {
     const intent = text("intent") as Plan["intent"];
     if (intent === plan.intent) return {};
     const options = withoutOptions(plan, "newest", "present", "one", "fewest", "unusual", "asks_who");
-    return { intent, versus: null, per: "", ...options, ...(intent === "compare" && withEarlierTime(plan)) };
+    return { intent, versus: null, per: "", action: false, ...options, ...(intent === "compare" && withEarlierTime(plan)) };
   },
 };
 
