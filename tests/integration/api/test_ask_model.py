@@ -233,8 +233,9 @@ async def test_model_without_vision_leaves_the_answer_open(
     has_answered = "clearly" in told
     assert answer["answered_by"].startswith("m-" if has_answered else "built-in")
     assert told in answer["answer"]
-    # A refused request is repeated once, without `logprobs`. An answer leads to the opposite.
-    assert len(server.asked) == (2 if told == "(refused)" or has_answered else 1)
+    # A refused request is repeated once, without `logprobs`.
+    # A model that answers gets both people, each with the question and its opposite.
+    assert len(server.asked) == (4 if has_answered else 2 if told == "(refused)" else 1)
 
 
 @pytest.mark.asyncio(loop_scope="module")
@@ -269,9 +270,12 @@ QUESTIONS = [
 def unquoted(answer: dict[str, Any]) -> dict[str, Any]:
     """The answer without what it quotes and how it came about."""
     hide = partial(re.sub, r'"[^"]*"', '"…"')
-    text = hide(answer["answer"])
+    texts = {each: hide(answer[each]) for each in ("answer", "headline", "doubt")}
     sections = [each | {"text": hide(each["text"])} for each in answer["sections"]]
-    return {**answer, "answer": text, "sections": sections, "steps": [], "answered_by": ""}
+    for section in sections:
+        stories = section["stories"]
+        section["stories"] = [[e | {"text": hide(e["text"])} for e in each] for each in stories]
+    return {**answer, **texts, "sections": sections, "steps": [], "answered_by": ""}
 
 
 async def described(gateway: QuestionGateway, text: str) -> None:
