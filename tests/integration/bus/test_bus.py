@@ -68,10 +68,11 @@ async def test_acknowledged_messages_survive_a_killed_server(
     server: Server,
 ) -> None:
     stored: set[int] = set()
-    async with connected(server.target) as bus:
+    async with asyncio.timeout(240), connected(server.target) as bus:
         publishing = asyncio.create_task(publish_all(bus, 2000, stored))
         for goal in (300, 800, 1300):
             while len(stored) < goal:
+                assert not publishing.done(), repr(publishing.exception())
                 await asyncio.sleep(0.01)
             server.kill()
             await until(lambda: not bus.connected)

@@ -15,6 +15,7 @@ from kilocam.core import SystemClock
 from kilocam.core.settings import LlmSettings, StreamSettings
 from kilocam.llm import LlmError, llm_endpoint
 from kilocam.llm.client import LanguageModel
+from kilocam.llm.rewording import REWORDING
 from kilocam.outputs import OutgoingEvent, OutputUnavailable
 from kilocam.outputs.webhook import WebhookOutput
 
@@ -49,12 +50,12 @@ async def test_language_model_is_asked_through_the_proxy(tmp_path, monkeypatch):
         async with model(LOGIN) as untrusting:
             for _ in range(101):  # more than a pool has connections
                 with pytest.raises(LlmError, match="SSL_CERT_FILE"):
-                    await untrusting.complete("", "", 9)
+                    await untrusting.complete(REWORDING, "")
         monkeypatch.setenv("SSL_CERT_FILE", str(file))
         async with model(LOGIN) as good, model("anna:s3cret") as wrong:
-            assert await good.complete("", "", 9)
+            assert await good.complete(REWORDING, "")
             with pytest.raises(LlmError, match=r"407.*llm\.proxy") as refused:
-                await wrong.complete("", "", 9)
+                await wrong.complete(REWORDING, "")
     assert len(targets) == 102
     assert "s3cret" not in f"{refused.value} {wrong.endpoint}"
     assert "proxy-authorization" not in server.asked[0].headers

@@ -107,10 +107,10 @@ async def test_trace_of_a_question_has_steps_and_model_calls_but_no_secret(
         llm = {"base_url": model.base_url, "model": "small", "api_key": "key-of-the-model"}
         settings = {"tracing": {"endpoint": collector.url}, "llm": llm}
         async with whole_api(postgres, tmp_path / "data", ten_seconds, **settings) as api:
-            model.will(says('{"intent": "any", "classes": ["person"]}', "stop", 12))
+            model.will(says('{"sentence": "how many people today?"}', "stop", 12))
             client = api.admin()
             with process(collector, "api", sample=0):
-                question = {"question": "did a neighbour come twice today?"}
+                question = {"question": "tot up the people today for a neighbour"}
                 sampled = {"traceparent": f"00-{TRACE}-{CALLER}-01"}
                 ok(await client.post("/v1/ask", json=question, headers=sampled))
                 await client.get("/v1/media/a-media-token/0.m4s?link=a-link", headers=sampled)
