@@ -63,7 +63,7 @@ def whole(answer):
 def test_cameras_are_listed_and_their_footage_plays(region):
     user = region.user
     assert {e["id"] for e in whole(user.get("/v1/cameras"))["items"]} == {"cam0", "north-cam0"}
-    region.north.wait_footage(4)
+    region.north.wait_footage(10)  # the whole span, and a key frame before it
     span = between(5, 2)
     assert whole(user.get(f"{CAMERA}/footage?{span}"))["ranges"]
     playlist = user.get(f"{CAMERA}/hls/index.m3u8?{span}").raise_for_status()
