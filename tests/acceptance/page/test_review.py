@@ -148,8 +148,8 @@ def test_player_leads_to_the_next_incident_and_back_to_the_list(
     page: Page, system: RunningSystem
 ) -> None:
     for minute in (41, 47):
-        see(system, "kettle", system.hour.truth.spec.start_us + minute * 60_000_000)
-    listed = f"{system.url}/#/review?class=kettle"
+        see(system, "microwave", system.hour.truth.spec.start_us + minute * 60_000_000)
+    listed = f"{system.url}/#/review?class=microwave"
     page.goto(listed)
     cards = page.get_by_test_id("incident")
     expect(cards).to_have_count(2)
@@ -163,7 +163,7 @@ def test_player_leads_to_the_next_incident_and_back_to_the_list(
     page.get_by_role("link", name="Back", exact=True).wait_for()
     page.reload()
     expect(page.get_by_role("link", name="Back", exact=True)).to_have_attribute(
-        "href", "#/review?class=kettle"
+        "href", "#/review?class=microwave"
     )
 
 
