@@ -1,4 +1,4 @@
-"""Adds one model with the CPU time and the disk time that all other processes leave.
+"""Adds one model; a large one with the CPU time and the disk time that other processes leave.
 
     python -m kilocam.model_catalogue NAME FOLDER
 
@@ -19,9 +19,10 @@ from kilocam.model_catalogue.installer import ModelInstaller
 
 def main(name: str, directory: str) -> int:
     """Returns the exit status."""
-    os.nice(19)
-    with suppress(OSError, psutil.Error):  # some sandboxes lack the system call
-        psutil.Process().ionice(psutil.IOPRIO_CLASS_IDLE)
+    if CATALOGUE[name].is_large:
+        os.nice(19)
+        with suppress(OSError, psutil.Error):  # some sandboxes lack the system call
+            psutil.Process().ionice(psutil.IOPRIO_CLASS_IDLE)
     try:
         ModelInstaller(CATALOGUE[name], Path(directory)).add()
     except SetupError as error:

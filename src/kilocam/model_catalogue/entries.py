@@ -26,6 +26,7 @@ from kilocam.model_catalogue.download.http_download import RemoteFile
 HUGGING_FACE = "https://huggingface.co"
 NPM, PYPI = "npm", "PyPI"
 """In place of a server in the address of a package, which comes from the user's own registry."""
+_SMALL_BYTES = 50_000_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -63,6 +64,11 @@ class CatalogueEntry:
     def download_bytes(self) -> int:
         """The size of the makers' files."""
         return sum(file.size_bytes for file in self.files)
+
+    @property
+    def is_large(self) -> bool:
+        """It is added with the time that others leave. A small one takes seconds, so it is not."""
+        return self.download_bytes > _SMALL_BYTES
 
     def remote_files(self) -> list[RemoteFile]:
         """The makers' files, on the mirror of Hugging Face that `HF_ENDPOINT` names, if any."""

@@ -20,8 +20,6 @@ from kilocam.model_catalogue.entries import CATALOGUE, CatalogueEntry
 
 NO_MEMORY = "this machine has too little free memory for it"
 _SIGNS_OF_NO_MEMORY = ("MemoryError", "bad_alloc", "allocate memory", "failed to map segment")
-_SMALL_BYTES = 50_000_000
-"""Such a model takes seconds and the first start waits for it, so it keeps its priority."""
 
 
 def convert_model(entry: CatalogueEntry, directory: Path, sources: Sequence[Path]) -> None:
@@ -58,7 +56,7 @@ def try_model(entry: CatalogueEntry, directory: Path) -> None:
 
 def main(action: str, name: str, directory: str, *sources: str) -> int:
     """Returns the exit status."""
-    if CATALOGUE[name].download_bytes > _SMALL_BYTES:
+    if CATALOGUE[name].is_large:
         os.nice(19)
     die_first_without_memory()
     try:
