@@ -242,6 +242,8 @@ async def abort_connection(client: Client) -> None:
     transport = client._transport
     if isinstance(transport, TcpTransport) and transport._io_writer is not None:
         transport._io_writer.transport.abort()
+    # close() would write them, and uvloop's RuntimeError would take the place of a cancellation.
+    client._pending, client._pending_data_size = [], 0
     with suppress(OSError, nats.errors.Error, TimeoutError):
         async with asyncio.timeout(_CLOSE_S):
             await client.close()

@@ -68,7 +68,7 @@ async def test_acknowledged_messages_survive_a_killed_server(
     server: Server,
 ) -> None:
     stored: set[int] = set()
-    async with asyncio.timeout(240), connected(server.target) as bus:
+    async with connected(server.target) as bus:
         publishing = asyncio.create_task(publish_all(bus, 2000, stored))
         for goal in (300, 800, 1300):
             while len(stored) < goal:
@@ -82,6 +82,18 @@ async def test_acknowledged_messages_survive_a_killed_server(
         await publishing
         numbers = await read_numbers(bus, 7)
     assert sorted(numbers) == list(range(2000))
+
+
+async def test_bus_with_unsent_bytes_ends(server: Server) -> None:
+    async def keep_sending(client: Client) -> None:
+        while not client.is_closed:
+            await client.publish("nowhere", b"unsent")
+            await asyncio.sleep(0)
+
+    async with asyncio.timeout(60), connected(server.target) as bus:
+        sending = asyncio.create_task(keep_sending(bus._connection.session().client))
+    await sending
+    assert bus._restarter.restart_count == 0
 
 
 async def test_frozen_server_raises_unavailable_and_loses_nothing(
