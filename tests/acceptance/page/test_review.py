@@ -167,6 +167,22 @@ def test_player_leads_to_the_next_incident_and_back_to_the_list(
     )
 
 
+def test_list_whose_notes_were_late_is_the_same_after_back(
+    page: Page, system: RunningSystem
+) -> None:
+    see(system, "oven", system.hour.truth.spec.start_us + 53 * 60_000_000)
+    page.route("**/incidents/notes?*", lambda _: None)  # they never come
+    page.goto(f"{system.url}/#/review?class=oven")
+    cards = page.get_by_test_id("incident")
+    cards.get_by_role("link").first.click()
+    lists = []
+    page.on("request", lambda each: "/v1/incidents?" in each.url and lists.append(each.url))
+    with page.expect_request("**/incidents/notes?*"):
+        page.get_by_role("link", name="Back", exact=True).click()
+    expect(cards.get_by_role("button", name="Mark as seen", pressed=True)).to_have_count(1)
+    assert not lists
+
+
 def test_clause_of_a_story_opens_its_moment(new_page: NewPage, system: RunningSystem) -> None:
     page = sign_in(new_page(signed_in=False, locale="de-DE"), system, "story")
     seed_installation(system.data, visits(system, "story", "car at yard", 1, (-3, -2)))

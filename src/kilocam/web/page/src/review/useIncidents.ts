@@ -33,13 +33,16 @@ function takeLeft(filters: Filters): Listing | undefined {
   return found && { ...found, filters };
 }
 
+const loadNotes = (filters: Filters, scope: Scope) =>
+  api("get_review_notes", { ...scope, unseen: !filters.show, language }).catch(() => "failed" as const);
+
 async function loadListing(filters: Filters, wanted: Scope) {
   const unseen = !filters.show;
   const late = new Promise<undefined>((done) => setTimeout(done, NOTES_WAIT_MS));
   const page = await api("list_incidents", { ...wanted, unseen, language });
   const { items, next_cursor: cursor, as_of, day, silent_regions: silent = [] } = page;
   const scope = { ...wanted, as_of, day };
-  const notes = api("get_review_notes", { ...scope, unseen, language }).catch(() => "failed" as const);
+  const notes = loadNotes(filters, scope);
   const early = await Promise.race([notes, late]);
   return { listing: { filters, scope, items, cursor, silent, notes: early }, notes };
 }
@@ -50,6 +53,11 @@ export function useIncidents(filters: Filters) {
   const round = useRef(0);
   const present = useRef(filters);
   present.current = filters;
+  const addNotes = async (coming: Promise<Listing["notes"]>): Promise<void> => {
+    const own = round.current;
+    const notes = await coming;
+    if (own === round.current) setListing((was) => was && { ...was, notes });
+  };
   /** With a list: that one again, without what has arrived since. */
   const reload = async (same?: Listing): Promise<void> => {
     const own = ++round.current;
@@ -59,9 +67,7 @@ export function useIncidents(filters: Filters) {
       if (own !== round.current) return;
       setListing(loaded.listing);
       setTrouble("");
-      void loaded.notes.then((notes) => {
-        if (own === round.current) setListing((was) => was && { ...was, notes });
-      });
+      void addNotes(loaded.notes);
     } catch (error) {
       if (own !== round.current) return;
       const { message, status } = error as ApiError;
@@ -73,7 +79,8 @@ export function useIncidents(filters: Filters) {
     }
   };
   useLayoutEffect(() => {
-    if (listing?.filters !== filters || !listing.notes) void reload(listing);
+    if (listing?.filters !== filters) void reload(listing);
+    else if (!listing.notes) void addNotes(loadNotes(filters, listing.scope));
     return () => void round.current++;
   }, [filters]);
   useCorrections();
