@@ -103,6 +103,14 @@ class OnnxGraph:
         floats = self.node("Cast", rows, to=onnx.TensorProto.FLOAT)
         return self.node("Mul", floats, self.node("Gather", scales, ids))
 
+    def score_words(self, value: str, weights: SafetensorsFile, name: str) -> str:
+        """`dense_rotated` with a row for each word; in parts, as rounding makes several copies."""
+        parts = [
+            self.dense_rotated(value, weights.rows(name, first, _ROWS_AT_ONCE))
+            for first in range(0, weights.shape(name)[0], _ROWS_AT_ONCE)
+        ]
+        return self.node("Concat", *parts, axis=-1)
+
     def reshape(self, value: Value, *shape: int) -> str:
         """The same numbers in another shape."""
         return self.node("Reshape", value, np.array(shape, np.int64))

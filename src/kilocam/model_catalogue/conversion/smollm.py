@@ -19,7 +19,6 @@ SHAPE = LlamaShape(
 )  # fmt: skip
 _VOCABULARY = "model.embed_tokens.weight"
 """It is the last layer, too."""
-_ROWS_AT_ONCE = 8192
 
 
 def convert(sources: Sequence[Path], folder: Path) -> ModelLayout:
@@ -27,11 +26,7 @@ def convert(sources: Sequence[Path], folder: Path) -> ModelLayout:
     weights, graph = SafetensorsFile(sources[0]), OnnxGraph(folder / "text.onnx")
     layers = LlamaLayers(graph, weights, "model", SHAPE)
     tokens = layers.add(graph.look_up("ids", weights, _VOCABULARY), "wanted")
-    parts = [
-        graph.dense_rotated(tokens, weights.rows(_VOCABULARY, first, _ROWS_AT_ONCE))
-        for first in range(0, weights.shape(_VOCABULARY)[0], _ROWS_AT_ONCE)
-    ]
-    outputs = {"scores": graph.node("Concat", *parts, axis=-1), **layers.outputs()}
+    outputs = {"scores": graph.score_words(tokens, weights, _VOCABULARY), **layers.outputs()}
     further: list[GraphInput] = [("wanted", np.int64, ("positions",)), *layers.inputs()]
     graph.save("ids", np.int64, (1, "tokens"), outputs, further)
     shutil.copyfile(sources[1], folder / "tokenizer.json")

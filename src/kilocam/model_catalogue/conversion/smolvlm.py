@@ -37,8 +37,6 @@ SHAPE = LlamaShape(
     max_positions=MAX_POSITIONS,
 )  # fmt: skip
 _ANSWERS = (" Yes", " yes", " No", " no")
-_WORDS_AT_ONCE = 4096
-"""The whole layer has 114 MB, and rounding it makes several copies."""
 
 
 def convert(sources: Sequence[Path], folder: Path) -> ModelLayout:
@@ -72,12 +70,8 @@ def _write_text_network(weights: SafetensorsFile, file: Path, answers: Sequence[
 
 
 def _write_word_network(weights: SafetensorsFile, file: Path) -> None:
-    graph, name = OnnxGraph(file), "lm_head.weight"
-    parts = [
-        graph.dense_rotated("state", weights.rows(name, first, _WORDS_AT_ONCE))
-        for first in range(0, weights.shape(name)[0], _WORDS_AT_ONCE)
-    ]
-    logits = graph.node("Concat", *parts, axis=-1)
+    graph = OnnxGraph(file)
+    logits = graph.score_words("state", weights, "lm_head.weight")
     graph.save("state", np.float32, (1, 1, TEXT_WIDTH), {"logits": logits})
 
 
