@@ -129,7 +129,7 @@ async def find_coverage(
                 problems.append(_describe_unanalysed_footage(unanalysed))
             unanalysed += _find_disabled_times(analysis.disabled, labels or (), coverage)
         if late := _find_late_audio(unanalysed_audio, coverage):
-            ranges = _describe_ranges(late)
+            ranges = describe_ranges(late)
             problems.append(translate("the sound from {ranges} is not analysed yet", ranges=ranges))
             unanalysed += () if uses_pictures else late
         outcomes = dict(windows.get(camera, {}))
@@ -180,11 +180,12 @@ def _describe_away(away: Sequence[Gap]) -> str:
         return ""
     return translate(
         "footage from {ranges} is away: it cannot be played now, and may not have been analysed",
-        ranges=_describe_ranges(away),
+        ranges=describe_ranges(away),
     )
 
 
-def _describe_ranges(spans: Sequence[Span | Gap]) -> str:
+def describe_ranges(spans: Sequence[Span | Gap]) -> str:
+    """Name the last few of these times."""
     shown = [format_range(each.start_us, each.end_us) for each in spans[-_SHOWN_TIMES:]]
     return join_words([*shown, translate("other times")] if spans[_SHOWN_TIMES:] else shown)
 
@@ -280,7 +281,7 @@ def _find_unanalysed_footage(analysis: AnalysisCoverage, coverage: CameraCoverag
 def _describe_unanalysed_footage(spans: Sequence[Span]) -> str:
     if not spans:
         return ""
-    return translate("footage from {ranges} is not analysed yet", ranges=_describe_ranges(spans))
+    return translate("footage from {ranges} is not analysed yet", ranges=describe_ranges(spans))
 
 
 def _unanalysed_spans(missing: Sequence[Span], coverage: CameraCoverage) -> list[Span]:

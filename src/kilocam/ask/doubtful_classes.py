@@ -10,19 +10,13 @@ from kilocam.core.types.object_classes import (
     CAMERA_GROUPS,
     KINDS,
     UNKNOWN,
-    VEHICLE,
     kind_of_label,
 )
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event
+from kilocam.events.weak_classes import SURE_SCORES
 
-_SURE_SCORES = {
-    **dict.fromkeys((UNKNOWN, CYCLIST), 0.0),  # a cyclist is two objects that moved together
-    **dict.fromkeys(("person", "car", VEHICLE, "bicycle", "cycle"), 0.5),
-    **dict.fromkeys(("truck", "motorcycle", "cat", "dog", ANIMAL), 0.7),
-}
-"""By the class or group that is asked for. The others are so rare that no score is enough."""
 _SURE_PERSON_IN_THE_DARK = 0.7
 """Without colours, detectors take a deer for a person."""
 
@@ -34,7 +28,7 @@ def is_doubtful(plan: QuestionPlan, event: Event) -> bool:
     names = [each for each in plan.class_names if event.label in stored_labels([each])]
     if plan.labels == ("person",) and not event.colours:
         return event.score < _SURE_PERSON_IN_THE_DARK
-    return event.score < min((_SURE_SCORES.get(each, math.inf) for each in names), default=0)
+    return event.score < min((SURE_SCORES.get(each, math.inf) for each in names), default=0)
 
 
 def lookalike_labels(plan: QuestionPlan) -> tuple[str, ...]:

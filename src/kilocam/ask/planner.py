@@ -8,6 +8,7 @@ from dataclasses import replace
 from kilocam.ask.alert_conditions import describe_missing_sounds, sound_words
 from kilocam.ask.answers.actions import describe_action
 from kilocam.ask.answers.alert_proposals import propose_alert
+from kilocam.ask.answers.blind_times import BLINDING_FAULTS, with_blind_times
 from kilocam.ask.answers.camera_status import answer_camera_status, describe_fault
 from kilocam.ask.answers.class_checks import ClassCheck
 from kilocam.ask.answers.comparisons import compare_counts, find_busiest
@@ -24,7 +25,7 @@ from kilocam.ask.answers.pictures import (
     look_now,
 )
 from kilocam.ask.answers.single_events import answer_about_event, with_neighbour
-from kilocam.ask.answers.summaries import BLINDING_FAULTS, summarise
+from kilocam.ask.answers.summaries import summarise
 from kilocam.ask.answers.unknown_things import add_unknown_things
 from kilocam.ask.answers.unmatched_words import (
     describe_unmatched_words,
@@ -46,9 +47,7 @@ from kilocam.ask.types import BUILT_IN, Reply
 from kilocam.ask.wording.answer_text import format_answer, format_pending_answer
 from kilocam.ask.wording.event_text import describe_classes
 from kilocam.ask.wording.match_text import describe_scope
-from kilocam.ask.wording.question_words import (
-    quote_words,
-)
+from kilocam.ask.wording.question_words import quote_words
 from kilocam.core.ids import EventSource
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.types.analysis_results import SOUND, SPEECH
@@ -142,7 +141,7 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
         newest = sorted(found.events, key=lambda each: (each.end_us, each.id))[-1:]
         found = replace(found, events=newest, has_all=True)
     _refuse_several(found)
-    found = await finder.with_coverage(found, found.events)
+    found = await with_blind_times(finder, await finder.with_coverage(found, found.events))
     reply = await _describe_events(finder, found)
     if found.events:
         reply = await check.check_yes(found, await add_unknown_things(finder, found, reply))

@@ -24,7 +24,7 @@ from kilocam.events.rules.hits import HitCount
 from kilocam.events.rules.track_rules import RuleHit
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event, EventFilter
-from kilocam.reports.story.facts import is_weak
+from kilocam.events.weak_classes import is_weak
 
 _MAX_HIT_PAGES = 10
 """Of all rules together; each rule gets one at least."""

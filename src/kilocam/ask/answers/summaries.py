@@ -6,6 +6,7 @@ from dataclasses import replace
 from datetime import date, datetime, timedelta, tzinfo
 from itertools import pairwise
 
+from kilocam.ask.answers.blind_times import BLINDING_FAULTS
 from kilocam.ask.answers.camera_status import describe_fault
 from kilocam.ask.answers.condition_checks import is_excluded, is_wanted
 from kilocam.ask.answers.counts import count_events, total_count
@@ -36,13 +37,12 @@ from kilocam.core.units import SECOND_US
 from kilocam.events.search.clock_times import local_time_us
 from kilocam.events.search.incidents import QUIET_US, Incident, group_incidents
 from kilocam.events.types import Event, EventFilter, SearchMatch
+from kilocam.events.weak_classes import is_weak
 from kilocam.reports.digest.anomalies import MIN_DAYS, describe_anomaly
 from kilocam.reports.digest.daily_digest import DigestAnomaly, EventCounts
-from kilocam.reports.story.facts import NO_PATH, ObjectPath, StoryFacts, is_weak
+from kilocam.reports.story.facts import NO_PATH, ObjectPath, StoryFacts
 from kilocam.reports.story.sentences import StoryClause, join_clauses, tell_story
 
-BLINDING_FAULTS = ("frozen", "black", "covered")
-"""Faults with which a camera is recorded, but shows nothing."""
 _SHOWN = 5
 """Items of each section, at most."""
 _CLASSES_OF_INCIDENT = 3

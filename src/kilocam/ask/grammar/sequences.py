@@ -8,16 +8,13 @@ from typing import Literal
 from kilocam.ask.grammar.clauses import QuestionContext, read_clause
 from kilocam.ask.grammar.intents import read_things
 from kilocam.ask.grammar.refusals import refusal
+from kilocam.ask.grammar.times import DURATION, read_seconds
 from kilocam.ask.plan import MAX_STAY_S, RELATED_WITHIN_S, QuestionPlan, RelatedEvent
 from kilocam.core.languages import translatable
 from kilocam.events.search.lexicon import kind_of
 from kilocam.events.search.time_parser import NUMBERS
 
-_WITHIN = re.compile(
-    rf",? (?:within|less than|up to) (\d{{1,4}}|an?|{'|'.join(NUMBERS)}) ?"
-    r"(s|m|h)(?:ec(?:ond)?|in(?:ute)?|r|our)?s?\b( of\b)?(?: later\b)?"
-)
-_UNIT_S = {"s": 1, "m": 60, "h": 3600}
+_WITHIN = re.compile(rf",? (?:within|less than|up to) {DURATION}(?P<of> of\b)?(?: later\b)?")
 _SOON = r"(?:(?:right|just|shortly|soon|straight|directly|immediately|not long) )?"
 _LINK = re.compile(
     rf",? {_SOON}(?:(?P<after>after|preceded by|following(?= an? \w+ arriv))|(?P<before>before)"
@@ -45,7 +42,7 @@ def read_sequence(
         InvalidEventRequest: the other event has more than a class, a place and a colour.
     """
     within = _WITHIN.search(text)
-    text = _WITHIN.sub(" after" if within and within[3] else "", text, count=1)
+    text = _WITHIN.sub(" after" if within and within["of"] else "", text, count=1)
     link = next((each for each in _LINK.finditer(text) if _begins_with_class(each["words"])), None)
     if link is None or '"' in text:
         return None
@@ -59,10 +56,11 @@ def read_sequence(
     if len(timed) > 1 or has_more or not (plan.labels and other.labels):
         raise refusal(_SIDES)
     order: Literal["after", "before"] = "before" if link["before"] else "after"
+    within_s = min(max(read_seconds(within), 1), MAX_STAY_S) if within else RELATED_WITHIN_S
     return replace(
         plan, from_us=timed[0].from_us, to_us=timed[0].to_us, hours=timed[0].hours,
         away=timed[0].away, present=False,
-        related=RelatedEvent.of(other, order, _seconds(within) if within else RELATED_WITHIN_S),
+        related=RelatedEvent.of(other, order, within_s),
     )  # fmt: skip
 
 
@@ -71,8 +69,3 @@ def _begins_with_class(words: str) -> bool:
     first, _, second = words.partition(" ")
     is_time = first in ("dark", "noon", "midnight", "hours", "lunch") or first in NUMBERS
     return bool(kind_of(first) or (not is_time and kind_of(second)))
-
-
-def _seconds(within: re.Match[str]) -> int:
-    count = int(within[1]) if within[1].isdigit() else NUMBERS.get(within[1], 1)
-    return min(max(count * _UNIT_S[within[2]], 1), MAX_STAY_S)

@@ -94,11 +94,13 @@ _AFTERNOON = re.compile(
     rf"\b((?:at|around|after|between [1-5] and) [1-6](?::\d\d)?)(?: o'?clock)?{_NUMBER_ENDS}"
 )
 """Without "morning" or "night", people mean the afternoon by "at 3"."""
+DURATION = (
+    rf"(?P<count>\d{{1,5}}|an?|a few|several|a couple of|{'|'.join(NUMBERS)})\+? ?"
+    r"(?P<unit>s|m|h)(?:ec(?:ond)?|in(?:ute)?|r|our)?s?\b"
+)
 _STAY = re.compile(
     r"\b(?:(?:for )?(?:(?:more|longer) than|over|above|at least|in excess of|upwards of|beyond"
-    r"|exceed(?:s|ing))|for) "
-    rf"(\d{{1,5}}|an?|a few|several|a couple of|{'|'.join(NUMBERS)})\+? ?"
-    r"(s|m|h)(?:ec(?:ond)?|in(?:ute)?|r|our)?s?\b(?! ago)(?: or (?:more|longer))?"
+    rf"|exceed(?:s|ing))|for) {DURATION}(?! ago)(?: or (?:more|longer))?"
 )
 _UNIT_S = {"s": 1, "m": 60, "h": 3600}
 _LONG_STAY = re.compile(r"\bfor (?:a (?:long )?(?:while|time)|(?:too )?long)\b|\btoo long\b")
@@ -178,12 +180,17 @@ def refuse_unread_time(timeless: str) -> None:
         raise refusal(UNREAD_TIME, words=repr(translate_phrase_back(found[0])))
 
 
+def read_seconds(found: re.Match[str]) -> int:
+    """The length of time in a match of `DURATION`; "a few" are two."""
+    number = found["count"]
+    count = int(number) if number.isdigit() else {**NUMBERS, "a": 1, "an": 1}.get(number, 2)
+    return count * _UNIT_S[found["unit"]]
+
+
 def _read_stay(text: str) -> tuple[str, int]:
     if found := _STAY.search(text):
-        number = found[1]
-        count = int(number) if number.isdigit() else {**NUMBERS, "a": 1, "an": 1}.get(number, 2)
         rest = text.replace(found[0], " ", 1).split()
-        return " ".join(w for w in rest if w not in LINGERING_VERBS), count * _UNIT_S[found[2]]
+        return " ".join(w for w in rest if w not in LINGERING_VERBS), read_seconds(found)
     text, is_long = _LONG_STAY.subn(" ", text)
     lingers = LINGERING_VERBS.keys() & re.findall("[a-z]+", text)
     is_rule_or_length = re.search(r"\bhow long\b|\brules?\b", text)

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Collection
 from dataclasses import replace
+from functools import cache
 from itertools import pairwise
 
 from kilocam.ask.grammar.remainder import apply_remainder
@@ -11,16 +12,13 @@ from kilocam.ask.question_language import TranslatedQuestion
 from kilocam.ask.reading.unread_words import has_doubtful_subject
 from kilocam.ask.reading.word_lists import is_known, is_word
 from kilocam.core.languages import ENGLISH
+from kilocam.core.languages.dictionary import load_dictionary
+from kilocam.core.languages.language_file import language_paths
 from kilocam.events.search import lexicon
 
-_KIN = r"grand?(?:ma|pa|d?ad)|granny|gran|nana?|m[uo]m|dad|[Oo][mp]a|abuel[ao]|mamá|papá"
-_TITLE = r"(?:Mr|Mrs|Ms|Dr|[Aa]unt(?:ie)?|[Uu]ncle)\.? |(?:la|el) (?=abuel)"
+_RELATIVES = r"grand?(?:ma|pa|d?ad)|granny|gran|nana?|m[uo]m|dad"
+_TITLE = r"(?:Mr|Mrs|Ms|Dr|[Aa]unt(?:ie)?|[Uu]ncle)\.? "
 _CAPITAL = r"(?:(?<=\s)|^(?=\w+ (?:came|was|is|arrived|left|home|last seen)\b))[A-ZÀ-Þ][a-zß-ÿ]+"
-_NAME = re.compile(
-    rf"(?<![\w'-])(?:{_TITLE})?(?P<name>{_CAPITAL}|{_KIN})"
-    r"(?:'s(?= (?:most|last|first|visit|clip|arriv|trip)))?"  # "Anna's car" is no person
-    r"(?!'(?!s (?:at|in|on|not|home|here|back)\b)|[\w-])"
-)
 _BEFORE_THINGS = lexicon.LINKS - {"of", "for", "by", "with", "and"}
 _NOT_OF_PEOPLE = re.compile(r'"|\d[a-z]{3}')
 
@@ -33,13 +31,13 @@ def find_person_name(
     words = re.findall("[a-z]+", english.replace("sign of", ""))
     if _NOT_OF_PEOPLE.search(english) or typed.istitle():
         return None
-    for found in _NAME.finditer(typed):
-        name = found["name"].lower()
+    for found in _name_pattern(sentence.language).finditer(typed):
+        name = found["name"].lower().split()[-1]
         is_make = any(one == name and lexicon.is_thing(two) for one, two in pairwise(words))
         if is_make or any(lexicon.kind_of(each) for each in words if each not in (name, "text")):
             continue  # "Acme boxes", "a van with Acme on it"
-        if re.fullmatch(_KIN, name):
-            is_name = not re.search(r"\b(?:my|our|an?|meine?|mi) $", typed[: found.start()])
+        if found["relative"]:
+            is_name = not _ends_with_owner(typed[: found.start()], sentence)
         else:
             before = english.partition(found[0].lower())[0].split()[-1:]
             is_name = not (is_known(name) or name in places) and _is_name(name, before, sentence)
@@ -61,6 +59,25 @@ def read_bare_word(plan: QuestionPlan, sentence: str) -> QuestionPlan:
         return plan
     labels = ("person",) if is_person or sentence.startswith(word.title()) else ()
     return apply_remainder(replace(plan, is_name=True, labels=labels), plan.remainder)
+
+
+@cache
+def _name_pattern(language: str) -> re.Pattern[str]:
+    path = language_paths().get(language)
+    own = load_dictionary(path).relatives if path else ()
+    relatives = "|".join([_RELATIVES, *map(re.escape, own)])
+    return re.compile(
+        rf"(?<![\w'-])(?:{_TITLE})?(?P<name>(?P<relative>(?i:{relatives}))|{_CAPITAL})"
+        r"(?:'s(?= (?:most|last|first|visit|clip|arriv|trip)))?"  # "Anna's car" is no person
+        r"(?!'(?!s (?:at|in|on|not|home|here|back)\b)|[\w-])"
+    )
+
+
+def _ends_with_owner(typed: str, sentence: TranslatedQuestion) -> bool:
+    """In "my dad" and "a granny", the word is no name."""
+    last = "".join(typed.lower().split()[-1:])
+    english = next((each.english for each in sentence.words if each.typed == last), last)
+    return english in ("my", "our", "a", "an")
 
 
 def _is_name(word: str, before: Collection[str], sentence: TranslatedQuestion) -> bool:

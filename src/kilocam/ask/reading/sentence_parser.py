@@ -18,9 +18,7 @@ from kilocam.ask.question_language import TranslatedQuestion, translate_question
 from kilocam.ask.question_parser import MAX_LENGTH, parse_question
 from kilocam.ask.reading.names import find_person_name, read_bare_word
 from kilocam.ask.reading.spelling import correct_typos
-from kilocam.ask.reading.unread_words import (
-    find_unread_words,
-)
+from kilocam.ask.reading.unread_words import find_unread_words
 from kilocam.ask.wording.event_text import quote_all
 from kilocam.core.ids import EventSource
 from kilocam.core.languages import ENGLISH, language_codes, translatable, translate, use_language
@@ -101,7 +99,7 @@ class SentenceParser:
         with use_language(language):
             nameless = text[: name.start()] + translate("somebody") + text[name.end() :]
         plan = await self._parse_english(self.translate(nameless, language))
-        return apply_remainder(replace(plan, is_name=True), [name["name"].lower()])
+        return apply_remainder(replace(plan, is_name=True), name["name"].lower().split()[-1:])
 
     async def _parse_english(self, sentence: TranslatedQuestion) -> QuestionPlan:
         if sentence.refusal:

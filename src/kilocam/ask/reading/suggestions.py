@@ -42,6 +42,7 @@ def list_near_questions(
     where = cameras and translate("at {cameras}", cameras=cameras)
     is_english = sentence.language == ENGLISH
     when = find_time_words(sentence.english, context) if is_english else sentence.typed_time
+    when = "" if when in ("yet", "already") else when
     if is_alert:
         start, times = translate("Notify me of {things}", things=things), [""]
     elif not labels:

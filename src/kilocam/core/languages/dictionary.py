@@ -101,6 +101,7 @@ class QuestionDictionary:
         self.english_words = frozenset(re.findall("[a-z]+", meanings))
         self.also_english = frozenset(tables.also_english.split())
         self.short_forms = tables.short_forms
+        self.relatives = tables.relatives
         patterns = " ".join(each.partition("->")[0] for each in tables.rules)
         self._rule_words = frozenset(re.findall(rf"(?<![=@\w]){_LETTER}+", patterns))
         self._rules: list[RewriteRule] | None = None

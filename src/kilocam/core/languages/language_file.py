@@ -34,6 +34,8 @@ class QuestionTables(_Table):
     """Abbreviations, and frequent errors that are too short or too like a word to be corrected."""
     same_sounds: tuple[str, ...] = ()
     """Letters that people write for each other, as `v>b`."""
+    relatives: tuple[str, ...] = ()
+    """What people say in place of a name, as "grandma"; with an article, if it can have one."""
     unread_endings: tuple[str, ...] = ()
     """An unknown word that ends so is a time or a negation."""
     endings: Mapping[str, tuple[str, ...]] = {}

@@ -11,11 +11,12 @@ from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.incidents import STEP_US
 from kilocam.events.transactions import custom_plan_transaction
 from kilocam.events.types import Event, event_from_row
+from kilocam.events.weak_classes import is_weak
 from kilocam.reports.review.incident_scan import has_events, load_parts, scan_incidents
 from kilocam.reports.review.neighbours import join_neighbours
 from kilocam.reports.review.ranges import SQL, CameraRange, fetch_in_ranges
 from kilocam.reports.review.types import ClassTally, IncidentCard, IncidentPart, Position, Selection
-from kilocam.reports.story.facts import NO_PATH, StoryFacts, is_weak, load_paths
+from kilocam.reports.story.facts import NO_PATH, StoryFacts, load_paths
 
 _EVENT_SQL = load_event_queries()
 _BLINDING_FAULTS = ("offline", "frozen", "black", "covered")

@@ -5,7 +5,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.object_classes import UNKNOWN, VEHICLE
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.search.ranking import fetch_events
@@ -21,8 +20,6 @@ _NEAR_EDGE = 0.12
 """Pictures are analysed up to 2 s apart, so an object is seldom seen on the edge itself."""
 _MIN_MOVE = 0.1
 """Both are shares of the picture."""
-_SURE_SCORE = 0.7
-_TRUSTED_LABELS = frozenset({"person", "car", "bicycle", VEHICLE, UNKNOWN})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,11 +54,6 @@ class StoryFacts:
     """Of the main one."""
     several: tuple[str, ...] = ()
     """The classes of which two were in view at once. Others may be one object seen twice."""
-
-
-def is_weak(event: Event) -> bool:
-    """Whether its class is one that detectors often give to parts of other things, and unsure."""
-    return event.shows_object and event.label not in _TRUSTED_LABELS and event.score < _SURE_SCORE
 
 
 @dataclass(frozen=True, slots=True)

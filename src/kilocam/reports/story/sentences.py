@@ -18,7 +18,8 @@ from kilocam.core.units import SECOND_US
 from kilocam.events.public_event import describe_plate
 from kilocam.events.search.query_parser import class_noun
 from kilocam.events.types import Event
-from kilocam.reports.story.facts import ObjectPath, StoryFacts, is_weak
+from kilocam.events.weak_classes import is_weak
+from kilocam.reports.story.facts import ObjectPath, StoryFacts
 
 _MAX_OTHERS = 3
 _GONE_US = 15 * SECOND_US

@@ -1,0 +1,19 @@
+"""The scores from which the detector's class is told as a fact, in stories and in answers."""
+
+from kilocam.core.types.object_classes import ANIMAL, UNKNOWN, VEHICLE
+from kilocam.events.search.lexicon import CYCLIST
+from kilocam.events.types import Event
+
+_COMMON_SCORE, _RARE_SCORE = 0.5, 0.7
+SURE_SCORES = {
+    **dict.fromkeys((UNKNOWN, CYCLIST), 0.0),  # a cyclist is two objects that moved together
+    **dict.fromkeys(("person", "car", VEHICLE, "bicycle", "cycle"), _COMMON_SCORE),
+    **dict.fromkeys(("truck", "motorcycle", "cat", "dog", ANIMAL), _RARE_SCORE),
+}
+"""By class or group. The others are so rare that a plain "Yes" always needs their picture."""
+
+
+def is_weak(event: Event) -> bool:
+    """Whether its class is one that detectors often give to parts of other things, and unsure."""
+    is_rare = SURE_SCORES.get(event.label, _RARE_SCORE) > _COMMON_SCORE
+    return event.shows_object and is_rare and event.score < _RARE_SCORE
