@@ -165,6 +165,29 @@ async def test_each_model_works_alone_and_the_best_candidate_goes_first(stage):
     assert await stage.check(NO_HAT) == ([0], [], 1, 1)
 
 
+async def test_pictures_are_embedded_while_the_text_network_loads(stage):
+    stage.embed(HOPELESS, POSSIBLE, GOOD)
+    encode = stage.embedder.encode
+
+    async def encode_late(model, text):
+        while len(stage.embedder.embedded) < 3:
+            await asyncio.sleep(0.01)
+        return await encode(model, text)
+
+    stage.embedder.encode = encode_late
+    assert await stage.check(enough=1, limit_s=120) == ([2], [], 1, 1)
+
+
+async def test_no_further_picture_is_embedded_after_the_answer(stage):
+    stage.embed(HOPELESS, POSSIBLE, GOOD)
+    await stage.missing.order_one("default", "joint@1", stage.events[2]).wait(60)
+    async with stage.embedder.busy:
+        assert await stage.check(enough=1) == ([2], [], 0, 2)
+    while stage.missing._requests:
+        await asyncio.sleep(0.01)
+    assert stage.events[1].id not in stage.embedder.embedded
+
+
 async def test_proposed_alert_is_judged_by_the_vision_model_alone(stage):
     stage.embed(HOPELESS, POSSIBLE, GOOD)
     assert await stage.check(is_for_alert=True) == ([0, 1, 2], [], 0, 0)

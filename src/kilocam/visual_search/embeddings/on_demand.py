@@ -103,6 +103,10 @@ class EmbeddingOrder:
         """The ids of the events that may still get an embedding."""
         return frozenset() if self._request.done.is_set() else self._counted - self._request.settled
 
+    def withdraw(self) -> None:
+        """End the request after the present event: its worker takes CPU time from live analysis."""
+        self._request.until_us = 0
+
     async def wait(self, longest_s: float) -> None:
         """Wait until the request has ended, or for a time."""
         with suppress(TimeoutError):

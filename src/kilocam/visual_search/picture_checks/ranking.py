@@ -1,6 +1,6 @@
 """Scores the events of a picture check with the text-image model, as their embeddings arrive."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple, Self
 
@@ -50,6 +50,8 @@ class PictureScore(NamedTuple):
 
 _Scorer = Callable[[Floats, str], PictureScore]
 """Takes the embedding and the label of an event."""
+_Vectors = Mapping[str, tuple[int, Floats]]
+"""By id of the event: the time of a picture, and its embedding."""
 
 
 class EventRanking:
@@ -79,13 +81,17 @@ class EventRanking:
         """Score the events that have an embedding, and order the others' in the given order."""
         # Embeddings are made of pictures without masks.
         events = [e for e in events if e.shows_object and e.id not in self._pictures.masks]
-        model = self.model
-        if not (model and events and (scorer := await self._make_scorer(conditions, events))):
+        if not (self.model and events and self._can_score(conditions)):
             return
-        lacking = await self._score(scorer, events)
-        order = self._missing.order_events(self._pictures.tenant, model, lacking)
+        stored = await self._read(events)
+        lacking = [each for each in events if each.id not in stored]
+        # Before the texts: the two networks take seconds to load, and do so side by side.
+        order = self._missing.order_events(self._pictures.tenant, self.model, lacking)
+        scorer = await self._make_scorer(conditions, events)
+        self._score(scorer, events, stored)
         self.waiting = {each.id: each for each in lacking}
         self._begun = scorer, order
+        await self.update(0)
 
     async def update(self, wait_s: float) -> None:
         """Wait for embeddings, and score the new ones. After a failure, no event is waiting."""
@@ -95,35 +101,41 @@ class EventRanking:
         await order.wait(wait_s)
         waiting, self.waiting, pending = self.waiting, {}, order.pending
         if settled := [each for each in waiting.values() if each.id not in pending]:
-            await self._score(scorer, settled)
+            self._score(scorer, settled, await self._read(settled))
         self.waiting = {id_: each for id_, each in waiting.items() if id_ in pending}
         if problem := self._missing.problem(self.model):
             raise EventsUnavailable(problem)
 
-    async def _make_scorer(
-        self, conditions: PictureConditions, events: Sequence[Event]
-    ) -> _Scorer | None:
+    def end(self) -> None:
+        """No further embedding is needed."""
+        if self._begun is not None:
+            self._begun[1].withdraw()
+
+    def _can_score(self, conditions: PictureConditions) -> bool:
+        if not conditions.label:
+            return bool(conditions.search_text)
+        has_classes = self._classifier is not None and self._classifier.model == self.model
+        return has_classes and kind_of_label(conditions.label) != "bag"
+
+    async def _make_scorer(self, conditions: PictureConditions, events: Sequence[Event]) -> _Scorer:
         model, texts, classifier = self.model, self._texts, self._classifier
-        if name := conditions.label:  # a van is nearer to "a bus" than to a neutral text
-            if classifier is None or classifier.model != model or kind_of_label(name) == "bag":
-                return None
+        if classifier and (name := conditions.label):
+            # A van is nearer to "a bus" than to a neutral text.
             return lambda picture, _: PictureScore.of_class(classifier, picture, name)
-        if not conditions.search_text:
-            return None
         description = await Description.encode(
             conditions.search_text, {each.label for each in events},
             lambda text: texts.encode(model, text), texts.logit_scale(model),
         )  # fmt: skip
         return partial(PictureScore.of, description)
 
-    async def _score(self, scorer: _Scorer, events: Sequence[Event]) -> list[Event]:
-        """Returns the events without an embedding."""
+    async def _read(self, events: Sequence[Event]) -> _Vectors:
         async with read_vectors(self._database, self._pictures.tenant) as vectors:
-            found = await vectors.by_id(self.model, events)
+            return await vectors.by_id(self.model, events)
+
+    def _score(self, scorer: _Scorer, events: Sequence[Event], found: _Vectors) -> None:
         for event in events:
             if event.id in found:
                 at_us, vector = found[event.id]
                 # In another picture, the object may have been under a mask.
                 if at_us == event.best_us or event.camera not in self._pictures.masked_cameras:
                     self.scores[event.id] = scorer(vector, event.label)
-        return [each for each in events if each.id not in found]

@@ -174,6 +174,7 @@ class _CheckRun:
             await asyncio.gather(*map(self._look, events))
             with _noting_failure(self._problems):
                 await self.ranking.update(0 if events else _POLL_S)
+        self.ranking.end()
 
     async def _begin(self) -> None:
         events, verdicts = self.request.events, self.verdicts
