@@ -15,6 +15,7 @@ import asyncio
 import sys
 import time
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -118,12 +119,13 @@ def main() -> int:
     pictures, queries = described.pictures[: options.pictures], described.fields["queries"]
     wanted = [PictureConditions.parse(f"a {e['en'].removeprefix('a ')}") for e in queries.values()]
     negated = [PictureConditions.parse(f"a person without {each}") for each in WITHOUT.values()]
+    strict = [replace(each, is_strict=True) for each in wanted]
     scores = asyncio.run(score(pictures, wanted))
-    verdicts, cost = asyncio.run(judge(pictures, [*wanted, *negated]))
+    verdicts, cost = asyncio.run(judge(pictures, [*strict, *wanted, *negated]))
 
     good = np.array([[each.is_good for each in row] for row in scores])
     hopeful = np.array([[not each.is_hopeless for each in row] for row in scores])
-    yes, lacks = np.split(np.array(verdicts, bool), [len(wanted)], axis=1)
+    yes, alone, lacks = np.split(np.array(verdicts, bool), [len(wanted), 2 * len(wanted)], axis=1)
     right, sure = _marked(pictures, queries, "tags"), ~_marked(pictures, queries, "maybe")
     has, is_tuned = _marked(pictures, WITHOUT, "tags"), np.arange(len(pictures))[:, None] % 2 == 0
     both = _accuracy(yes & hopeful, right, sure)
@@ -134,8 +136,8 @@ def main() -> int:
         "both, other half": _accuracy(yes & hopeful, right, sure & ~is_tuned),
         "text-image model alone": _accuracy(good, right, sure),
         "candidates for the vision model": _accuracy(hopeful, right, sure),
-        "vision model alone": _accuracy(yes, right, sure),
-        "vision model alone, yes without the tag": round(float(yes[sure & ~right].mean()), 3),
+        "vision model alone": _accuracy(alone, right, sure),
+        "vision model alone, yes without the tag": round(float(alone[sure & ~right].mean()), 3),
         "without": _accuracy(lacks, ~has, ~_marked(pictures, WITHOUT, "maybe")),
         "without, said of those who have it": f"{(lacks & has).sum()} of {has.sum()}",
     }
