@@ -394,8 +394,8 @@ def _find_late_audio(unanalysed: Sequence[UnanalysedAudio], coverage: CameraCove
         for each in unanalysed
         if each.camera == coverage.camera
     ]
-    return [
+    return merge_spans(
         Span(start_us=each.from_us, end_us=each.to_us)
         for each in parts
         if measure_recorded_us(each.from_us, each.to_us, coverage.gaps) > NORMAL_LAG_US
-    ]
+    )

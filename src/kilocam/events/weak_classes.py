@@ -1,5 +1,8 @@
 """The scores from which the detector's class is told as a fact, in stories and in answers."""
 
+import math
+
+from kilocam.core.ids import EventSource
 from kilocam.core.types.object_classes import ANIMAL, UNKNOWN, VEHICLE
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.types import Event
@@ -10,10 +13,16 @@ SURE_SCORES = {
     **dict.fromkeys(("person", "car", VEHICLE, "bicycle", "cycle"), _COMMON_SCORE),
     **dict.fromkeys(("truck", "motorcycle", "cat", "dog", ANIMAL), _RARE_SCORE),
 }
-"""By class or group. The others are so rare that a plain "Yes" always needs their picture."""
+"""By class or group. The others are so rare that no score is enough."""
+
+
+def is_unsure(event: Event) -> bool:
+    """Whether its class is no fact until somebody has checked its picture."""
+    is_detected = event.source is EventSource.ANALYSIS and event.shows_object
+    return is_detected and event.score < SURE_SCORES.get(event.label, math.inf)
 
 
 def is_weak(event: Event) -> bool:
-    """Whether its class is one that detectors often give to parts of other things, and unsure."""
+    """Whether it may be no object at all, but a part of another; such events count least."""
     is_rare = SURE_SCORES.get(event.label, _RARE_SCORE) > _COMMON_SCORE
     return event.shows_object and is_rare and event.score < _RARE_SCORE

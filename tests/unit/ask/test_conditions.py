@@ -278,3 +278,10 @@ def test_weak_detection_leads_no_incident_of_a_summary():
     assert [story[0].event.label for story in section.stories] == ["person", "person"]
     assert 'a red handbag (unsure); somebody said "hello".' in section.text
     assert section.text.endswith("Also seen: other people.")
+
+
+def test_story_calls_a_rare_class_unsure_whatever_its_score():
+    data = House(replace(at("van", 9, "bus"), score=0.95), at("a", 11))
+    text = run(data, "summary", classes=[]).sections[-1].text
+    assert "bus (unsure) was seen" in text
+    assert text.count("(unsure)") == 1

@@ -102,7 +102,9 @@ def test_weak_person_in_the_dark_may_be_an_animal():
 
 def test_colour_is_looked_for_in_similar_classes():
     data = Judged(BUS, yes=[BUS])
-    assert ask("was there a red car today?", data).verdict == "yes"
+    reply = ask("was there a red car today?", data)
+    assert reply.verdict == "yes"
+    assert "took it for something else" in reply.doubt
     assert [each.description for each in data.requests] == ["a red car"]
 
 

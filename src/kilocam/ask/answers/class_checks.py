@@ -27,6 +27,7 @@ from kilocam.ask.wording.event_text import list_events
 from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core.languages import translate
 from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.query_parser import labels_of_class, stored_labels
 from kilocam.events.types import Event
@@ -81,7 +82,7 @@ class ClassCheck:
         finder.unchecked_count = 0 if result.confirmed else before + late_count
         has_candidates = found.is_judged and reply.citations
         if judged and (result.confirmed or (not has_candidates and _is_possible(plan, judged))):
-            return answer_by_pictures(finder, judged, ())
+            return _explain_other_class(plan, judged, answer_by_pictures(finder, judged, ()))
         if late_count:
             reply = _add_doubt(reply, translate("Not all similar objects are checked yet."))
         if plan.colours and plan.labels and not (found.events or reply.refused):
@@ -172,6 +173,15 @@ def _is_possible(plan: QuestionPlan, judged: JudgedEvents) -> bool:
         not (plan.colours and each.colours) or set(plan.colours).intersection(each.colours)
         for each in unsure
     )
+
+
+def _explain_other_class(plan: QuestionPlan, judged: JudgedEvents, reply: Reply) -> Reply:
+    """The motorcycle that a model has found is still shown as a bicycle."""
+    labels = {each.label for each in judged.matches.events}
+    if CYCLIST in plan.labels or labels <= {*stored_labels(plan.labels), UNKNOWN}:
+        return reply
+    text = translate("The detector took it for something else, so see for yourself.")
+    return replace(reply, answer=join_parts(reply.answer, mark_doubt(Doubt.UNCHECKED, text)))
 
 
 def _add_doubt(reply: Reply, text: str) -> Reply:

@@ -62,8 +62,8 @@ _REQUESTS = compile_replacements(
      r"|before) [^,]{1,60}), (.+?)(\??)$", r"\2 \1\3"),
     (r"^(is|was|were|did|has|have) not (?=an?\b|any|some|the)", r"\1 "), (r"\ba single\b", "a"),
     (r"^(?:so |still )?nothing (?=.*\?$)", "anything "), (r"^still (?=no)", ""),
-    (r"^((?:ha(?:s|ve)|did|was|were) (?:the|my|our) \w+) (?:really |still )?not (?=been|come|show"
-     r"|turn)", r"\1 "),
+    (r"^((?:ha(?:s|ve)|did|was|were) (?:the|my|our) \w+) (?:really |still )?not "
+     r"(?=been|come|show|turn)", r"\1 "),
     (r", (\w+) (?:excluded|aside|do not count)\b", r" except \1"),
     (r"^there (was|were) not (any .+?)(?:, \1 there)?\W*$", r"\1 there \2?"),
     (r"^not (?:a|one) (?=.*\?$)", "was there a "),
@@ -71,8 +71,8 @@ _REQUESTS = compile_replacements(
     (r", (?:right|correct)\?$|,? (?:yes )?or not?\W*$", "?"),
     (r"^(?:confirm|verify|make sure)(?: that| whether| if)? ", "was there "),
     (r"^(?:need|want)\b(?: to see)?", "show me"),
-    (r"^(?:let me|(?:can|may) i|show me|give me) (?:listen to|hear|watch|(?:have "
-     r"|take )?a look(?: at)?)\b", "show me"),
+    (r"^(?:let me|(?:can|may) i|show me|give me) (?:listen to|hear|watch"
+     r"|(?:have |take )?a look(?: at)?)\b", "show me"),
     (r"^(?:am i right|is it the case) that (?=no )", "was there "),
     (r"^(?:so )?((?:the|my|our) (?:\w+ ){1,2})(?:never|did not) (.+)\?$", r"did \1\2?"),
     (r"^how is (.+) looking\b", r"what do you see at \1"),
@@ -124,9 +124,8 @@ _QUESTIONS = compile_replacements(
     (r"(?:\b((?:any|some)thing|what)(?: (?:was|is|happen\w*|look|seem))? )"
      r"(?:strange|weird|odd|suspicious|abnormal|unexpected|notable|noteworthy|interesting|important"
      r"|special|of (?:note|interest)|worth \w+ing|to worry about|st(?:ood|ands?) out"
-     r"|(?:that )?(?:i|we) (?:should|need to|ought to) (?:know|worry|see|be (?:aware|worried"
-     r"|concerned)))\b",
-     r"\1 unusual"),
+     r"|(?:that )?(?:i|we) (?:should|need to|ought to) "
+     r"(?:know|worry|see|be (?:aware|worried|concerned)))\b", r"\1 unusual"),
     (r"\b(?:strange|weird|odd|suspicious|abnormal|notable|important) (?=activit|event|thing)"
      r"|\bout of the ordinary\b|\banomal(?:y|ies)\b", "unusual "),
     (r"^(?:was|has) (?:it|everything|all)(?: been| all)? (?:quiet|normal|calm|ok|okay|fine)\b"
@@ -137,8 +136,7 @@ _QUESTIONS = compile_replacements(
     (r"\bsystem(?= (?:status|health|working|running|recording))|(?<=status of the )system\b",
      "cameras"),
     (r"^is everything (?:okay|ok|fine|working|running|recording|online|all right|up and \w+)"
-     r"\W*$",
-     "are all cameras recording?"),
+     r"\W*$", "are all cameras recording?"),
     (r"^(?:at )?what time (?=did|was|were)", "when "),
     (r"^when did (.+?) (?:leave|disappear|depart|(?:go|drive) (?:away|off))\b"
      r"(?! (?:an?|the|my|some\w*)\b(?! ~| house))", r"when was \1 last seen"),
@@ -155,6 +153,7 @@ _QUESTIONS = compile_replacements(
     (r"^(?:was|were) (?:the |my |our )?~ (?:empty|deserted)\b", "how many people at ~"),
     (r"^how (?:busy|crowded) (is|was|has)(?: it)?\b|^(is|was) it (?:busy|crowded)\b",
      r"how many events \1\2"),
+    (r"\bhead ?count of\b(?! (?:the )?~)", "number of"),
     (r"^(?:(?:how much|what was (?:the|our)) )?(?:foot ?traffic|footfall)\b|\bhead ?count\b",
      "how many people"),
     (r"\bfoot ?traffic\b|\bfootfall\b", "people"),
@@ -206,8 +205,7 @@ _DESCRIPTIONS = compile_replacements(
     (r"\b(?:stop(?:s|ped|ping)?|drop(?:s|ped)?|sw[iu]ngs?|pop(?:s|ped)?|call(?:s|ed)?) "
      r"(?:by|round|in(?! the))\b|\b(?:pull|turn|roll)(?:s|ed|ing)? (?:up|in|into|onto)\b"
      r"|\bc[ao]mes? (?:over|round|close)\b|\bsets? foot\b", "come"),
-    (r"\b(?:enter\w*|use[sd]?|using) (?:the |my |our )?~",
-     "at ~"),
+    (r"\b(?:enter\w*|use[sd]?|using) (?:the |my |our )?~", "at ~"),
     (r"\benter(?:s|ed|ing)?\b(?! (?:the|an?|my|our|zone)\b)", "come"),
     (rf"\b(?:{_GO}|pull\w*|back(?:s|ed|ing)|r[au]ns?|sn[eu]a?c?ks?) (?:out(?: of)?|away)\b"
      r"(?! ~)", "exiting"),
@@ -222,9 +220,10 @@ _DESCRIPTIONS = compile_replacements(
     (r"\b(?:tak(?:e|es|ing)|took) (?:an? )?(?:photo|picture)s?\b", "photographing"),
     (r"\bleft (?=open\b)", ""),
     (r"\bback(?:s|ed|ing) (?:up|in(?:to)?)\b", "reversing"),
+    (r"\bknocking about(?= (?:at|in|\w+day|this|last)\b|\W*$)", "here"),
     (r"\bcr(?:y|ies|ied)\b", "crying"), (r"\bknocks\b", "knock"),
-    (r"\bglass (?:breaks?|breaking|broke|shatter\w*|smash\w*)\b|\b(?:break|smash"
-     r"|shatter)ing glass\b", "breaking glass heard"),
+    (r"\bglass (?:breaks?|breaking|broke|shatter\w*|smash\w*)\b"
+     r"|\b(?:break|smash|shatter)ing glass\b", "breaking glass heard"),
     (r"\bhonk(?:s|ed|ing)?\b", "horn"), (r"\b(?:alongside|accompanied by)\b", "together with"),
     (r"\bma(?:de|kes?) it\b|\bcall(?:ed)?(?= (?:at|on|since|\w+day|this|last)\b)", "come"),
     (r" in (?:it|them)\b", ""),

@@ -18,7 +18,7 @@ from kilocam.core.units import SECOND_US
 from kilocam.events.public_event import describe_plate
 from kilocam.events.search.query_parser import class_noun
 from kilocam.events.types import Event
-from kilocam.events.weak_classes import is_weak
+from kilocam.events.weak_classes import is_unsure, is_weak
 from kilocam.reports.story.facts import ObjectPath, StoryFacts
 
 _MAX_OTHERS = 3
@@ -156,7 +156,7 @@ def _name_one(event: Event) -> str:
 
 
 def _doubt(text: str, event: Event) -> str:
-    return translate("{what} (unsure)", what=text) if is_weak(event) else text
+    return translate("{what} (unsure)", what=text) if is_unsure(event) else text
 
 
 def _join(clauses: Sequence[StoryClause]) -> list[StoryClause]:
