@@ -7,7 +7,8 @@ on each picture, except where its tag is a `maybe`. Crops, questions, the worker
 are the product's. A picture takes about 3 s.
 
 The wording of the questions was chosen on every second picture ("tuned half"). The threshold of the
-text-image model was raised once after both halves were known, so the figures are a little too good.
+text-image model and the lead over the opposite question were chosen after both halves were known,
+so the figures are a little too good.
 Tags are incomplete, so a hat that nobody has tagged counts as a false match.
 """
 

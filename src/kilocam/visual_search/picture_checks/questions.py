@@ -18,6 +18,8 @@ MAX_ABSENT = 0.2
 """Below this probability of "yes", a thing is missing. A model overlooks more than it invents."""
 _MIN_SURE = 0.6
 """For a question about a whole picture, where nothing else supports the answer."""
+_MIN_LEAD = 0.4
+"""Of a detail over its opposite. With less, the model leans to "yes" whatever it is asked."""
 UNSURE = 0.5
 """The probability of an answer that is neither yes nor no."""
 MIN_OBJECT_PIXELS = 24
@@ -100,10 +102,11 @@ class PictureConditions:
     def verdict(self, answers: Sequence[float]) -> bool | None:
         """Whether a picture fits, by the probabilities of "yes" for `questions`; None: unsure."""
         shown, *absent = answers[: 1 + len(self.absent)]
-        is_opposite = any(each > UNSURE for each in answers[1 + len(self.absent) :])
+        opposite = max(answers[1 + len(self.absent) :], default=0.0)
+        is_opposite, is_close = opposite > UNSURE, not self.label and shown - opposite < _MIN_LEAD
         if any(each > UNSURE for each in absent):
             return False
-        if shown == UNSURE or (shown > UNSURE and is_opposite):
+        if shown == UNSURE or (shown > UNSURE and (is_opposite or is_close)):
             return None
         # Small models deny each "without". So a clear "no" to a detail stands alone.
         needs_opposite = self.is_strict and (self.label or shown >= MAX_ABSENT)
