@@ -378,7 +378,7 @@ def unheard(from_s: int, to_s: int) -> Span:
 @pytest.mark.parametrize(
     ("question", "cites"),
     [("what was the last thing said?", ["b"]), ("did anybody speak in the last minute?", ["b"]),
-     ("was anybody there today?", ["a"])],
+     ("did anybody speak in the last 5 minutes?", ["b"]), ("was anybody there today?", ["a"])],
 )  # fmt: skip
 def test_question_for_the_newest_sentence_waits_for_late_sound(
     question: str, cites: list[str]

@@ -172,10 +172,11 @@ def test_no_needs_most_of_the_footage(hours, verdict):
     assert reply.doubt.startswith("Nothing was recorded")
 
 
-def test_no_needs_analysed_sound():
+@pytest.mark.parametrize(("late_reads", "verdict"), [(100, "cannot tell"), (1, "no")])
+def test_no_needs_analysed_sound(late_reads, verdict):
     data = House()
-    data.unheard = [unheard(500, 0)]
-    assert ask("did anybody speak in the last 10 minutes?", data).verdict == "cannot tell"
+    data.unheard = [unheard(500, 0)] * late_reads
+    assert ask("did anybody speak in the last 10 minutes?", data).verdict == verdict
 
 
 @pytest.mark.parametrize(

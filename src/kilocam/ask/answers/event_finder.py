@@ -29,13 +29,13 @@ from kilocam.ask.types import CameraCoverage, Reply, ReportStep, Step
 from kilocam.ask.wording.event_text import describe_place
 from kilocam.core.languages import translate
 from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
-from kilocam.core.units import DAY_US
+from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.rules.stays import StayCondition
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event, EventFilter
 
-_RECENT_US = 60_000_000
-"""A question about a shorter time is about now."""
+_RECENT_US = 10 * MINUTE_US
+"""Late sound can be much of a shorter time, so a "no" waits for it."""
 
 
 class EventFinder:
@@ -167,7 +167,7 @@ class EventFinder:
     ) -> tuple[list[Event], bool, Sequence[UnanalysedAudio]]:
         """Return the events, whether these are all, and the sound that was not analysed by then.
 
-        If the question is for the newest sentence, this waits some seconds for late sound.
+        For the newest sentence or the last minutes, this waits some seconds for late sound.
         """
         unanalysed_audio: Sequence[UnanalysedAudio] = ()
         if not plan.labels or AUDIO_CLASSES & set(plan.labels):

@@ -293,6 +293,9 @@ def _describe_extent(found: PlanResult) -> str:
     matches = describe_matches(found, len(found.events))
     if first.id == last.id:
         return translate("{what}, from {range}", what=matches, range=_describe_time(first)) + "."
+    if len(found.plan.cameras) == 1:
+        times = format_range(first.start_us, last.end_us)
+        return translate("{what}, from {range}", what=matches, range=times) + "."
     return translate(
         "{matches}, the first from {start} at {first_camera}, the last until {end} at {camera}.",
         matches=matches, start=format_clock(first.start_us), end=format_clock(last.end_us),
