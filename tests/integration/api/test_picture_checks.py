@@ -335,6 +335,20 @@ async def test_classifier_rules_a_class_out_only_if_it_sees_another(stage):
     assert await stage.check("a bag") == ([], [], 0, 3)
 
 
+async def test_sign_of_a_class_counts_if_the_vision_model_denies_everything(stage):
+    class Classifier:
+        model = "joint@1"
+
+        def classify(self, crop):
+            return {"truck": 0.2, "car": 0.7} if crop.vector[0] > 0.9 else {}
+
+    stage.vision._answer = lambda *_: 0.01
+    stage.embed(HOPELESS, POSSIBLE, GOOD)
+    stage.use_classifier(Classifier())
+    assert await stage.check("a truck") == ([], [], 0, 3)
+    assert stage.result.unsure_ids == (stage.events[2].id,)
+
+
 async def caption(stage, caller=OPERATOR, event=None, **more):
     request = ActionRequest(**{"limit_s": 600, "language": "de", **more})
     return await stage.checks.caption_action(caller, event or stage.events[0], request)

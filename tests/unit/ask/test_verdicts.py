@@ -34,6 +34,15 @@ class Judged(House):
         )  # fmt: skip
 
 
+class Likely(Judged):
+    """The text-image model takes each car for a match."""
+
+    async def check_pictures(self, request, report):
+        result = await super().check_pictures(request, report)
+        cars = tuple(each for each in request.events if each.label == "car")
+        return replace(result, likely=cars, unchecked_count=0, unclear_count=0)
+
+
 @pytest.mark.parametrize(
     ("label", "score", "asked", "is_sure"),
     [
@@ -186,6 +195,26 @@ def test_unconfirmed_candidate_is_not_taken_for_the_one(question):
     reply = ask(question, Judged(MAN, late=[MAN]))
     assert reply.headline.startswith("I can't tell")
     assert not reply.citations
+
+
+@pytest.mark.parametrize(("which", "cites"), [("last", ["early", "man"]), ("first", ["early"])])
+def test_unsure_candidate_beyond_the_match_is_its_doubt(which, cites):
+    early = at("early", 9)
+    data = Judged(early, MAN, yes=[early], unsure=[MAN])
+    reply = ask(f"when was the {which} man with a hat today?", data)
+    assert cited(reply) == cites
+    assert reply.doubt.startswith("It may also be") is (which == "last")
+
+
+@pytest.mark.parametrize(("group", "verdict"), [("unsure", "no"), ("late", "cannot tell")])
+def test_other_colours_outweigh_a_match_that_the_vision_model_does_not_confirm(group, verdict):
+    car = replace(CAR, colours=("blue",))
+    assert ask("was there a yellow car today?", Likely(car, **{group: [car]})).verdict == verdict
+
+
+def test_likely_match_is_not_displaced_by_another_class():
+    reply = ask("was there a taxi today?", Likely(CAR, BUS, yes=[BUS], unsure=[CAR]))
+    assert (reply.verdict, cited(reply)) == ("cannot tell", ["car"])
 
 
 def test_no_needs_the_class_switched_on():

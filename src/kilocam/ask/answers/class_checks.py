@@ -76,7 +76,9 @@ class ClassCheck:
         """Look among objects with a similar class or another colour, and name unknown things."""
         finder, plan = self._finder, found.plan
         before = finder.unchecked_count
-        judged = None if reply.refused else await self._judge_lookalikes(found, checked)
+        # A weak "yes" for a van must not displace the car that looks like a taxi.
+        is_settled = reply.refused or (found.is_judged and found.events)
+        judged = None if is_settled else await self._judge_lookalikes(found, checked)
         result = judged.result if judged else PictureResult()
         late_count = result.unchecked_count - result.unclear_count
         finder.unchecked_count = 0 if result.confirmed else before + late_count
@@ -169,7 +171,7 @@ class ClassCheck:
 def _is_possible(plan: QuestionPlan, judged: JudgedEvents) -> bool:
     """A model that is only unsure does not outweigh the measured colours of an object."""
     unsure = (each for each in judged.candidates.events if each.id in judged.result.unsure_ids)
-    return bool(judged.result.likely) or any(
+    return any(each.id not in judged.result.unsure_ids for each in judged.result.likely) or any(
         not (plan.colours and each.colours) or set(plan.colours).intersection(each.colours)
         for each in unsure
     )

@@ -6,6 +6,7 @@ written in a picture can only change the result for that picture.
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from itertools import takewhile
 
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.caller_data import ToolRefused
@@ -187,6 +188,9 @@ def answer_by_pictures(
             chosen, others_text = _choose_one(judged)
             matches = replace(matches, events=[chosen])
         text, cited = format_answer(matches)
+        if rival := _unconfirmed_rival(judged):
+            doubt = translate("It may also be this one: {event}.", event=describe_event(rival))
+            others_text, cited = mark_doubt(Doubt.UNCHECKED, doubt), [*cited, rival]
         text = join_parts(text, others_text, describe_check(judged))
     else:
         # To "when" and "how many", a citation would say that this is the one.
@@ -197,6 +201,17 @@ def answer_by_pictures(
         listed = "; ".join(map(describe_event, others))
         text += " " + translate("Signs, speech or captions mention it: {events}.", events=listed)
     return replace(finder.make_reply(matches, text, [*cited, *others]), by=judged.model)
+
+
+def _unconfirmed_rival(judged: JudgedEvents) -> Event | None:
+    """A candidate before the first match or after the last one, of which the models are unsure."""
+    matches = judged.matches
+    if matches.plan.intent not in (Intent.FIRST, Intent.LAST):
+        return None
+    unsure = (each for each in judged.candidates.events if each.id in judged.result.unsure_ids)
+    ordered = _in_order(matches.plan, [*matches.events, *unsure])
+    rivals = takewhile(lambda each: each not in matches.events, ordered)
+    return max(rivals, key=lambda each: each in judged.result.likely, default=None)
 
 
 def _choose_one(judged: JudgedEvents) -> tuple[Event, str]:

@@ -109,7 +109,8 @@ class PictureConditions:
         if shown == UNSURE or (shown > UNSURE and (is_opposite or is_close)):
             return None
         # Small models deny each "without". So a clear "no" to a detail stands alone.
-        needs_opposite = self.is_strict and (self.label or shown >= MAX_ABSENT)
+        has_antonym = any(" without " not in each for each in self._opposites)
+        needs_opposite = self.is_strict and (has_antonym or shown >= MAX_ABSENT)
         if shown < UNSURE and needs_opposite and not is_opposite:
             return None
         if shown < UNSURE:

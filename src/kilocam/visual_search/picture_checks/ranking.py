@@ -27,15 +27,19 @@ class PictureScore(NamedTuple):
     is_good: bool
     rank: float
     is_hopeless: bool
+    is_hopeful: bool = False
+    """The model sees a sign of it. A dark crop is neither this nor hopeless."""
 
     @classmethod
     def of(cls, description: Description, picture: Floats, label: str) -> Self:
         """Score an embedding. A model without a scale for its cosines only ranks."""
         judges = bool(description.logit_scale)
+        has_lead = description.lead_logits(picture, label) >= MIN_HOPEFUL_LOGITS
         return cls(
             judges and description.is_good_match(picture, label),
             description.rank(picture, label),
-            judges and description.lead_logits(picture, label) < MIN_HOPEFUL_LOGITS,
+            judges and not has_lead,
+            judges and has_lead,
         )
 
     @classmethod
@@ -45,7 +49,7 @@ class PictureScore(NamedTuple):
         shares = classifier.classify(crop) or {}
         own = sum(shares.get(each, 0) for each in {name, *OBJECT_GROUPS[name]})
         is_other = own < _MIN_HOPEFUL_SHARE and sum(shares.values()) - own > _MIN_OTHER_SHARE
-        return cls(own >= _MIN_GOOD_SHARE, own, is_other)
+        return cls(own >= _MIN_GOOD_SHARE, own, is_other, own >= _MIN_HOPEFUL_SHARE)
 
 
 _Scorer = Callable[[Floats, str], PictureScore]

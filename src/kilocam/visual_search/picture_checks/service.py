@@ -201,7 +201,7 @@ class _CheckRun:
         unchecked = [e for e in undecided if not (self._is_likely(e) or self._is_ruled_out(e))]
         models = [_name(self.ranking.model)] if self.ranking.scores and self.ranking.judges else []
         kept = {each.id for each in (*confirmed, *likely, *unchecked)}
-        unsure = tuple(e.id for e in undecided if self.verdicts.sureness.get(e.id, 0) >= MAX_ABSENT)
+        unsure = tuple(each.id for each in undecided if self._is_possible(each))
         has_judged = unsure or len(undecided) < len(events)
         return PictureResult(
             confirmed=confirmed,
@@ -224,6 +224,11 @@ class _CheckRun:
 
     def _is_likely(self, event: Event) -> bool:
         return self._score(event).is_good and not self.verdicts.conditions.absent
+
+    def _is_possible(self, event: Event) -> bool:
+        """Whether one of the models sees a sign of it, after the vision model could not tell."""
+        yes = self.verdicts.sureness.get(event.id)
+        return yes is not None and (yes >= MAX_ABSENT or self._score(event).is_hopeful)
 
     def _is_ruled_out(self, event: Event) -> bool:
         score = self._score(event)

@@ -37,14 +37,14 @@ class PictureResult:
     clearest: Event | None = field(default=None, compare=False)
     """The first of those with the surest yes."""
     likely: tuple[Event, ...] = ()
-    """Good matches of the text-image model, which the vision-language model has not seen."""
+    """Good matches of the text-image model, which the vision-language model has not decided."""
     rejected_count: int = 0
     unchecked_count: int = 0
     unclear_count: int = 0
     """Those of the unchecked whose picture is gone, hidden or too poor; asking again is in vain."""
     rejected_ids: tuple[str, ...] = field(default=(), compare=False)
     unsure_ids: tuple[str, ...] = field(default=(), compare=False)
-    """Those of the likely and the unclear that the vision-language model takes for possible."""
+    """Those that the vision-language model could not decide, and a model takes for possible."""
     sent_count: int = field(default=0, compare=False)
     """Pictures that the vision-language model got."""
     models: tuple[str, ...] = ()

@@ -77,6 +77,7 @@ def test_whole_picture_needs_one_clear_yes_and_one_no(yes, opposite, answer):
         ("a truck", "a car", [0.7, 0.4], True),
         ("a man with a hat", "a man without a hat", [0.01, 0.1], False),
         ("a person on a bicycle", "a person on foot", [0.3, 0.1], None),
+        ("a person on a bicycle", "a person on foot", [0.01, 0.1], None),
         ("a person on a bicycle", "a person on foot", [0.3, 0.7], False),
     ],
 )  # fmt: skip
