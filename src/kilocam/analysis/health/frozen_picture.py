@@ -28,8 +28,6 @@ _LIVE_SHARE = 0.1
 _MIN_MISSES = 4
 """Without a visible change, so many key frames in a row must look live to end the fault."""
 _LOOP_SHARE = 0.9
-_LOOP_REPEATS = 3
-"""Analysis may meet the same key frame of a short loop so many times in a row."""
 _VISIBLE_STEP = 14
 _MAX_CHANGED_CELLS = 3
 """A coarse quantiser changes a few cells by nearly as many grey levels."""
@@ -45,18 +43,13 @@ class _KeyFrame(NamedTuple):
 class FrozenPictureCheck:
     """Follows one camera."""
 
-    __slots__ = (
-        "_first_us", "_grey", "_has_match", "_hints", "_key_frames", "_may_loop", "_misses",
-        "_repeats_left", "_usual",
-    )  # fmt: skip
+    __slots__ = ("_first_us", "_grey", "_has_match", "_hints", "_key_frames", "_misses", "_usual")
 
     def __init__(self) -> None:
         self._grey: bytes | None = None
         self._key_frames: list[_KeyFrame] = []
-        self._first_us = self._hints = self._misses = self._repeats_left = 0
+        self._first_us = self._hints = self._misses = 0
         self._has_match = False
-        self._may_loop = False
-        """The only hint so far is one picture that was repeated as a whole."""
         self._usual = 0.0
         """Share of equal blocks in live pictures: some, with little noise and a low bit rate."""
 
@@ -88,8 +81,8 @@ class FrozenPictureCheck:
     def _add(self, new: _KeyFrame) -> None:
         shares = _equal_shares(new.blocks, (each.blocks for each in self._key_frames))
         share = max(shares)
-        if self._follow_loop(shares):
-            share, self._has_match = 0.0, False
+        if not self._has_match and share >= _LOOP_SHARE and shares[-1] < _LIVE_SHARE:
+            share = 0.0  # a film in a loop repeats an earlier picture, but not the last one
         if not self._has_match and share < _HINT_SHARE:
             self._first_us, self._hints = new.at_us, 0
         elif not self._has_match:
@@ -97,20 +90,11 @@ class FrozenPictureCheck:
         self._has_match |= share >= max(_FROZEN_SHARE, 4 * self._usual)
         if not self._has_match:
             self._usual += 0.05 * (share - self._usual)
-        if share >= _HINT_SHARE:
-            self._may_loop = share >= _LOOP_SHARE and not self._hints
-            self._hints += 1
+        self._hints += share >= _HINT_SHARE
         is_live = self._key_frames and share < max(_LIVE_SHARE, 2 * self._usual)
         self._misses = self._misses + 1 if is_live else 0
         self._key_frames.append(new)
         del self._key_frames[: -(_COMPARED_FROZEN if self._has_match else _COMPARED)]
-
-    def _follow_loop(self, shares: list[float]) -> bool:
-        """Whether a film in a loop explains a picture: it returns to one before the last."""
-        if max(shares) < _LOOP_SHARE or (self._has_match and not self._may_loop):
-            return False
-        self._repeats_left = _LOOP_REPEATS if shares[-1] < _LIVE_SHARE else self._repeats_left - 1
-        return self._repeats_left >= 0
 
 
 def _equal_shares(new: PixelBlocks, earlier: Iterable[PixelBlocks]) -> list[float]:

@@ -84,18 +84,6 @@ def test_film_in_a_loop_is_not_frozen():
         assert not any(each.is_present for each in verdicts)
 
 
-@pytest.mark.parametrize(
-    ("seeds", "is_frozen"),
-    [("003210321", False), ("0101111032", False), ("010111111", True), ("0001010101", True)],
-)
-def test_loop_may_show_one_key_frame_twice_in_a_row(seeds, is_frozen):
-    check, verdicts = PictureCheck(GATE), []
-    for number, seed in enumerate(seeds, 1):
-        verdicts += check.observe(number * 8 * S, number, *picture(SCENE, int(seed)))
-    assert [each.label for each in verdicts if each.is_present] == ["frozen"] * is_frozen
-    assert any(each.is_present for each in check.verdicts.values()) is is_frozen
-
-
 def test_new_view_becomes_the_usual_one():
     camera = Camera()
     camera.show(SCENE, 72)
