@@ -197,12 +197,12 @@ def test_unconfirmed_candidate_is_not_taken_for_the_one(question):
     assert not reply.citations
 
 
-@pytest.mark.parametrize(("which", "cites"), [("last", ["early", "man"]), ("first", ["early"])])
-def test_unsure_candidate_beyond_the_match_is_its_doubt(which, cites):
+@pytest.mark.parametrize("which", ["last", "first"])
+def test_unsure_candidate_beyond_the_match_is_its_doubt(which):
     early = at("early", 9)
     data = Judged(early, MAN, yes=[early], unsure=[MAN])
     reply = ask(f"when was the {which} man with a hat today?", data)
-    assert cited(reply) == cites
+    assert cited(reply) == ["early"]
     assert reply.doubt.startswith("It may also be") is (which == "last")
 
 

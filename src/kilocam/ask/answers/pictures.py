@@ -190,7 +190,7 @@ def answer_by_pictures(
         text, cited = format_answer(matches)
         if rival := _unconfirmed_rival(judged):
             doubt = translate("It may also be this one: {event}.", event=describe_event(rival))
-            others_text, cited = mark_doubt(Doubt.UNCHECKED, doubt), [*cited, rival]
+            others_text = mark_doubt(Doubt.UNCHECKED, doubt)
         text = join_parts(text, others_text, describe_check(judged))
     else:
         # To "when" and "how many", a citation would say that this is the one.
