@@ -34,12 +34,12 @@ class PictureScore(NamedTuple):
     def of(cls, description: Description, picture: Floats, label: str) -> Self:
         """Score an embedding. A model without a scale for its cosines only ranks."""
         judges = bool(description.logit_scale)
-        has_lead = description.lead_logits(picture, label) >= MIN_HOPEFUL_LOGITS
+        has_lead = judges and description.lead_logits(picture, label) >= MIN_HOPEFUL_LOGITS
         return cls(
             judges and description.is_good_match(picture, label),
             description.rank(picture, label),
             judges and not has_lead,
-            judges and has_lead,
+            has_lead,
         )
 
     @classmethod
