@@ -79,9 +79,10 @@ class FrozenPictureCheck:
         return None
 
     def _add(self, new: _KeyFrame) -> None:
-        shares = _equal_shares(new.blocks, (each.blocks for each in self._key_frames))
-        share = max(shares)
-        if not self._has_match and share >= _LOOP_SHARE and shares[-1] < _LIVE_SHARE:
+        textured, equal = _compare(new.blocks, (each.blocks for each in self._key_frames))
+        share = max(equal) / max(textured, _MIN_BLOCKS)
+        is_repeated = max(equal) >= _LOOP_SHARE * textured
+        if not self._has_match and is_repeated and equal[-1] < _LIVE_SHARE * textured:
             share = 0.0  # a film in a loop repeats an earlier picture, but not the last one
         if not self._has_match and share < _HINT_SHARE:
             self._first_us, self._hints = new.at_us, 0
@@ -97,12 +98,12 @@ class FrozenPictureCheck:
         del self._key_frames[: -(_COMPARED_FROZEN if self._has_match else _COMPARED)]
 
 
-def _equal_shares(new: PixelBlocks, earlier: Iterable[PixelBlocks]) -> list[float]:
-    """For each earlier picture, the share of the blocks with texture that it has, too."""
+def _compare(new: PixelBlocks, earlier: Iterable[PixelBlocks]) -> tuple[int, list[int]]:
+    """`count_equal` for the earlier pictures of the same size; without any, no block is equal."""
     comparable = b"".join([each.digests for each in earlier if each.size == new.size])
     count = MEASURES.count_equal if MEASURES else count_equal
     textured, equal = count(new.digests, new.contrasts, comparable, _MIN_CONTRAST)
-    return [each / max(textured, _MIN_BLOCKS) for each in equal] or [0.0]
+    return textured, equal or [0]
 
 
 def count_equal(

@@ -18,6 +18,8 @@ SCENE = sum(
 )
 NOISE = RANDOM.standard_normal(3 * SCENE.size)
 BLURRED = sum(np.roll(SCENE, (y, x), (0, 1)) for y in range(-6, 7) for x in range(-6, 7)) / 169
+SMOOTH = np.hstack([SCENE[:, :32], SCENE[::8, 32::8].repeat(8, 0).repeat(8, 1)])
+"""Few of its blocks have texture."""
 OTHER = np.roll(SCENE, (40, 67), (0, 1))
 
 
@@ -77,11 +79,13 @@ def test_darkness_infra_red_and_long_gops_are_ordinary():
     assert not Camera().show(SCENE * 0.02, 42)
 
 
-def test_film_in_a_loop_is_not_frozen():
-    check = PictureCheck(GATE)
+@pytest.mark.parametrize("light", [SCENE, SMOOTH], ids=["textured", "smooth"])
+@pytest.mark.parametrize(("length", "faults"), [(1, ["frozen"]), (2, []), (4, [])])
+def test_film_in_a_loop_is_not_frozen(light, length, faults):
+    check, verdicts = PictureCheck(GATE), []
     for number in range(1, 12):
-        verdicts = check.observe(number * 6 * S, number, *picture(SCENE, number % 2))
-        assert not any(each.is_present for each in verdicts)
+        verdicts += check.observe(number * 6 * S, number, *picture(light, number % length, 1))
+    assert [each.label for each in verdicts if each.is_present] == faults
 
 
 def test_new_view_becomes_the_usual_one():
