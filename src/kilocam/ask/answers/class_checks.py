@@ -171,7 +171,7 @@ class ClassCheck:
 def _is_possible(plan: QuestionPlan, judged: JudgedEvents) -> bool:
     """A model that is only unsure does not outweigh the measured colours of an object."""
     unsure = (each for each in judged.candidates.events if each.id in judged.result.unsure_ids)
-    return any(each.id not in judged.result.unsure_ids for each in judged.result.likely) or any(
+    return bool(judged.result.only_ranked) or any(
         not (plan.colours and each.colours) or set(plan.colours).intersection(each.colours)
         for each in unsure
     )

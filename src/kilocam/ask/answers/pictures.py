@@ -97,8 +97,7 @@ async def judge_pictures(
     ):
         can_confirm = models.vision and not plan.is_foreign
         finder.unchecked_count += result.unchecked_count - result.unclear_count
-        unseen = [each for each in result.likely if each.id not in result.unsure_ids]
-        finder.unchecked_count += len(unseen) if can_confirm else 0
+        finder.unchecked_count += len(result.only_ranked) if can_confirm else 0
     return judged
 
 
@@ -190,7 +189,7 @@ def answer_by_pictures(
         text, cited = format_answer(matches)
         if rival := _unconfirmed_rival(judged):
             doubt = translate("It may also be this one: {event}.", event=describe_event(rival))
-            others_text = mark_doubt(Doubt.UNCHECKED, doubt)
+            others_text = join_parts(others_text, mark_doubt(Doubt.UNCHECKED, doubt))
         text = join_parts(text, others_text, describe_check(judged))
     else:
         # To "when" and "how many", a citation would say that this is the one.

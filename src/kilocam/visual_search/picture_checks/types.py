@@ -52,6 +52,11 @@ class PictureResult:
     problem: str = ""
     """Why a model failed."""
 
+    @property
+    def only_ranked(self) -> list[Event]:
+        """Those of the likely ones about which the vision-language model has said nothing."""
+        return [each for each in self.likely if each.id not in self.unsure_ids]
+
 
 ReportProgress = Callable[[PictureResult], None]
 """Gets the result so far."""
