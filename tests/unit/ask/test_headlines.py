@@ -95,6 +95,13 @@ def test_english_caption_is_not_quoted_in_german(text, part):
     assert "He " not in answer
 
 
+@pytest.mark.parametrize(("code", "part"), [("en", '"He is walking"'), ("de", '"geht"')])
+def test_stored_caption_is_told_in_the_language_of_the_answer(code, part):
+    event = replace(EVENTS[0], description="He is walking")
+    plan = Plan(intent="event", event=event.id, language=code)
+    assert part in ask("", House(event), plan=plan).answer
+
+
 def words_of(text):
     """Without names of values, commands, cameras and models."""
     names = r"\{\w+|kilocam [a-z -]+|`\w+`|\w+(?:-\w+)+|driveway|eye|sorter"

@@ -66,7 +66,7 @@ async def describe_action(
         answer=_describe_facts(event, facts), citations=finder.data.cite([event]),
         coverage=translate("Only stored events were looked up."),
     )  # fmt: skip
-    if not (words := _in_language(caption)):
+    if not (words := translate_caption(caption.text, caption.language).rstrip(".")):
         text = join_parts(reply.answer, mark_doubt(Doubt.READING, _describe_problem(caption)))
         missing = VISION_MODEL if caption.problem == "missing" else ""
         return replace(reply, answer=text, missing_model=missing)
@@ -80,10 +80,11 @@ async def describe_action(
     return replace(reply, answer=text, coverage=doubt, by=caption.model)
 
 
-def _in_language(caption: ActionCaption) -> str:
-    if caption.language == current_language():
-        return caption.text.rstrip(".")
-    text = "" if re.search(r"\bnot?\b|n't", caption.text.lower()) else caption.text.lower()
+def translate_caption(caption: str, language: str) -> str:
+    """What can be told of a model's sentence in the current language; empty if nothing."""
+    if language == current_language():
+        return caption
+    text = "" if re.search(r"\bnot?\b|n't", caption.lower()) else caption.lower()
     found = (each for words, each in _ACTIONS.items() if re.search(rf"\b(?:{words})\b", text))
     return join_words([translate(each) for each in found])
 

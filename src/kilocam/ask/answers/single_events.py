@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 
+from kilocam.ask.answers.actions import translate_caption
 from kilocam.ask.answers.condition_checks import has_conditions
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.pictures import check_pictures, describe_verdict
@@ -19,7 +20,7 @@ from kilocam.ask.text_format import (
 )
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.event_text import describe_event, describe_object, quote
-from kilocam.core.languages import capitalise, translate
+from kilocam.core.languages import ENGLISH, capitalise, translate
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event
@@ -110,8 +111,8 @@ def _describe(event: Event) -> str:
     parts = [f"{capitalise(describe_event(event))}."]
     if event.zones:
         parts.append(translate("Zones: {zones}.", zones=join_words(event.zones)))
-    if event.description:
-        parts.append(translate("A model says of it: {caption}.", caption=quote(event.description)))
+    if caption := translate_caption(event.description, ENGLISH):
+        parts.append(translate("A model says of it: {caption}.", caption=quote(caption)))
     return join_parts(*parts)
 
 
