@@ -45,6 +45,7 @@ class DigestMailer:
         load_cameras: Callable[[str], Awaitable[Sequence[NamedCamera]]] | None = None,
         load_sites: Callable[[str], Awaitable[Sequence[LinkedSite]]] | None = None,
         load_regional: Callable[[tzinfo, date], Awaitable[Digest]] | None = None,
+        public_url: str = "",
         mailer: SmtpMailer | None = None,
         clock: Clock | None = None,
     ) -> None:
@@ -58,6 +59,7 @@ class DigestMailer:
         self._load_regional = load_regional
         self._postponed: date | None = None
         self._settings = settings
+        self._public_url = public_url
         self._digests = digests
         self._recorded = recorded
         self._load_zone = load_zone
@@ -138,7 +140,7 @@ class DigestMailer:
         day = digest.day
         cameras = await self._load_cameras(tenant) if self._load_cameras else ()
         names = {camera.id: camera.name for camera in cameras}
-        message = write_digest_email(digest, self._settings, zone, names)
+        message = write_digest_email(digest, self._settings, zone, names, self._public_url)
         try:
             refused = await self._mailer.send(message)
         except MailUnconfirmed as error:

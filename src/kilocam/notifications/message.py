@@ -12,8 +12,8 @@ from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.notifications.details import describe_detail
 from kilocam.notifications.inbox import Notification
 from kilocam.notifications.problems.names import problem_of
+from kilocam.reports.story.public_story import link_to_moment
 
-_LEAD_US = 4_000_000
 _SUBJECTS: dict[str, str] = {
     **{kind: words[0] for kind, words in PROBLEM_KINDS.items() if kind in FAULT_LABELS},
     "line": translatable("Line crossed"),
@@ -75,7 +75,7 @@ def compose_message(
     )
     link, picture = f"/#/camera/{camera}" if camera else "/#/health" if problem else "/", ""
     if notification.event:
-        link += f"?at={format_time(at_us - _LEAD_US)}&event={notification.event}"
+        link = link_to_moment(camera, at_us, notification.event)
         picture = f"/v1/cameras/{camera}/snapshot.jpg?at={format_time(at_us)}&width=640"
     body = f"{' · '.join(filter(None, parts))}\n{advice or story}".rstrip()
     return NotificationMessage(

@@ -28,7 +28,7 @@ from kilocam.notifications.message import NotificationMessage, compose_message
 from kilocam.notifications.rules import NotificationRule, delivery_failure
 from kilocam.notifications.web_push import GONE, PushDevice, PushSender
 from kilocam.reports.story.facts import NO_PATH, ObjectPath
-from kilocam.reports.story.sentences import tell_in_message
+from kilocam.reports.story.sentences import join_clauses, tell_in_message
 
 _MAX_ATTEMPTS = 12
 """They take about an hour."""
@@ -218,7 +218,7 @@ class NotificationSender:
                 async with asyncio.timeout(_PATH_WAIT_S):
                     path = await self.path(user, event)
         with use_language(language):
-            return tell_in_message(event, path, now_us())
+            return join_clauses(tell_in_message(event, path, now_us()))
 
     async def _to_device(
         self, tenant: str, device: PushDevice, message: NotificationMessage

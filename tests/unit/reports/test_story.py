@@ -22,8 +22,11 @@ def test_edge_needs_nearness_and_movement(box, other, edge):
 
 
 def test_object_that_was_just_seen_has_not_left():
-    assert tell_in_message(person("a", 10, 2), ACROSS, NOW).endswith("for 8 s so far.")
-    assert tell_in_message(person("a", 70, 60), ACROSS, NOW).endswith("on the right.")
+    story = tell_in_message(person("a", 10, 2), ACROSS, NOW)
+    assert join_clauses(story).endswith("for 8 s so far.")
+        "for 8 s so far."
+    )
+    assert join_clauses(tell_in_message(person("a", 70, 60), ACROSS, NOW)).endswith("on the right.")
 
 
 def test_speech_stays_within_its_quotation_marks():
@@ -35,5 +38,5 @@ def test_speech_stays_within_its_quotation_marks():
 def test_message_has_neither_plate_nor_speech():
     car = replace(person("a", 70, 60), label="car", plate="AB 123")
     assert "AB 123" in join_clauses(tell_story(StoryFacts(events=(car,)), NOW))
-    assert "AB" not in tell_in_message(car, ACROSS, NOW)
+    assert "AB" not in join_clauses(tell_in_message(car, ACROSS, NOW))
     assert not tell_in_message(said("secret", 60), ACROSS, NOW)

@@ -61,7 +61,7 @@ class HttpSettings(Section):
     cores."""
     public_url: Annotated[str, _ORIGIN] = ""
     """Address at which people open the web UI, such as `https://cams.example.org`. Links in
-    notifications need it."""
+    notifications and the digest need it."""
     trusted_proxies: list[Annotated[str, AfterValidator(_network)]] = []
     """Addresses or networks of load balancers on other machines, such as `["10.0.0.0/24"]`. Kilocam
     believes their headers `X-Forwarded-For` and `X-Forwarded-Proto`, as it does on its own

@@ -5,6 +5,7 @@ from datetime import datetime, tzinfo
 from email.message import EmailMessage
 from email.utils import localtime
 from html import escape
+from typing import NamedTuple
 
 from kilocam.core import now_us
 from kilocam.core.languages import ENGLISH, use_language
@@ -12,17 +13,32 @@ from kilocam.core.settings import MailSettings
 from kilocam.events.search.silent_regions import describe_silent_regions
 from kilocam.reports.digest.anomalies import MIN_DAYS, describe_anomaly
 from kilocam.reports.digest.daily_digest import CameraDay, Digest, DigestAnomaly
-from kilocam.reports.story.sentences import tell_in_message
+from kilocam.reports.story.public_story import link_to_moment
+from kilocam.reports.story.sentences import StoryClause, join_clauses, tell_in_message
 
 _MOST = 12
 """Maximum number of lines in a list."""
-EmailSection = tuple[str, Sequence[str]]
+
+
+class _StoryLine(NamedTuple):
+    text: str
+    story: Sequence[StoryClause]
+
+    def __str__(self) -> str:
+        return f"{self.text}. {join_clauses(self.story)}"
+
+
+_Line = str | _StoryLine
+EmailSection = tuple[str, Sequence[_Line]]
 
 
 def write_digest_email(
-    digest: Digest, mail: MailSettings, zone: tzinfo, names: Mapping[str, str]
+    digest: Digest, mail: MailSettings, zone: tzinfo, names: Mapping[str, str], public_url: str = ""
 ) -> EmailMessage:
-    """Write the e-mail with the addresses in `mail`, times in `zone`, and `names` of cameras."""
+    """Write the e-mail with the addresses in `mail`, times in `zone`, and `names` of cameras.
+
+    With `public_url`, each clause of a story links to its moment.
+    """
     sections = _sections(digest, zone, names)
     day = f"{digest.day:%A, %d %B %Y}"
     message = EmailMessage()
@@ -35,7 +51,7 @@ def write_digest_email(
     message["Message-ID"] = f"<kilocam-digest-{mail.tenant}-{digest.day}@{domain}>"
     message["Auto-Submitted"] = "auto-generated"  # prevents automatic replies
     message.set_content(_text(day, sections))
-    message.add_alternative(_html(day, sections), subtype="html")
+    message.add_alternative(_html(day, sections, public_url.rstrip("/")), subtype="html")
     return message
 
 
@@ -74,7 +90,7 @@ def _sections(digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> list[Em
     ]
 
 
-def _unusual(digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> list[str]:
+def _unusual(digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> list[_Line]:
     if digest.unusual:
         more = [f"{digest.unusual_more} more"] if digest.unusual_more else []
         return [*(_shown(each, zone, names) for each in digest.unusual), *more]
@@ -85,14 +101,14 @@ def _unusual(digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> list[str
     return ["Nothing"]
 
 
-def _shown(shown: DigestAnomaly, zone: tzinfo, names: Mapping[str, str]) -> str:
+def _shown(shown: DigestAnomaly, zone: tzinfo, names: Mapping[str, str]) -> _Line:
     text = describe_anomaly(shown.unusual, names.get(shown.unusual.series.camera, ""))
     if shown.event is None:
         return text
     text += f" (best seen at {_clock(shown.event.best_us, zone)})"
     with use_language(ENGLISH):  # as the rest of the e-mail
         story = tell_in_message(shown.event, shown.path, now_us())
-    return f"{text}. {story}" if story else text
+    return _StoryLine(text, story) if story else text
 
 
 def _missing(account: CameraDay, digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> str:
@@ -113,12 +129,22 @@ def _text(day: str, sections: Sequence[EmailSection]) -> str:
     return "\n\n".join([day, *lists]) + "\n"
 
 
-def _html(day: str, sections: Sequence[EmailSection]) -> str:
+def _html(day: str, sections: Sequence[EmailSection], public_url: str) -> str:
     parts = [
-        f"<h3>{escape(head)}</h3><ul>{''.join(f'<li>{escape(each)}</li>' for each in lines)}</ul>"
+        f"<h3>{escape(head)}</h3><ul>{''.join(_html_item(each, public_url) for each in lines)}</ul>"
         for head, lines in sections
     ]
     return f"<html><body><h2>{escape(day)}</h2>{''.join(parts)}</body></html>"
+
+
+def _html_item(line: _Line, public_url: str) -> str:
+    if isinstance(line, str) or not public_url:
+        return f"<li>{escape(str(line))}</li>"
+    links = []
+    for each in line.story:
+        url = public_url + link_to_moment(each.event.camera, each.at_us, each.event.id)
+        links.append(f'<a href="{escape(url)}">{escape(each.text)}</a>')
+    return f"<li>{escape(line.text)}. {' '.join(links)}</li>"
 
 
 def _more(counts: Sequence[object]) -> str:

@@ -1,4 +1,4 @@
-"""A story in the form of the API."""
+"""A story in the form of the API, and links to its moments."""
 
 from collections.abc import Sequence
 from typing import Annotated
@@ -9,6 +9,8 @@ from kilocam.core import format_time
 from kilocam.core.languages import parse_language
 from kilocam.core.types.api_model import ApiModel
 from kilocam.reports.story.sentences import StoryClause
+
+_LEAD_US = 4_000_000
 
 
 class ClauseOut(ApiModel):
@@ -37,3 +39,8 @@ def story_out(clauses: Sequence[StoryClause]) -> StoryOut:
         ClauseOut(text=e.text, camera=e.event.camera, at=format_time(e.at_us), event_id=e.event.id)
         for e in clauses
     )
+
+
+def link_to_moment(camera: str, at_us: int, event_id: str) -> str:
+    """The page that plays from shortly before a moment, relative to the server's address."""
+    return f"/#/camera/{camera}?at={format_time(at_us - _LEAD_US)}&event={event_id}"

@@ -74,10 +74,10 @@ def tell_story(
     return [clause for each in sentences if each for clause in _as_sentence(each)]
 
 
-def tell_in_message(event: Event, path: ObjectPath, now_us: int) -> str:
+def tell_in_message(event: Event, path: ObjectPath, now_us: int) -> list[StoryClause]:
     """The story of one object for other companies' servers, which get no plate or speech by it."""
     facts = StoryFacts(events=(replace(event, plate=""),), path=path)
-    return join_clauses(tell_story(facts, now_us)) if event.shows_object else ""
+    return tell_story(facts, now_us) if event.shows_object else []
 
 
 def join_clauses(clauses: Sequence[StoryClause]) -> str:

@@ -31,6 +31,7 @@ def regional_digest_mailer(settings: Settings, stores: ApiStores) -> DigestMaile
         service,
         fleet.enabled_cameras,
         partial(load_time_zone, fleet.documents, default=settings.site.zone),
+        public_url=settings.http.public_url,
         load_cameras=fleet.camera_names,
         load_sites=stores.site_links.sites,
         load_regional=lambda zone, day: digests.load_all(caller(), zone, day),

@@ -88,6 +88,7 @@ async def main(child: RoleProcess) -> None:
             digests,
             fleet.enabled_cameras,
             load_zone,
+            public_url=settings.http.public_url,
             load_cameras=fleet.camera_names,
             load_sites=SiteDirectory(database).sites,
         )

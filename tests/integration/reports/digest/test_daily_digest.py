@@ -95,8 +95,12 @@ async def test_digest_has_anomalies_with_their_best_event(
         None, best.objects[0].event_id,
     ]  # fmt: skip
     mail = MailSettings(host="localhost", sender="a@shop.example", to=("b@shop.example",))
-    text, _ = write_digest_email(digest, mail, BERLIN, {}).iter_parts()
-    assert "The bear was in view" in text.get_content()
+    for part in write_digest_email(digest, mail, BERLIN, {}).iter_parts():
+        assert "The bear was in view" in part.get_content()
+        assert "href" not in part.get_content()
+    _, html = write_digest_email(digest, mail, BERLIN, {}, "https://shop.example/").iter_parts()
+    assert html.get_content().count('<a href="https://shop.example/#/camera/yard?at=') > 1
+    assert f'&amp;event={best.objects[0].event_id}">The bear was in view' in html.get_content()
     assert (digest.compared, digest.unusual_more) == (7, 0)
     assert digest.classes == (("bear", 2), ("person", 1))
     assert digest.cameras == (("yard", 2), ("gate", 1))
