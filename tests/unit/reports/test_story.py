@@ -24,8 +24,6 @@ def test_edge_needs_nearness_and_movement(box, other, edge):
 def test_object_that_was_just_seen_has_not_left():
     story = tell_in_message(person("a", 10, 2), ACROSS, NOW)
     assert join_clauses(story).endswith("for 8 s so far.")
-        "for 8 s so far."
-    )
     assert join_clauses(tell_in_message(person("a", 70, 60), ACROSS, NOW)).endswith("on the right.")
 
 
