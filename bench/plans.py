@@ -6,7 +6,7 @@ Without a file, those of `bench/labels/plans` are read; its README has the forma
 
 - right: intent, classes, cameras, time and words are the expected ones, or it is rightly refused.
 - refused: it has a reading, but gets no plan. That includes languages that Kilocam lacks.
-- wrong: it gets another plan.
+- wrong: it gets another plan, even one that may mean the same.
 """
 
 import argparse
@@ -217,7 +217,7 @@ async def judge(sentence: LabelledSentence, model: RewordingModel | None = None)
 
 def find_faults(expected: LabelledSentence, plan: QuestionPlan) -> Iterator[str]:
     """The parts in which a plan differs from the expected one."""
-    public = to_public(plan)
+    public, expected = to_public(plan), _with_conditions(expected, plan)
     if expected.is_by_meaning:
         expected = _with_equivalents(expected, plan)
     if public.intent != expected.intent:
@@ -241,6 +241,15 @@ def find_faults(expected: LabelledSentence, plan: QuestionPlan) -> Iterator[str]
             yield f"{name}={_field_text(plan, name)}"
 
 
+def _with_conditions(expected: LabelledSentence, plan: QuestionPlan) -> LabelledSentence:
+    """A labelled condition may be kept under any name; `_CONDITIONS` checks that it is kept."""
+    own = {*plan.class_names}
+    named = own.union(plan.further.with_classes, plan.description.split())
+    if "together" in expected.fields and own <= {*expected.classes} <= named:
+        expected = replace(expected, classes=plan.class_names)
+    return replace(expected, words=["*"]) if expected.fields.keys() & _IN_WORDS else expected
+
+
 def _with_equivalents(expected: LabelledSentence, plan: QuestionPlan) -> LabelledSentence:
     """Expect the plan's own way to say the same, which a label cannot know; see the README."""
     wanted, own, fields = {*expected.classes}, {*plan.class_names}, expected.fields
@@ -249,11 +258,7 @@ def _with_equivalents(expected: LabelledSentence, plan: QuestionPlan) -> Labelle
     if plan.intent == "summary" and (expected.intent, bool(wanted)) in _SUMMED_UP:
         expected = replace(expected, intent=plan.intent)
     if (
-        (
-            "together" in fields
-            and own <= wanted <= own.union(plan.further.with_classes, plan.description.split())
-        )
-        or (plan.together and plan.description and expected.words and wanted < own)
+        (plan.together and plan.description and expected.words and wanted < own)
         or ("van" in plan.body_styles and wanted and wanted | own <= {"car", "truck"})
         or (not wanted and own - {"unknown"} == {"person", "vehicle", "animal"})
         or ("sound" in fields and own <= {"sound", "speech"})
@@ -264,7 +269,7 @@ def _with_equivalents(expected: LabelledSentence, plan: QuestionPlan) -> Labelle
     restricts = plan.description or plan.words or plan.colours or plan.phrases
     if all(kind_of(each) or each in _POSTURES for each in plan.remainder):  # "van", "workers"
         restricts = ""
-    if fields.keys() & _IN_WORDS or not (restricts or expected.words):
+    if not (restricts or expected.words):
         expected = replace(expected, words=["*"])
     return expected
 
@@ -295,10 +300,12 @@ def _field_text(plan: QuestionPlan, name: str) -> str:
 
 
 async def score_file(path: Path, model: RewordingModel | None, *, is_verbose: bool) -> list[Check]:
-    counts, untold_count = Counter[str](), 0
+    counts, untold_count, equivalent_count = Counter[str](), 0, 0
     for sentence in read_file(path):
-        verdict, details = await judge(sentence, model)
+        verdict, details = await judge(replace(sentence, is_by_meaning=False), model)
         counts[verdict] += 1
+        if verdict == "wrong" and sentence.is_by_meaning:
+            equivalent_count += (await judge(sentence, model))[0] == "right"
         is_past = sentence.intent != "look now"
         untold_count += (
             verdict == "right" and is_past and bool({"name", "state"} & {*sentence.fields})
@@ -311,6 +318,7 @@ async def score_file(path: Path, model: RewordingModel | None, *, is_verbose: bo
         Check(f"{path.name}: of these about names and states", untold_count),
         Check(f"{path.name}: refused", counts["refused"]),
         at_most(f"{path.name}: wrong", counts["wrong"], 0),
+        Check(f"{path.name}: of these equivalent", equivalent_count),
     ]
 
 
