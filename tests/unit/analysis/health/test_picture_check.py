@@ -79,12 +79,12 @@ def test_darkness_infra_red_and_long_gops_are_ordinary():
     assert not Camera().show(SCENE * 0.02, 42)
 
 
-@pytest.mark.parametrize("light", [SCENE, SMOOTH], ids=["textured", "smooth"])
+@pytest.mark.parametrize(("light", "sigma"), [(SCENE, 2), (SCENE, 1), (SMOOTH, 1)])
 @pytest.mark.parametrize(("length", "faults"), [(1, ["frozen"]), (2, []), (4, [])])
-def test_film_in_a_loop_is_not_frozen(light, length, faults):
+def test_film_in_a_loop_is_not_frozen(light, sigma, length, faults):
     check, verdicts = PictureCheck(GATE), []
     for number in range(1, 12):
-        verdicts += check.observe(number * 6 * S, number, *picture(light, number % length, 1))
+        verdicts += check.observe(number * 6 * S, number, *picture(light, number % length, sigma))
     assert [each.label for each in verdicts if each.is_present] == faults
 
 
