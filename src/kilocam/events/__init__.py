@@ -62,6 +62,7 @@ from kilocam.events.store.stage_stats import AUDIT, GATE, estimate_miss_rate, to
 from kilocam.events.store.window_writer import WindowWriter
 from kilocam.events.types import (
     AccessFilter,
+    AttributeFilter,
     CameraWindowCounts,
     ChangeCursor,
     EditingFilter,
@@ -84,6 +85,7 @@ __all__ = [
     "OBJECT_LABELS",
     "TEXT_AND_AUDIO_CLASSES",
     "AccessFilter",
+    "AttributeFilter",
     "Backfill",
     "BackfillEstimate",
     "BackfillQueue",

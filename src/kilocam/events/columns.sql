@@ -63,6 +63,14 @@ tenant = $1 and ($2::text[] is null or camera = any($2))
   and ($7::timestamptz is null or (start, id) < ($7, $8::text::uuid))
   and ($9::text[] is null or zones && $9)
 
+-- name: has_attributes
+-- An event fits an `AttributeFilter` ($12). Sounds of release 0.3 have their name only in `text`.
+($12::jsonb is null or (
+  coalesce($12 -> 'sound' ? case when class = 'sound' and sound = '' then text else sound end, true)
+  and coalesce($12 -> 'state_box' ? lower(state_box), true)
+  and coalesce($12 -> 'state' ? lower(state), true)
+  and coalesce($12 -> 'face' ? face, true) and coalesce($12 -> 'person_id' ? lower(person_id), true)))
+
 -- name: in_order_match
 -- An event passes the filters of `in_order`, and contains its words and phrases.
 tenant = $1 and ($2::text[] is null or camera = any($2))

@@ -12,7 +12,7 @@ from kilocam.core import format_time
 from kilocam.core.languages import add_colours, translate, translate_noun, translate_term
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
-from kilocam.core.types.event_attributes import MAX_EVENT_TAGS, attributes_of
+from kilocam.core.types.event_attributes import DELIVERED, MAX_EVENT_TAGS, TAKEN, attributes_of
 from kilocam.core.types.plates import PLATE_PATTERN, plate_key
 from kilocam.events.types import Event
 
@@ -39,6 +39,7 @@ DescribedBy = Annotated[str, Field(description="Model that wrote `description`."
 Tags = Annotated[
     list[str], Field(description="Words that enrichment plug-ins have given the object.")
 ]
+_Attribute = Annotated[str, Field(max_length=200)]
 Share = Annotated[float, Field(ge=-1, le=2)]
 
 SITE_SCORE_DIGITS = 3
@@ -75,7 +76,30 @@ class PlateOut(ApiModel):
     ] = ""
 
 
-class EventOut(PlateOut):
+class AttributesOut(PlateOut):
+    """What models have recognised. A field is empty where it does not apply."""
+
+    sound: Annotated[str, Field(description="For the class `sound`: its name.")] = ""
+    state_box: Annotated[str, Field(description="For the class `state`: the box's name.")] = ""
+    state: Annotated[
+        str,
+        Field(description="The box's state from start to end. For parcels `delivered` or `taken`."),
+    ] = ""
+    person_event: Annotated[
+        str, Field(description="For a parcel: id of the event of the person who was there.")
+    ] = ""
+    face: Annotated[
+        str,
+        Field(
+            description="`known`, `stranger` or `not_seen`. Empty: not checked, or you may not see "
+            "names."
+        ),
+    ] = ""
+    person_id: Annotated[str, Field(description="The known person with this face.")] = ""
+    name: Annotated[str, Field(description="That person's name. It is no proof of identity.")] = ""
+
+
+class EventOut(AttributesOut):
     """One object while it could be followed, a text while it could be read, or something said.
 
     Their classes are `text` and `speech` then. Links need the caller's sign-in.
@@ -145,6 +169,12 @@ class TaggedSiteEventIn(SiteEventIn):
     tags: Annotated[
         tuple[Annotated[str, Field(max_length=40)], ...], Field(max_length=MAX_EVENT_TAGS)
     ] = ()
+    sound: _Attribute = ""
+    state_box: _Attribute = ""
+    state: _Attribute = ""
+    person_event: _Attribute = ""
+    face: _Attribute = ""
+    person_id: _Attribute = ""
 
 
 def site_event_body(shown: Mapping[str, Any], positions: Sequence[TimedBox]) -> dict[str, Any]:
@@ -185,6 +215,7 @@ def event_out(event: Event) -> EventOut:
         clip_url=clip_url(event),
         known_plates=known_plates_out(event),
         plate_match=event.plate_match,
+        name=event.name,
         **attributes_of(event),
     )
 
@@ -211,6 +242,12 @@ def event_title(event: Event, camera_name: str | None = None) -> str:
         what = f"{translate_term('fault', event.label)} ({event.text})"
     elif event.is_foreign_speech:
         what = translate("speech in another language")
+    elif event.state_box:
+        what = f"{event.state_box} {event.state}"
+    elif event.state in (DELIVERED, TAKEN):
+        what = translate("parcel delivered" if event.state == DELIVERED else "parcel taken")
+    elif event.sound:
+        what = f'{noun} "{translate_term("sound", event.sound, event.sound)}"'
     elif event.text:
         what = f'{noun} "{event.text}"'
     elif event.is_unknown_thing:

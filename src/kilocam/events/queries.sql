@@ -217,12 +217,12 @@ select camera, id, label, still, sights, appearance from (
 -- $11, and earlier ones that last over a day.
 select {{event_columns}} from (
   (select * from event
-  where {{on_page}}
+  where {{on_page}} and {{has_attributes}}
     and ($11::timestamptz is null or start >= $11)
   order by start desc, id desc limit $10)
   union all
   (select * from event
-  where {{on_page}}
+  where {{on_page}} and {{has_attributes}}
     and start < $11 and ends - start > interval '24 hours'
   order by start desc, id desc limit $10)
 ) each

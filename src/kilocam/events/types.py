@@ -8,7 +8,7 @@ from typing import Any, Generic, Literal, TypeVar
 from uuid import UUID
 
 from kilocam.core.ids import EventSource, source_of_event
-from kilocam.core.types.analysis_results import SPEECH, EmbeddingOutcome, StageCount
+from kilocam.core.types.analysis_results import SOUND, SPEECH, EmbeddingOutcome, StageCount
 from kilocam.core.types.event_attributes import EventAttributes
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF, UNKNOWN
@@ -105,6 +105,13 @@ class Event(EventAttributes):
     """The entries of lists for its plate; `disclose_plate` adds them."""
     plate_match: PlateMatch | Literal[""] = ""
     """How its plate matches, if it was found by that."""
+    name: str = ""
+    """The name for `person_id`; it is added for callers who may see it."""
+
+    def __post_init__(self) -> None:
+        # Rows, sites and regions of release 0.3 have the name of a sound only as its text.
+        if self.label == SOUND and not self.sound and self.source is EventSource.ANALYSIS:
+            object.__setattr__(self, "sound", self.text)
 
     @property
     def source(self) -> EventSource:
@@ -145,6 +152,33 @@ class WithdrawnEvent:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class AttributeFilter:
+    """An event needs one value of each field that has some. Case does not matter."""
+
+    sounds: tuple[str, ...] = ()
+    state_boxes: tuple[str, ...] = ()
+    states: tuple[str, ...] = ()
+    faces: tuple[str, ...] = ()
+    person_ids: tuple[str, ...] = ()
+
+    def __bool__(self) -> bool:
+        return bool(self.by_attribute())
+
+    def by_attribute(self) -> dict[str, list[str]]:
+        """The wanted values in lower case; also the parameter of the fragment `has_attributes`."""
+        wanted = {
+            "sound": self.sounds, "state_box": self.state_boxes, "state": self.states,
+            "face": self.faces, "person_id": self.person_ids,
+        }  # fmt: skip
+        return {name: [e.lower() for e in values] for name, values in wanted.items() if values}
+
+    def accepts(self, event: EventAttributes) -> bool:
+        """Whether an event fits."""
+        wanted = self.by_attribute().items()
+        return all(getattr(event, name).lower() in values for name, values in wanted)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class EventFilter:
     """Conditions for events; empty fields do not restrict."""
 
@@ -156,6 +190,8 @@ class EventFilter:
     zones: tuple[str, ...] = ()
     """Events that were in any of these zones."""
     plates: PlateFilter | None = None
+    attributes: AttributeFilter = AttributeFilter()
+    """Only lists of events compare them."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -17,6 +17,7 @@ from kilocam.core import KilocamError, RetryDelay, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.failures import LastingFailure
 from kilocam.core.settings import EdgeSettings
+from kilocam.core.types.event_attributes import ATTRIBUTES
 from kilocam.outputs.errors import OutputRefused, RemoteDiskFull
 from kilocam.outputs.interfaces import OutgoingEvent
 from kilocam.record import MAX_CLOCK_AHEAD_US, FootageLocked
@@ -33,6 +34,8 @@ _LONGEST_US = 120_000_000
 """Maximum footage of one event; for longer events the time around the best picture."""
 _REMEMBERED = 1000
 _LOSS_SHOWN_S = 3600.0
+_LATER_ATTRIBUTES = ATTRIBUTES.keys() - {"colours", "plate"}
+"""Those that release 0.3 does not have."""
 
 ReadRecords = Callable[[str, int, int], Iterator[bytes]]
 """Yields a camera's footage of [from, to) as records of the log; blocking."""
@@ -137,12 +140,12 @@ class CentralEventOutput(_CentralOutput):
             raise
 
     async def _send(self, events: Sequence[dict[str, object]]) -> None:
-        """An older central server gets the events without their tags."""
-        if any("tags" in each for each in events):
+        """An older central server gets the events without the attributes that it refuses."""
+        if any(each.keys() & _LATER_ATTRIBUTES for each in events):
             with suppress(UnknownCall):
                 await self._central.post("/v1/site/tagged-events", {"events": events})
                 return
-        plain = [{name: v for name, v in each.items() if name != "tags"} for each in events]
+        plain = [{k: v for k, v in each.items() if k not in _LATER_ATTRIBUTES} for each in events]
         await self._central.post("/v1/site/events", {"events": plain})
 
 

@@ -6,7 +6,18 @@ Queries, search words, the messages of sites and Parquet's columns follow from t
 
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
-from typing import Any
+from typing import Any, Final
+
+STATE: Final = "state"
+"""The class of an event that lasts while a taught box is in one state."""
+PACKAGE: Final = "package"
+"""The class of parcels, as cameras name it."""
+DELIVERED: Final = "delivered"
+TAKEN: Final = "taken"
+FACE_KNOWN: Final = "known"
+FACE_STRANGER: Final = "stranger"
+FACE_NOT_SEEN: Final = "not_seen"
+"""The face was too small, turned away or doubtful. It may be that of anybody."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -22,12 +33,24 @@ class EventAttributes:
     """The number plate of a vehicle, as `normalise_plate` writes it."""
     tags: tuple[str, ...] = ()
     """Words that enrichment plug-ins have given the object."""
+    sound: str = ""
+    """The name of a sound."""
+    state_box: str = ""
+    """The user's name of a taught box, such as "gate"."""
+    state: str = ""
+    """The user's name of the box's state. For a parcel: `DELIVERED` or `TAKEN`."""
+    person_event: str = ""
+    """For a parcel: the id of the event of the person who was there."""
+    face: str = ""
+    """`FACE_KNOWN`, `FACE_STRANGER` or `FACE_NOT_SEEN`; empty if no model has looked."""
+    person_id: str = ""
+    """The enrolled person with this face. No event stores a name."""
 
 
 ATTRIBUTES: Mapping[str, type] = {each.name: type(each.default) for each in fields(EventAttributes)}
 """`str` or `tuple`, by name."""
-UNSEARCHED_ATTRIBUTES = frozenset({"plate"})
-"""These are no search words: a match would tell them to callers who may not see them."""
+UNSEARCHED_ATTRIBUTES = frozenset({"plate", "person_event", "face", "person_id"})
+"""No search words: ids, and what a match would tell to callers who may not see it."""
 TAG_PATTERN = r"^\w[\w-]{0,39}$"
 MAX_EVENT_TAGS = 32
 

@@ -113,6 +113,8 @@ class EventQueries(EventSearch):
         """
         if wanted.plates is not None:
             access_filter = _only_plate_matches(access_filter)
+        if wanted.attributes:
+            access_filter = _only_shown_attributes(wanted, access_filter or pass_all)
         return await _page(
             lambda after, most: self._events(tenant, wanted, after, most),
             cursor, limit, self._with_cyclist_filter(tenant, wanted, access_filter),
@@ -129,7 +131,8 @@ class EventQueries(EventSearch):
         async with custom_plan_transaction(self._database, tenant, replica=True) as transaction:
             if wanted.plates is not None:
                 return await fetch_plate_events(transaction, wanted.plates, parameters)
-            rows = await transaction.fetch(_SQL["events"], *parameters)
+            attributes = wanted.attributes.by_attribute() or None
+            rows = await transaction.fetch(_SQL["events"], *parameters, attributes)
         return [event_from_row(row) for row in rows]
 
     async def event(self, tenant: str, id_: str) -> Event:
@@ -512,3 +515,12 @@ def _id_and_earliest_row(text: str) -> tuple[str, int | None]:
     except ValueError:
         raise EventsNotFound(f"event {text[:80]!r} does not exist") from None
     return id_, earliest_row_us([id_])
+
+
+def _only_shown_attributes(wanted: EventFilter, shown: AccessFilter[Event]) -> AccessFilter[Event]:
+    """A match must not tell an attribute that is hidden from the caller."""
+
+    async def keep(events: Sequence[Event]) -> list[Event]:
+        return [each for each in await shown(events) if wanted.attributes.accepts(each)]
+
+    return keep

@@ -20,6 +20,7 @@ from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError, format_time
 from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected, TimedBox
 from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.event_attributes import STATE
 from kilocam.core.types.plates import PlateFilter, plate_key
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events import (
@@ -52,7 +53,7 @@ EVENT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
 """HTTP status and problem type for errors of these operations."""
 
 MAX_NAMES = 100
-_EXTRA_CLASSES = TEXT_AND_AUDIO_CLASSES | {CYCLIST, *SIGNAL_LABELS, *FAULT_LABELS}
+_EXTRA_CLASSES = TEXT_AND_AUDIO_CLASSES | {CYCLIST, STATE, *SIGNAL_LABELS, *FAULT_LABELS}
 """Classes for filters, in addition to those of the detectors."""
 
 Limit = Annotated[int, Field(ge=1, le=500, description="Largest number of items.")]

@@ -38,6 +38,7 @@ from kilocam.ask.wording.event_text import quote_all
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, current_language, translate, use_language
 from kilocam.core.types.analysis_results import SPEECH
+from kilocam.core.types.event_attributes import attributes_of
 from kilocam.events import (
     TEXT_AND_AUDIO_CLASSES,
     AccessFilter,
@@ -326,8 +327,6 @@ def _result(
         score=score,
         kind=event.label if event.label in TEXT_AND_AUDIO_CLASSES else "event",
         label=event.label,
-        colours=list(event.colours),
-        tags=list(event.tags),
         camera=event.camera,
         start=format_time(event.start_us),
         end=format_time(event.end_us),
@@ -340,9 +339,10 @@ def _result(
         source=event.source,
         snapshot_url=snapshot_url(event),
         clip_url=clip_url(event),
-        plate=event.plate,
         known_plates=known_plates_out(event),
         plate_match=event.plate_match,
+        name=event.name,
+        **attributes_of(event),
     )
 
 

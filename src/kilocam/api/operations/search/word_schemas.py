@@ -18,10 +18,10 @@ from kilocam.api.operations.search.picture_matches import (
 from kilocam.api.operations.typed_times import TypedTimes
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.public_event import (
+    AttributesOut,
     Box,
     DescribedBy,
     Description,
-    PlateOut,
     Tags,
 )
 
@@ -61,7 +61,7 @@ class Search(TypedTimes):
     wait: Wait = DEFAULT_WAIT_S
 
 
-class ResultOut(PlateOut):
+class ResultOut(AttributesOut):
     """A result of a search; `score` is between 0 and 1."""
 
     score: float

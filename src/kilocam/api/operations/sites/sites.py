@@ -216,7 +216,7 @@ class SiteOperations(OperationSet):
         method="POST", path="/v1/site/events", needs=Role.SITE, status=204, takes=SiteEvents,
     )  # fmt: skip
     @operation(
-        name="tell_tagged_events", summary="For sites: send events with their tags.",
+        name="tell_tagged_events", summary="For sites: send events with all their attributes.",
         method="POST", path="/v1/site/tagged-events", needs=Role.SITE, status=204,
         takes=TaggedSiteEvents,
     )  # fmt: skip
