@@ -27,6 +27,7 @@ _Text = Annotated[
     str,
     StringConstraints(strip_whitespace=True, min_length=1, max_length=500, pattern=_NO_CONTROLS),
 ]
+_Names = Annotated[tuple[DisplayName, ...], Field(max_length=50)]
 
 
 class Absence(BaseModel):
@@ -105,6 +106,26 @@ class Condition(BaseModel):
     ] = ""
     plate_lists: Annotated[
         Tags, Field(description="For `plates`: ids of lists. Default: all.")
+    ] = ()
+    sounds: Annotated[
+        Tags, Field(description="One of these sounds, as in `sound` of an event.")
+    ] = ()
+    state_box: Annotated[
+        OptionalName, Field(description="The name of a box with states, such as `gate`.")
+    ] = ""
+    states: Annotated[
+        _Names,
+        Field(
+            description="A box changes to one of them; with `min_seconds`, it has it so long. For "
+            "parcels: `delivered`, `taken`."
+        ),
+    ] = ()
+    faces: Annotated[
+        Tags,
+        Field(description="A person's face is one of them: `known`, `stranger`, `not_seen`."),
+    ] = ()
+    names: Annotated[
+        _Names, Field(description="The face of a known person, or a listed plate, has one of them.")
     ] = ()
     hours: ActiveHours = ALL_HOURS
     timezone: Annotated[
