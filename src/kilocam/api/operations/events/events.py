@@ -23,9 +23,11 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.event_attributes import STATE
 from kilocam.core.types.plates import PlateFilter, plate_key
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
+from kilocam.core.types.sounds import SOUNDS, expand_sounds
 from kilocam.events import (
     CYCLIST,
     TEXT_AND_AUDIO_CLASSES,
+    AttributeFilter,
     ChangeFeed,
     EventFilter,
     EventQueries,
@@ -124,6 +126,13 @@ class ListEvents(Restricted):
             description="Plates on the list with this id, on `any` list, or on `none`.",
         ),
     ] = ""
+    sound: Annotated[
+        str, REPEATABLE, Field(description="Names of sounds, such as `breaking glass`.")
+    ] = ""
+    state_box: Annotated[str, Field(max_length=200, description="Name of a taught box.")] = ""
+    state: Annotated[
+        str, Field(max_length=200, description="Its state. For parcels: `delivered` or `taken`.")
+    ] = ""
     limit: Limit = 100
     cursor: str | None = None
 
@@ -182,7 +191,7 @@ class EventOperations(OperationSet):
         wanted = await event_filter(self._cameras, caller, given)
         wanted = replace(
             wanted, from_us=given.start, to_us=given.end, text=given.text,
-            zones=split_names(given.zone), cameras=cameras,
+            zones=split_names(given.zone), cameras=cameras, attributes=_attribute_filter(given),
         )  # fmt: skip
         if given.plate or given.plate_list:
             wanted = replace(wanted, plates=await self._plate_filter(caller, given))
@@ -236,6 +245,20 @@ class EventOperations(OperationSet):
         return OneEventOut(
             **event_out(found.event).model_dump(), sights=[_sight(each) for each in found.sights]
         )
+
+
+def _attribute_filter(given: ListEvents) -> AttributeFilter:
+    """Raises 422 for an unknown sound: an empty answer would say that it was not heard."""
+    sounds = split_names(given.sound.lower().replace("_", " "))
+    for unknown in sorted({*sounds} - {*SOUNDS}):
+        known = ", ".join(SOUNDS)
+        raise Problem(422, "invalid", f"sound: {unknown[:80]!r} is not known: there are {known}")
+    box, state = given.state_box.strip(), given.state.strip()
+    return AttributeFilter(
+        sounds=expand_sounds(sounds),
+        state_boxes=(box,) if box else (),
+        states=(state,) if state else (),
+    )
 
 
 async def permitted_cameras(
