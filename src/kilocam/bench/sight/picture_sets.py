@@ -22,7 +22,7 @@ Figures = Mapping[str, float | str]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SetPicture:
-    """One picture of a set, with its entry in the label file."""
+    """One picture or sound clip of a set, with its entry in the label file."""
 
     path: Path
     fields: Fields
@@ -86,7 +86,8 @@ def read_set(folder: Path) -> PictureSet:
     file = folder / LABEL_FILE
     try:
         fields = json.loads(file.read_bytes())
-        pictures = [SetPicture(path=folder / e["file"], fields=e) for e in fields["pictures"]]
+        entries = fields["clips" if "clips" in fields else "pictures"]
+        pictures = [SetPicture(path=folder / each["file"], fields=each) for each in entries]
         task = str(fields["task"])
     except OSError as error:
         raise ConfigError(f"{file} cannot be read: {error.strerror}") from None
