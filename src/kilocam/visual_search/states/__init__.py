@@ -1,0 +1,1 @@
+"""Tells the state of a box from examples and words. Does no I/O."""

@@ -1,0 +1,63 @@
+"""What a box looks like in one picture: an embedding, and a small grey picture.
+
+The embedding says what is in the box, but hardly where. An open and a closed gate are the same
+things in other places, so they differ mainly in the edges of the grey picture.
+"""
+
+from dataclasses import dataclass
+from typing import Self
+
+import numpy as np
+from numpy.typing import NDArray
+
+GREY_SIDE = 56
+_CELL, _DIRECTIONS = 7, 8
+_NOISE = 0.02
+"""An edge of this contrast counts half; weaker ones are mostly noise."""
+_BLACK = 16.0
+"""Added to the brightness, so that noise in the dark is no contrast."""
+
+Floats = NDArray[np.float32]
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class BoxAppearance:
+    """A box in one picture."""
+
+    vector: Floats
+    """Its embedding, of length 1."""
+    grey: bytes
+    """`GREY_SIDE` rows of as many pixels."""
+
+    def to_bytes(self) -> bytes:
+        """The stored form."""
+        return self.grey + self.vector.astype("<f2").tobytes()
+
+    @classmethod
+    def from_bytes(cls, data: bytes) -> Self:
+        """Read the stored form."""
+        size = GREY_SIDE**2
+        return cls(np.frombuffer(data[size:], "<f2").astype(np.float32), data[:size])
+
+
+def edge_cells(grey: bytes) -> Floats:
+    """For each of 64 cells, the directions of its edges and its flatness; rows of length 1.
+
+    These are histograms of oriented gradients (Dalal and Triggs 2005). Other light changes the
+    size and the sign of an edge, but not its direction.
+    """
+    pixels = np.frombuffer(grey, np.uint8).reshape(GREY_SIDE, GREY_SIDE)
+    down, right = np.gradient(np.log(pixels.astype(np.float32) + _BLACK))
+    angles = np.arctan2(down, right)[..., np.newaxis] * (_DIRECTIONS / np.pi)
+    apart = np.abs((angles - np.arange(_DIRECTIONS)) % _DIRECTIONS - _DIRECTIONS / 2)
+    votes = np.maximum(0, 1 - apart) * np.hypot(down, right)[..., np.newaxis]
+    count = GREY_SIDE // _CELL
+    cells = votes.reshape(count, _CELL, count, _CELL, -1).mean((1, 3)).reshape(count**2, -1)
+    cells = np.column_stack([cells, np.full(len(cells), _NOISE)])
+    return np.asarray(cells / np.linalg.norm(cells, axis=1, keepdims=True), np.float32)
+
+
+def edge_vector(grey: bytes) -> Floats:
+    """The edges of a grey picture as one vector of length 1."""
+    cells = edge_cells(grey)
+    return np.asarray(cells.ravel() / np.sqrt(len(cells)), np.float32)
