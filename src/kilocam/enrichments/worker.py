@@ -62,8 +62,12 @@ def _load_crop(_models: Path) -> Callable[[Any], object]:
 def _load_embed(models: Path, model: str = EMBEDDING_MODEL) -> Callable[[Any], object]:
     from kilocam.analysis.picture_reader import PictureReader
     from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
+    from kilocam.enrichments.states.engine import BoxViewer, BoxViewTask
 
-    return ObjectEmbedder(load_model(model, models), PictureReader()).embed
+    pictures = PictureReader()
+    embedder = ObjectEmbedder(load_model(model, models), pictures)
+    boxes = BoxViewer(embedder, pictures)
+    return lambda task: boxes.view(task) if isinstance(task, BoxViewTask) else embedder.embed(task)
 
 
 def _load_embed_picture(models: Path, model: str) -> Callable[[Any], object]:

@@ -95,7 +95,7 @@ class ObjectEmbedder:
         check_embedding_model(model.manifest)
         assert model.manifest.vectors is not None
         self._vectors = model.manifest.vectors
-        self._model = model.manifest.reference
+        self.model = model.manifest.reference
         self._pictures = pictures
         self._stopwatch_ns = stopwatch_ns
         height, width, _ = _LAYOUTS[self._vectors.layout]
@@ -132,7 +132,7 @@ class ObjectEmbedder:
             box = square_around(box, picture.width, picture.height)
         vector = self.vector(crop(picture, box, self.width, self.height))
         cost_us = (self._stopwatch_ns() - begun) // 1000
-        return EmbeddingOutcome(vector=tuple(vector.tolist()), model=self._model, cost_us=cost_us)
+        return EmbeddingOutcome(vector=tuple(vector.tolist()), model=self.model, cost_us=cost_us)
 
     def vector(self, pixels: Pixels) -> Floats:
         """Return the normalised vector of a picture (height x width x 3, RGB)."""
