@@ -70,6 +70,14 @@ class EnrichmentService(ABC, Generic[RequestT]):
     def looked(self, summary: AnalysisSummary) -> None:
         """Select from a live window, right after its analysis."""
 
+    def needs_pictures(self, _key: CameraKey, /) -> bool:
+        """Whether `looked` needs the grey picture of each analysis, also of a quiet camera."""
+        return False
+
+    def disabled_of(self, _key: CameraKey, /) -> frozenset[str]:
+        """The labels of events that a camera should get, but cannot now. Answers say so."""
+        return frozenset()
+
     def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
         """Select from stored objects, also those of the backlog and of back-fill."""
 

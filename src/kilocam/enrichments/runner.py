@@ -13,7 +13,7 @@ from typing import Protocol
 
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.retry import Retry
-from kilocam.core import Clock, Window
+from kilocam.core import CameraKey, Clock, Window
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.stored_analysis import StoredAnalysis
@@ -92,6 +92,14 @@ class EnrichmentRunner:
             loop.is_overloaded = summary.key_frames_only
             if loop.is_on:
                 loop.service.looked(summary)
+
+    def needs_pictures(self, key: CameraKey) -> bool:
+        """Whether no residual may replace the key frames of a camera."""
+        return any(each.service.needs_pictures(key) for each in self.loops.values())
+
+    def disabled_of(self, key: CameraKey) -> frozenset[str]:
+        """The labels of events that a camera should get, but cannot now."""
+        return frozenset[str]().union(*(e.service.disabled_of(key) for e in self.loops.values()))
 
     def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
         """Offer the objects of a stored window."""

@@ -52,6 +52,14 @@ def _load_strong_look(models: Path) -> Callable[[Any], object]:
     return StrongLookEngine.load(models).look
 
 
+def _load_grey(_models: Path) -> Callable[[Any], object]:
+    from kilocam.analysis.picture_reader import PictureReader
+    from kilocam.enrichments.lasting_changes.stored_pictures import reduce_key_frame
+
+    pictures = PictureReader()
+    return lambda task: reduce_key_frame(pictures, task)
+
+
 def _load_crop(_models: Path) -> Callable[[Any], object]:
     from kilocam.analysis.picture_reader import PictureReader
     from kilocam.enrichments.captions.crop import ObjectCropper
@@ -107,6 +115,7 @@ _TASK_LOADERS: Mapping[str, TaskLoader] = {
     "read": _load_ocr,
     "listen": _load_audio,
     "cut": _load_crop,
+    "grey": _load_grey,
     "strong_look": _load_strong_look,
     "embed": _load_embed,
     "embed_asked": _load_embed,

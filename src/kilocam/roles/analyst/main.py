@@ -229,10 +229,13 @@ class _AnalystProcess:
         """The storage of live analysis, and the enrichments, which get the objects it stores."""
         database, by_camera = self._database, self._by_camera
         switches = EnrichmentSwitches(database, self._clock)
-        disabled_classes = DisabledClassLog(
-            database, lambda key: by_camera.disabled_of(key) | switches.disabled_of(key)
-        )
-        storage = LiveResultStorage(database, disabled_classes)
+        enrichments: EnrichmentRunner
+
+        def disabled_of(key: CameraKey) -> frozenset[str]:
+            switched_off = by_camera.disabled_of(key) | switches.disabled_of(key)
+            return switched_off | enrichments.disabled_of(key)
+
+        storage = LiveResultStorage(database, DisabledClassLog(database, disabled_of))
         parts = EnrichmentParts(
             footage=ArchiveFootage(archive), sound=ArchiveSound(archive), database=database,
             clock=self._clock, settings=self._settings, switches=switches, objects=storage,
@@ -271,7 +274,9 @@ class _AnalystProcess:
             options=AnalysisOptions(
                 scheduler=scheduler,
                 labels=by_camera.labels_of,
-                needs_pictures=health.needs_pictures,
+                needs_pictures=lambda key: (
+                    health.needs_pictures(key) or enrichments.needs_pictures(key)
+                ),
                 load_objects=storage.load_objects,
                 busy_s=lambda: pool.busy_s / pool.options.workers,
             ),
