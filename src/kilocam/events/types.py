@@ -191,7 +191,12 @@ class EventFilter:
     """Events that were in any of these zones."""
     plates: PlateFilter | None = None
     attributes: AttributeFilter = AttributeFilter()
-    """Only lists of events compare them."""
+    """Only lists of events compare them. With `plates` and `person_ids`, either is enough."""
+
+    def accepts_attributes(self, event: Event) -> bool:
+        """Whether an event of a list fits `attributes`, as far as its reader may see them."""
+        by_plate = self.attributes.person_ids and self.plates and event.plate_match
+        return bool(by_plate) or self.attributes.accepts(event)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

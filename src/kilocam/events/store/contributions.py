@@ -36,6 +36,8 @@ class ContributionKind(StrEnum):
     AUDIO = "heard"
     BACKFILL = "sought"
     """Detections of a backfill, for classes that live analysis had disabled."""
+    STATE = "state"
+    """Of a taught box."""
     CAMERA = "camera"
     HEALTH = "health"
     EXTERNAL = "external"
@@ -108,12 +110,14 @@ async def _find_corrected(
 def _with_enrichments(
     added: Sequence[tuple[Window, Contribution]], events: Sequence[Row]
 ) -> list[tuple[Window, Contribution]]:
-    """Copy plates and tags of events into new contributions, which may replace all others."""
-    rows = {row["id"]: row for row in events if row["plate"] or row["tags"]}
+    """Copy the enrichments of events into new contributions, which may replace all others."""
+    rows = {row["id"]: row for row in events if row["plate"] or row["tags"] or row["face"]}
 
     def complete(each: Contribution) -> Contribution:
         if (row := rows.get(each.event_id)) is None:
             return each
+        if not each.face:
+            each = replace(each, face=row["face"], person_id=row["person_id"])
         tags = each.tags or tuple(row["tags"].split())
         return replace(each, plate=each.plate or row["plate"], tags=tags)
 

@@ -224,9 +224,10 @@ class _RegionalSearch(EventSearch):
         parts = await self._shared.page.gather(
             self._caller, lambda name: replace(request, cursor=page_start(cursor, name)), cameras
         )
+        fits = request.scope.wanted.accepts_attributes  # this server may hide more than a region
         pages = {
             name: ResultPage(
-                items=tuple(await visible(self._split.join({name: each.events}))),
+                items=tuple(filter(fits, await visible(self._split.join({name: each.events})))),
                 next_cursor=each.next_cursor,
             )
             for name, each in parts.items()
