@@ -130,6 +130,12 @@ order by camera;
 select camera, name, definition, version from rule
 where tenant = $1 and definition->>'kind' = 'ignore' order by camera, name;
 
+-- name: zones_of_class
+-- The zones of all cameras that name a class.
+select camera, name, definition, version, updated from rule
+where tenant = $1 and definition->>'kind' = 'zone' and definition->'classes' ? $2
+order by camera, name;
+
 -- name: rules_version
 -- Changes whenever a rule of the tenant does.
 select count(*) || '/' || coalesce(sum(version + extract(epoch from updated)), 0) from rule

@@ -20,12 +20,15 @@ from kilocam.core.types.camera_rules import (
     REDACTION_KINDS,
     Blur,
     Mask,
+    ParcelArea,
     Redactions,
     Rule,
+    Zone,
     check_references,
     parse_rule,
     rules_using_zone,
 )
+from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.zone_name import ZoneName
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
@@ -60,6 +63,11 @@ class CameraZone:
     kind: str = "zone"
     zone: str = ""
     """The zone in which another rule counts."""
+
+    @property
+    def is_parcel_area(self) -> bool:
+        """Whether Kilocam watches it for parcels."""
+        return self.kind == "zone" and PACKAGE in self.classes
 
 
 class RuleTitle(Document):
@@ -110,6 +118,19 @@ async def load_ignore_rules(transaction: Transaction, tenant: str) -> Mapping[st
     """The ignored areas of a tenant by camera, read in a transaction of that tenant."""
     rows = await transaction.fetch(_SQL["ignore_rules"], tenant)
     return {name: _parse_rows(name, own) for name, own in groupby(rows, itemgetter("camera"))}
+
+
+async def load_parcel_areas(
+    transaction: Transaction, tenant: str
+) -> Mapping[str, Sequence[ParcelArea]]:
+    """The parcel areas of a tenant by camera, read in a transaction of that tenant."""
+    areas: dict[str, list[ParcelArea]] = {}
+    for row in await transaction.fetch(_SQL["zones_of_class"], tenant, PACKAGE):
+        for rule in _parse_rows(row["camera"], [row]):
+            if isinstance(rule.test, Zone):
+                area = ParcelArea(rule.test.polygon, rule.schedule, row["updated"])
+                areas.setdefault(row["camera"], []).append(area)
+    return areas
 
 
 async def load_rules_version(transaction: Transaction, tenant: str) -> str:

@@ -173,6 +173,16 @@ class Schedule:
         return any(each.contain(moment) for each in self.hours)
 
 
+@dataclass(frozen=True, slots=True)
+class ParcelArea:
+    """A zone that names the class `package`, and so is watched for parcels."""
+
+    polygon: tuple[Point, ...]
+    schedule: Schedule = Schedule()
+    since_us: int = 0
+    """When it was drawn or last changed."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rule:
     """One rule of a camera."""

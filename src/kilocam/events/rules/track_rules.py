@@ -13,6 +13,7 @@ from math import hypot
 from statistics import median
 
 from kilocam.core.types.camera_rules import Line, Loitering, Rule, Speed, Zone
+from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.geometry import Point, contains
 from kilocam.core.types.object_classes import UNKNOWN, final_label
 from kilocam.events.rules.line_crossing import line_crossings
@@ -30,6 +31,8 @@ FOOT_JITTER = 0.02
 _STUDENT_T_95 = (4.30, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26, 2.23)
 """Student's t for 95 % and 2, 3, … degrees of freedom; the last value serves for all more."""
 KMH_PER_METRE_PER_SECOND = 3.6
+_ON_REQUEST = (UNKNOWN, PACKAGE)
+"""Only rules that name these classes count them."""
 CONTINUED_VISIT = -1
 """The ordinal of the rest of a visit that an earlier event of the object began, and of the visit
 of an unknown thing. It gives its event the zone and the stay, but is neither counted nor listed."""
@@ -63,8 +66,8 @@ def rule_labels(rule: Rule) -> frozenset[str]:
 
 
 def has_label(labels: frozenset[str], label: str) -> bool:
-    """Whether a rule with these labels applies. One without any leaves unknown things out."""
-    return label in labels if labels else label != UNKNOWN
+    """Whether a rule with these labels applies. One without any leaves `_ON_REQUEST` out."""
+    return label in labels if labels else label not in _ON_REQUEST
 
 
 def zones_by_name(rules: Iterable[Rule]) -> Mapping[str, Zone]:
@@ -76,8 +79,8 @@ def find_hits(track: ObjectTrack, rule: Rule, zones: Mapping[str, Zone]) -> list
     """The hits of one object, sorted by time; none for group rules."""
     found = (hit for hit in _hits(track, rule, zones) if rule.schedule.holds(hit.at_us))
     if not has_label(rule_labels(rule), track.label):
-        if track.label == UNKNOWN and isinstance(rule.test, Zone):
-            # It may be of any class, so its event gets the zone, by visits that are not counted.
+        if track.label in _ON_REQUEST and isinstance(rule.test, Zone):
+            # Its event gets the zone all the same, by visits that are not counted.
             return [replace(hit, ordinal=CONTINUED_VISIT) for hit in found]
         return []
     return [replace(hit, ordinal=ordinal) for ordinal, hit in enumerate(found)]

@@ -118,7 +118,7 @@ def compare_cells(
     """
     picture = np.frombuffer(grey, np.uint8).reshape(HEIGHT, WIDTH)
     now, mean, noise = _as_floats(cells, picture)
-    fitted = _fit_light(mean, now)
+    fitted = fit_light(mean, now)
     step = now - fitted
     deviation = np.abs(step)
     mask = _without_speckles(deviation > np.maximum(SIGMAS * noise, MIN_STEP))
@@ -143,7 +143,7 @@ def absorb_change(
         compiled = PIXEL_LOOPS.fit_light(background.cells, grey.tobytes())
         fitted = np.frombuffer(compiled, np.float32).reshape(HEIGHT, WIDTH)
     else:
-        fitted = _fit_light(mean, now)
+        fitted = fit_light(mean, now)
     object_cells = differs & cells_under(objects)
     slow_rate, normal_rate = map(np.float32, _learning_rates(elapsed))
     next_mean = fitted + np.where(object_cells, slow_rate, normal_rate) * (now - fitted)
@@ -196,7 +196,7 @@ def _pack_cells(mean: Cells, noise: Cells) -> bytes:
     return scaled.astype(np.uint16).tobytes()
 
 
-def _fit_light(mean: Cells, now: Cells) -> Cells:
+def fit_light(mean: Cells, now: Cells) -> Cells:
     """Fit gain and offset of the background to a picture by trimmed least squares."""
     middle = _median(mean)
     x, y = mean - middle, now - middle

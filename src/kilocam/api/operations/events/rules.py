@@ -17,6 +17,7 @@ from kilocam.api.problems import Problem
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import IGNORE_KIND
+from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class
 from kilocam.fleet import Fleet, OptionalName, Role, StoredRule
 from kilocam.fleet.rules import RuleTitle, load_rule_titles
@@ -106,7 +107,8 @@ class Definition(ApiModel):
         tuple[str, ...],
         Field(
             max_length=32,
-            description="Classes or groups. Default: all, and bags for `left_object`.",
+            description="Classes or groups. Default: all, and bags for `left_object`. A zone with "
+            "`package` is watched for parcels.",
         ),
     ] = ()
     schedule: Schedule | None = None
@@ -256,7 +258,9 @@ class RuleOperations(OperationSet):
     )  # fmt: skip
     async def put(self, caller: Caller, given: PutRule) -> RuleOut:
         """Create or change a rule."""
-        check_classes(given.classes)
+        if PACKAGE in given.classes and given.kind != "zone":
+            raise Problem(422, "invalid", f"only a zone can have the class {PACKAGE}: draw a zone")
+        check_classes(given.classes, also=[PACKAGE])
         definition = _definition(given)
         put = await self._rules.put(
             caller.tenant, given.id, given.name, definition, actor=caller.actor
@@ -325,11 +329,11 @@ class RuleOperations(OperationSet):
             refuse_unknown_cameras(tenant, await self._cameras.find_unknown(tenant, (camera,)))
 
 
-def check_classes(classes: Sequence[str]) -> None:
-    """Raise 422 for the first name that is neither a class nor a group."""
+def check_classes(classes: Sequence[str], also: Sequence[str] = ()) -> None:
+    """Raise 422 for the first name that is no class, no group, and not in `also`."""
     for each in classes:
-        if why := explain_unknown_class(each):
-            raise Problem(422, "invalid", f"class {why}")
+        if each not in also and (why := explain_unknown_class(each)):
+            raise Problem(422, "invalid", ", ".join([f"class {why}", *also]))
 
 
 def _definition(given: PutRule) -> dict[str, Any]:

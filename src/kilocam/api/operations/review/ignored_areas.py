@@ -19,6 +19,7 @@ from kilocam.api.operations.events.rules import (
 )
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import IGNORE_KIND
+from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.fleet import Fleet, FleetConflict, FleetNotFound, OptionalName, Role, StoredRule
 from kilocam.fleet.rules import RuleTitle, load_rule_titles
 
@@ -77,7 +78,7 @@ class IgnoredAreaOperations(OperationSet):
     )  # fmt: skip
     async def put(self, caller: Caller, given: PutIgnoredArea) -> IgnoredAreaOut:
         """Create or change an area."""
-        check_classes(given.classes)
+        check_classes(given.classes, also=[PACKAGE])
         for rule in await self._rules.rules(caller.tenant, given.id):
             if rule.name == given.name and not _is_area(rule):
                 raise FleetConflict(f"a rule has the name {given.name!r}: choose another name")

@@ -1,0 +1,1 @@
+"""Finds parts of a picture that have changed and settled, for parcels and states."""

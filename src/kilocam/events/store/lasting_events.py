@@ -1,0 +1,65 @@
+"""Stores the events of lasting changes: the states of taught boxes, and parcels."""
+
+from collections.abc import Sequence
+
+from kilocam.core import CameraKey, Window
+from kilocam.core.types.analysis_results import Contribution
+from kilocam.core.types.geometry import covered_share
+from kilocam.database import TenantDatabase, Transaction
+from kilocam.events.columns import load_event_queries
+from kilocam.events.rules.hits import LoadRules, apply_rules
+from kilocam.events.store.contributions import ContributionKind, add_contributions
+from kilocam.events.transactions import storage_transaction
+
+_SQL = load_event_queries()
+_OWN_SQL = load_event_queries("kilocam.events.store", "lasting_events.sql")
+_SHIFT_US = 950
+"""A window replaces the detections with its start. The strong look uses the 900 µs after it."""
+_SAME_PLACE = 0.5
+
+
+async def put_lasting_contributions(
+    transaction: Transaction,
+    key: CameraKey,
+    contributions: Sequence[Contribution],
+    kind: ContributionKind = ContributionKind.STATE,
+) -> None:
+    """Add contributions under the camera's lock; each replaces its event's one of that time."""
+    await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
+    added = [(_window_of(key, each), each) for each in contributions]
+    rows = [(*key, window.start_us, each.event_id) for window, each in added]
+    await transaction.execute_many(_OWN_SQL["drop_contribution"], rows)
+    await add_contributions(transaction, key.tenant, kind, added)
+
+
+def _window_of(key: CameraKey, contribution: Contribution) -> Window:
+    start_us, end_us = contribution.first_us + _SHIFT_US, contribution.last_us + _SHIFT_US + 1
+    return Window(tenant=key.tenant, camera=key.camera, start_us=start_us, end_us=end_us)
+
+
+class ParcelStore:
+    """Parcels are stored as detections, so they get zones and can be dismissed."""
+
+    def __init__(self, database: TenantDatabase, rules_of: LoadRules) -> None:
+        self._database = database
+        self._rules_of = rules_of
+
+    async def add(self, key: CameraKey, parcel: Contribution, before_us: int) -> bool:
+        """Store the event of a change since `before_us`; False if that change has one already.
+
+        Another analyst sees the same change in other pictures, so place and time are compared.
+
+        Raises:
+            ResultRejected: it can never be stored.
+            DatabaseError: the call can be repeated.
+        """
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
+            at = (*key, parcel.state, before_us, parcel.last_us)
+            rows = await transaction.fetch(_OWN_SQL["parcel_boxes"], *at)
+            if any(covered_share(row["box"], parcel.best.box) >= _SAME_PLACE for row in rows):
+                return False
+            await put_lasting_contributions(transaction, key, [parcel], ContributionKind.DETECTION)
+            window = _window_of(key, parcel)
+            await apply_rules(transaction, self._rules_of, window, [parcel.event_id])
+        return True

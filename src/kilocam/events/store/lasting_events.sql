@@ -1,0 +1,14 @@
+-- name: drop_contribution
+-- Deletes what an event has at one time.
+delete from contribution
+where tenant = $1 and camera = $2 and start = $3 and event = $4::text::uuid;
+
+-- name: parcel_boxes
+-- The places of a camera's parcel events of one state ($3) that overlap a time range, also of those
+-- that a user has corrected or dismissed. None lasts a day.
+select box from (
+  select tenant, camera, start, sense, state, first, last, box from contribution
+  union all
+  select tenant, camera, start, sense, state, first, last, box from dismissed_contribution) stored
+where tenant = $1 and camera = $2 and sense = 'seen' and state = $3 and last > $4 and first < $5
+  and start > $4::timestamptz - interval '1 day' and start <= $5;
