@@ -17,6 +17,7 @@ from kilocam.core import CameraKey, check_id
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Box, overlaps
+from kilocam.core.types.known_names import NO_PEOPLE, KnownNames, KnownPeople
 from kilocam.core.types.plates import KnownPlates
 from kilocam.events import (
     AccessFilter,
@@ -26,8 +27,9 @@ from kilocam.events import (
     SearchMatch,
     SimilarEvent,
 )
-from kilocam.events.plates.disclosure import disclose_plate, load_for_events
+from kilocam.events.plates.disclosure import disclose_face, disclose_plate, load_for_events
 from kilocam.fleet import Fleet, FleetNotFound
+from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.playback import ViewOptions
 
@@ -36,6 +38,7 @@ _Item = TypeVar("_Item", Event, SearchMatch, SimilarEvent)
 _TEXT = "text"
 _HIDE_DIGITS = {"plates", "vehicles"}
 """If these are blurred, plates are hidden, and all texts with a digit: any of them may be one."""
+_HIDE_FACES = {"heads", "people"}
 
 
 class RecordedCameraSource(Protocol):
@@ -82,6 +85,31 @@ class CameraLookup:
     def plates(self) -> PlateDirectory:
         """The known plates of all tenants."""
         return PlateDirectory(self._fleet.documents)
+
+    @cached_property
+    def people(self) -> PeopleDirectory:
+        """The known people of all tenants."""
+        return PeopleDirectory(self._fleet.documents)
+
+    async def known_names(self, caller: Caller) -> KnownNames:
+        """The known plates, and the people and cameras whose faces the caller may be told."""
+        people = await self._permitted_people(caller)
+        hidden = await self._hidden(caller, () if sees_unmasked(caller) else people.cameras)
+        blurred = {camera for camera, parts in hidden.items() if _HIDE_FACES.intersection(parts)}
+        plates = await self.plates.load(caller.tenant)
+        return KnownNames(people.only_at(people.cameras - blurred), plates)
+
+    async def _permitted_people(self, caller: Caller) -> KnownPeople:
+        load = self.people.load_for_central if caller.is_forwarded else self.people.load
+        people = NO_PEOPLE if caller.principal.live_only else await load(caller.tenant)
+        seen = filter(caller.principal.sees, people.cameras)
+        return people.only_at(
+            frozenset(e for e in seen if caller.operates(e) or e in people.viewer_cameras)
+        )
+
+    async def _hidden(self, caller: Caller, cameras: Collection[str]) -> dict[str, Redactions]:
+        lookups = [self._views.hidden(caller, CameraKey(caller.tenant, each)) for each in cameras]
+        return dict(zip(cameras, await asyncio.gather(*lookups), strict=True))
 
     async def find_unknown(self, tenant: str, cameras: Collection[str]) -> tuple[str, ...]:
         """Those of `cameras` that do not exist and have neither footage nor events.
@@ -151,13 +179,14 @@ class CameraLookup:
         return await self._streams.choose(request)
 
     async def redact_events(self, caller: Caller, events: Sequence[Event]) -> tuple[Event, ...]:
-        """The events that the caller may see, without hidden texts, plates and tags."""
+        """The events that the caller may see, without hidden texts, plates, faces and tags."""
         events = [event for event in events if caller.principal.sees(event.camera)]
         with_text = {e.camera for e in events if e.text or e.description or e.plate or e.tags}
-        lookups = [
-            self._views.hidden(caller, CameraKey(caller.tenant, camera)) for camera in with_text
-        ]
-        hidden = dict(zip(with_text, await asyncio.gather(*lookups), strict=True))
+        with_face = {each.camera for each in events if each.face}
+        hidden = await self._hidden(caller, with_text | with_face)
+        if with_face:
+            people = await self._permitted_people(caller)
+            events = [_redact_face(each, hidden.get(each.camera, ()), people) for each in events]
         known = await load_for_events(self.plates.load, caller.tenant, events)
         redacted = (_redact_event(event, hidden.get(event.camera, ()), known) for event in events)
         return tuple(event for event in redacted if event is not None)
@@ -188,9 +217,7 @@ class CameraLookup:
     ) -> tuple[SimilarEvent, ...]:
         """The same for matches of a description, which would tell what a mask or a blur hides."""
         found = await self.redact_results(caller, found)
-        cameras = {each.event.camera for each in found}
-        lookups = [self._views.hidden(caller, CameraKey(caller.tenant, each)) for each in cameras]
-        hidden = dict(zip(cameras, await asyncio.gather(*lookups), strict=True))
+        hidden = await self._hidden(caller, {each.event.camera for each in found})
         return tuple(e for e in found if not hides_picture(hidden[e.event.camera], e.event.box))
 
     async def shows_picture(self, caller: Caller, camera: str, box: Box) -> bool:
@@ -242,6 +269,11 @@ def _redact_event(event: Event, hidden: Redactions, known: KnownPlates | None) -
         event, known = replace(event, tags=()), None
     shown = replace(event, description="", described_by="") if hidden else event
     return disclose_plate(shown, known)
+
+
+def _redact_face(event: Event, hidden: Redactions, people: KnownPeople) -> Event:
+    hides = (e in _HIDE_FACES if isinstance(e, str) else overlaps(e, event.box) for e in hidden)
+    return disclose_face(event, NO_PEOPLE if any(hides) else people)
 
 
 def _is_found_by_hidden_tag(result: object, shown: Event) -> bool:

@@ -83,7 +83,7 @@ class DocumentStore:
     async def remove(self, tenant: str, kind: type[Document], id_: str) -> None:
         """Remove a document if it exists."""
         async with tenant_transaction(self._database, tenant) as transaction:
-            await transaction.execute(_SQL["drop_document"], tenant, kind.KIND, id_)
+            await remove_document(transaction, tenant, kind, id_)
 
     async def remove_owned(self, tenant: str, owner: str) -> None:
         """Remove the documents whose field `owner` is this subject, unless they are `shared`."""
@@ -121,6 +121,13 @@ async def change_document(
     changed = edit(kind.model_validate(data))
     await _write(transaction, tenant, changed, replace=True)
     return changed
+
+
+async def remove_document(
+    transaction: Transaction, tenant: str, kind: type[Document], id_: str
+) -> None:
+    """`DocumentStore.remove` in the caller's transaction."""
+    await transaction.execute(_SQL["drop_document"], tenant, kind.KIND, id_)
 
 
 def missing_document(kind: type[Document], id_: str) -> FleetNotFound:

@@ -69,7 +69,7 @@ class RegionalEventList:
         for region, page in (await self._call.gather(caller, request_for, wanted.cameras)).items():
             shown = await self._cameras.redact_events(caller, split.join({region: page.events}))
             # A region of release 0.3 does not know this filter.
-            shown = tuple(filter(wanted.attributes.accepts, shown))
+            shown = tuple(filter(wanted.accepts_attributes, shown))
             pages[region] = ResultPage(items=shown, next_cursor=page.next_cursor)
         # A list has no other way to say that it is not complete.
         caller.silent_regions.update(caller.regions_without_plates)

@@ -1,1 +1,1 @@
-"""Number plates of events: who sees them, and how they are searched."""
+"""Number plates and faces of events: who sees them, and how they are searched."""

@@ -1,13 +1,15 @@
-"""Prepares the plates of events for somebody: with their names, or not at all."""
+"""Prepares the plates and faces of events for somebody: with their names, or not at all."""
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
+from kilocam.core.types.known_names import NO_PEOPLE, KnownPeople
 from kilocam.core.types.plates import KnownPlates
 from kilocam.events.types import Event
 
 LoadPlates = Callable[[str], Awaitable[KnownPlates | None]]
 """Returns the known plates of a tenant; None if its plates are switched off."""
+LoadPeople = Callable[[str], Awaitable[KnownPeople]]
 
 
 def disclose_plate(event: Event, known: KnownPlates | None) -> Event | None:
@@ -27,3 +29,22 @@ async def load_for_events(
 ) -> KnownPlates | None:
     """What `disclose_plate` needs for some events; it is loaded only if one has a plate."""
     return await load(tenant) if any(each.plate for each in events) else None
+
+
+def disclose_face(event: Event, known: KnownPeople) -> Event:
+    """The event with the name for its face, or without its face if `known` lacks its camera.
+
+    Whoever has selected events by their faces must compare the results again.
+    """
+    if not event.face:
+        return event
+    if event.camera not in known.cameras:
+        return replace(event, face="", person_id="", name="")
+    if event.person_id in known.names:
+        return replace(event, name=known.names[event.person_id])
+    return replace(event, person_id="", name="")
+
+
+async def load_people_for(load: LoadPeople, tenant: str, events: Sequence[Event]) -> KnownPeople:
+    """What `disclose_face` needs for some events; it is loaded only if one has a face."""
+    return await load(tenant) if any(each.face for each in events) else NO_PEOPLE

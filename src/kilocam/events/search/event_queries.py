@@ -29,7 +29,7 @@ from kilocam.events.search.facets import Facets, count_facets
 from kilocam.events.search.match_scope import MatchScope
 from kilocam.events.search.merging import merge_zone_names
 from kilocam.events.search.phrase_search import longest_phrase, search_phrases
-from kilocam.events.search.plate_lookup import fetch_plate_events
+from kilocam.events.search.plate_lookup import fetch_named_events
 from kilocam.events.search.query_parser import (
     QueryContext,
     SearchQuery,
@@ -111,7 +111,7 @@ class EventQueries(EventSearch):
         Raises:
             InvalidEventRequest: the cursor or the limit is not valid.
         """
-        if wanted.plates is not None:
+        if wanted.plates is not None and not wanted.attributes.person_ids:
             access_filter = _only_plate_matches(access_filter)
         if wanted.attributes:
             access_filter = _only_shown_attributes(wanted, access_filter or pass_all)
@@ -129,8 +129,8 @@ class EventQueries(EventSearch):
             list(wanted.zones) or None, most, earliest_event_start(wanted),
         )  # fmt: skip
         async with custom_plan_transaction(self._database, tenant, replica=True) as transaction:
-            if wanted.plates is not None:
-                return await fetch_plate_events(transaction, wanted.plates, parameters)
+            if wanted.plates is not None or wanted.attributes.person_ids:
+                return (await fetch_named_events(transaction, wanted, parameters))[:most]
             attributes = wanted.attributes.by_attribute() or None
             rows = await transaction.fetch(_SQL["events"], *parameters, attributes)
         return [event_from_row(row) for row in rows]
@@ -521,6 +521,6 @@ def _only_shown_attributes(wanted: EventFilter, shown: AccessFilter[Event]) -> A
     """A match must not tell an attribute that is hidden from the caller."""
 
     async def keep(events: Sequence[Event]) -> list[Event]:
-        return [each for each in await shown(events) if wanted.attributes.accepts(each)]
+        return [each for each in await shown(events) if wanted.accepts_attributes(each)]
 
     return keep

@@ -1,4 +1,4 @@
-"""Reads the events with some plates. An index of keys finds them, near matches too."""
+"""Reads the events with some plates or known faces. Indexes find them, near matches too."""
 
 from collections.abc import Collection
 from dataclasses import replace
@@ -6,7 +6,7 @@ from dataclasses import replace
 from kilocam.core.types.plates import PlateFilter, near_keys
 from kilocam.database import Transaction
 from kilocam.events.columns import load_event_queries
-from kilocam.events.types import Event, event_from_row
+from kilocam.events.types import Event, EventFilter, event_from_row
 
 _SQL = load_event_queries("kilocam.events.search", "plate_lookup.sql")
 
@@ -16,7 +16,19 @@ MAX_COMPARED_PLATES = 10_000
 """For more, near matches are those of the newest plates that were read."""
 
 
-async def fetch_plate_events(
+async def fetch_named_events(
+    transaction: Transaction, wanted: EventFilter, parameters: tuple[object, ...]
+) -> list[Event]:
+    """The events with the plates or the people of a filter, newest first: up to two pages."""
+    plates, (*shared, since_us) = wanted.plates, parameters
+    found = await _fetch_plate_events(transaction, plates, parameters) if plates else []
+    if (ids := {*wanted.attributes.person_ids}) and not (plates and plates.only == "near"):
+        rows = await transaction.fetch(_SQL["events_of_people"], *shared, [*ids], since_us)
+        found += map(event_from_row, rows)
+    return sorted(found, key=lambda each: (each.start_us, each.id), reverse=True)
+
+
+async def _fetch_plate_events(
     transaction: Transaction, wanted: PlateFilter, parameters: tuple[object, ...]
 ) -> list[Event]:
     """The events that may match, each with its `plate_match`; it is empty if they do not.

@@ -25,3 +25,13 @@ select distinct plate_key from (
     and ($3::timestamptz is null or start <= $3)
   order by start desc limit $4
 ) newest;
+
+-- name: events_of_people
+-- The same page as `events_with_keys`, for the faces of the people $11.
+select {{event_columns}} from unnest($11::text[]) wanted (person) cross join lateral (
+select * from event
+where person_id <> '' and person_id = wanted.person and {{on_page}}
+  and ($12::timestamptz is null or start >= $12 or ends - start > interval '24 hours')
+order by start desc, id desc limit $10
+) event
+order by start desc, event.id desc limit $10;

@@ -3,8 +3,8 @@
 select event::text as id from correction where tenant = $1 and event = any($2::text[]::uuid[]);
 
 -- name: apply
--- Applies their corrections to the contributions of some events since a time. Plates are not set
--- aside, because they expire earlier than events.
+-- Applies their corrections to the contributions of some events since a time. Plates and faces are
+-- not set aside, because they expire earlier than events.
 with relabelled as (
   update contribution c set label = k.label from correction k
   where c.tenant = $1 and c.event = any($2::text[]::uuid[])
@@ -18,7 +18,8 @@ with relabelled as (
   returning c.*
 )
 insert into dismissed_contribution (tenant, event, start, content)
-select $1, event, start, to_jsonb(dismissed) - 'plate' - 'tags' from dismissed
+select $1, event, start, to_jsonb(dismissed) - 'plate' - 'tags' - 'face' - 'person_id'
+from dismissed
 on conflict (tenant, event, start) do update set content = excluded.content;
 
 -- name: drop_hits

@@ -1,8 +1,8 @@
 """Deletes the enrichments of a camera when its retention ends before their day is dropped.
 
 Partitions hold all cameras, so they stay as long as the longest retention. Transcripts, OCR text,
-plates, captions, tags, embeddings, picture checks and the pictures of windows repeat what the
-footage showed, and must go with it.
+plates, faces, captions, tags, embeddings, picture checks and the pictures of windows repeat what
+the footage showed, and must go with it.
 """
 
 from collections import defaultdict
@@ -97,6 +97,7 @@ class EnrichmentExpiry:
                 if not is_sound:
                     await transaction.execute(_SQL["delete_captions"], *where)
                     await transaction.execute(_SQL["delete_plates"], *where)
+                    await transaction.execute(_SQL["delete_faces"], *where)
                     await transaction.execute(_SQL["delete_tags"], *where)
                     await transaction.execute(_SQL["delete_embeddings"], *where)
                     await transaction.execute(_SQL["delete_picture_checks"], *where)

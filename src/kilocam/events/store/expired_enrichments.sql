@@ -32,6 +32,18 @@ update contribution set plate = '' from cleared
 where contribution.tenant = cleared.tenant and event = cleared.id
   and start >= $3::timestamptz - interval '1 hour';
 
+-- name: delete_faces
+-- The same for what is known of faces.
+with cleared as (
+  update event set face = '', person_id = '' from unnest($1::text[], $2::text[]) each (tenant, camera)
+  where event.tenant = each.tenant and event.camera = each.camera and start >= $3 and start < $4
+    and face <> ''
+  returning event.tenant, event.id
+)
+update contribution set face = '', person_id = '' from cleared
+where contribution.tenant = cleared.tenant and event = cleared.id
+  and start >= $3::timestamptz - interval '1 hour';
+
 -- name: delete_tags
 -- The same for tags, which are search words too.
 with cleared as (

@@ -1,0 +1,99 @@
+"""Stores whose face the event of a person shows, and takes a removed person from all events.
+
+Whoever saves the id of a person holds that person first, and then the camera's partition. A removal
+locks in the same order. So it either finds the event, or the id is not saved.
+"""
+
+from collections.abc import Collection
+
+from kilocam.core import CameraKey
+from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_NOT_SEEN, FACE_STRANGER
+from kilocam.core.types.known_names import PERSON_KIND
+from kilocam.database import TenantDatabase, Transaction
+from kilocam.events.columns import load_event_queries
+from kilocam.events.partitions import earliest_row_us
+from kilocam.events.store.contributions import publish_changes
+from kilocam.events.transactions import event_transaction, storage_transaction
+
+_SQL = load_event_queries("kilocam.events.store", "faces.sql")
+_EVENT_SQL = load_event_queries()
+_ORDER = ("", FACE_NOT_SEEN, FACE_STRANGER, FACE_KNOWN)
+"""Analysis replaces a face only by a later one of these."""
+_EVENTS_AT_ONCE = 200
+"""A long transaction would delay live events."""
+
+
+class EventFaceStore:
+    """Every call can be repeated."""
+
+    def __init__(self, database: TenantDatabase) -> None:
+        self._database = database
+
+    async def load_face(self, key: CameraKey, event_id: str) -> str | None:
+        """The `face` of an event; None if it does not exist, or shows no person.
+
+        Raises:
+            DatabaseError: try again later.
+            ResultRejected: the tenant does not exist.
+        """
+        at = (key.tenant, event_id, earliest_row_us([event_id]))
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            row = await transaction.fetchrow(_SQL["face"], *at)
+        return str(row["face"]) if row else None
+
+    async def save_face(
+        self, key: CameraKey, event_id: str, face: str, person_id: str = ""
+    ) -> bool:
+        """Save what analysis has found, and publish the change; raises as `load_face`.
+
+        Returns False if the event or the person is gone, or the event has as much already.
+        """
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            return await _save(transaction, key, event_id, face, person_id, is_news=True)
+
+    async def name_event(self, key: CameraKey, event_id: str, person_id: str) -> None:
+        """Save whom a user has recognised. That is no news for alerts and outputs."""
+        async with event_transaction(self._database, key.tenant) as transaction:
+            await _save(transaction, key, event_id, FACE_KNOWN, person_id, is_news=False)
+
+    async def clear_most(self, tenant: str, person_id: str) -> None:
+        """Take a person from events in short transactions; `clear_person` then has little to do."""
+        count = _EVENTS_AT_ONCE
+        while count == _EVENTS_AT_ONCE:
+            async with event_transaction(self._database, tenant) as transaction:
+                count = await clear_person(transaction, tenant, person_id, _EVENTS_AT_ONCE)
+
+
+async def hold_people(transaction: Transaction, tenant: str, ids: Collection[str]) -> set[str]:
+    """Those of some people who are enrolled; they stay so until the transaction ends."""
+    if not (wanted := [each for each in ids if each]):
+        return set()
+    rows = await transaction.fetch(_SQL["hold_people"], tenant, PERSON_KIND, wanted)
+    return {row["id"] for row in rows}
+
+
+async def clear_person(
+    transaction: Transaction, tenant: str, person_id: str, limit: int | None = None
+) -> int:
+    """Take the face from the newest events of a person, and return their number."""
+    if rows := await transaction.fetch(_SQL["events_of_person"], tenant, person_id, limit):
+        partitions = sorted({CameraKey(tenant, row["camera"]).partition for row in rows})
+        await transaction.execute(_EVENT_SQL["hold"], tenant, partitions)
+        ids = [row["id"] for row in rows]
+        await transaction.execute(_SQL["clear_faces"], tenant, ids, earliest_row_us(ids))
+    return len(rows)
+
+
+async def _save(
+    transaction: Transaction, key: CameraKey, event_id: str, face: str, person_id: str, *,
+    is_news: bool,
+) -> bool:  # fmt: skip
+    if face == FACE_KNOWN and not await hold_people(transaction, key.tenant, [person_id]):
+        return False
+    await transaction.execute(_EVENT_SQL["hold"], key.tenant, [key.partition])
+    replaced = list(_ORDER[: _ORDER.index(face)] if is_news else _ORDER)
+    at = (key.tenant, event_id, earliest_row_us([event_id]))
+    row = await transaction.fetchrow(_SQL["save_face"], *at, face, person_id, replaced, is_news)
+    if row is not None and is_news:
+        await publish_changes(transaction, key.tenant, [{**row, "face": ""}], [row])
+    return row is not None
