@@ -9,6 +9,7 @@ import logging
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
+from typing import Any
 
 from kilocam.analysis import (
     EmbeddingOutcome,
@@ -28,7 +29,7 @@ from kilocam.core import CameraKey, Clock
 from kilocam.core.background import cancel_tasks
 from kilocam.core.cache import Cache
 from kilocam.core.failures import task_failure
-from kilocam.core.types.geometry import Box
+from kilocam.core.types.geometry import WHOLE_PICTURE, Box
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.enrichments.declaration import PICTURE_US, TIMEOUT_S
 from kilocam.enrichments.embeddings.image_model import is_joint_model
@@ -37,11 +38,12 @@ from kilocam.enrichments.embeddings.types import (
     ObjectEmbeddingTask,
     TextEmbeddingTask,
 )
+from kilocam.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.enrichments.worker import enrichment_command
 from kilocam.events import Event, EventsUnavailable, InvalidEventRequest
 
 _log = logging.getLogger(__name__)
-_Task = ImageEmbeddingTask | ObjectEmbeddingTask | TextEmbeddingTask
+_Task = BoxViewTask | ImageEmbeddingTask | ObjectEmbeddingTask | TextEmbeddingTask
 _TEXT, _PICTURE, _OBJECT = "embed_text", "embed_picture", "embed_asked"
 IDLE_S = 180.0
 _TEXT_IDLE_S = 1800.0
@@ -52,7 +54,7 @@ _MAX_CACHED_TEXTS = 256
 
 
 class EmbeddingWorkers:
-    """An `EventEmbedder` and a `TextModel`. It notices models that are added or removed.
+    """An `EventEmbedder`, a `TextModel` and a `BoxModel`. It notices added and removed models.
 
     Args:
         directory: the folder of the models.
@@ -68,8 +70,8 @@ class EmbeddingWorkers:
         self._appearance = appearance
         self._footage = footage
         self._clock = clock
-        self.pools: dict[tuple[str, str], WorkerPool[_Task, EmbeddingOutcome]] = {}
-        """By kind of worker and model."""
+        self.pools: dict[tuple[str, str], WorkerPool[_Task, Any]] = {}
+        """By kind of worker and model. `Any`: the outcome depends on the task."""
         self._texts = Cache[tuple[str, str], Sequence[float]](_MAX_CACHED_TEXTS)
         self._text_failure = "", 0
         """Why the last text was not embedded, and when to try again."""
@@ -170,12 +172,58 @@ class EmbeddingWorkers:
             _log.warning("embedding failed, the picture is skipped: %s", error)
             return None
 
+    def state_model(self) -> str:
+        """Reference of the model that embeds state boxes; empty if it is not installed."""
+        manifest = self._manifest(DESCRIPTION_MODEL)
+        return manifest.reference if manifest else ""
+
+    async def view_box(
+        self, key: CameraKey, at_us: int, box: Box, *, embeds: bool = True, key_frame: bool = False
+    ) -> BoxView | None:
+        """A state box at a moment, or in the key frame before it; None if that cannot be read.
+
+        Raises:
+            EventsUnavailable: The model is missing, or it or its worker does not work.
+        """
+        if not (model := self.state_model()):
+            raise EventsUnavailable(
+                f"states need a model: add it with `kilocam models add {DESCRIPTION_MODEL}`"
+            )
+        try:
+            footage = await read_footage(self._footage, key, at_us, at_us + PICTURE_US, TIMEOUT_S)
+            if not footage:
+                return None
+            task = BoxViewTask(
+                key=key, at_us=0 if key_frame else at_us, box=box, footage=footage, embeds=embeds
+            )
+            view: BoxView = await self._pool(_OBJECT, model).do(task)
+        except FootageError:
+            return None
+        except (ModelError, WorkerStartError) as error:
+            raise EventsUnavailable(_describe_failure(model, error)) from None
+        except WorkerError as error:
+            _log.warning("reading a state box failed, the picture is skipped: %s", error)
+            return None
+        return view
+
+    async def embed_jpeg(self, model: str, jpeg: bytes) -> Sequence[float]:
+        """Embed a picture that Kilocam has stored; raises `EventsUnavailable`."""
+        try:
+            task = ImageEmbeddingTask(data=jpeg, box=WHOLE_PICTURE)
+            return (await self._do(_PICTURE, model, task)).vector
+        except (ModelError, WorkerError) as error:
+            raise EventsUnavailable(_describe_failure(model, error)) from None
+
     async def _do(self, kind: str, model: str, task: _Task) -> EmbeddingOutcome:
+        outcome: EmbeddingOutcome = await self._pool(kind, model).do(task)
+        return outcome
+
+    def _pool(self, kind: str, model: str) -> WorkerPool[_Task, Any]:
         if (kind, model) not in self.pools:
             command = enrichment_command(self._directory, kind, model)
             options = PoolOptions(workers=1, idle_s=_TEXT_IDLE_S if kind == _TEXT else IDLE_S)
             self.pools[kind, model] = WorkerPool(command, options)
-        return await self.pools[kind, model].do(task)
+        return self.pools[kind, model]
 
     def _manifest(self, reference: str) -> ModelManifest | None:
         if not is_installed(reference, self._directory) and "@" not in reference:

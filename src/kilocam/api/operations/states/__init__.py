@@ -1,0 +1,1 @@
+"""Operations on state boxes: defining, teaching and reading them."""

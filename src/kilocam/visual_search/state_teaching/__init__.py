@@ -1,0 +1,1 @@
+"""Helps users to teach the states of a box: pictures to sort, examples, a score."""
