@@ -63,7 +63,7 @@ _AUDITED_VALUES = frozenset({
     "expires_in", "query", "question", "mode", "masked", "dry_run", "version", "classes",
     "camera", "group", "keep_events", "keep_key_frames", "before_event", "after_event", "network",
     "preset", "plates", "routes", "title", "timezone", "reviewed", "seen", "max_bytes", "site",
-    "event_id", "right_class", "dismissed",
+    "event_id", "right_class", "dismissed", "box_id", "state",
 })  # fmt: skip
 """Fields whose values the audit log shows. Others may be secret, so it only names them."""
 _AUDITED_AT_REGIONS = frozenset({"query", "question"})

@@ -59,6 +59,10 @@ TABLE = [
     (GATE_OPERATORS, OPERATORS, """correct_event undo_correction list_corrections
         get_correction_picture put_ignored_area remove_ignored_area"""),
     (PEOPLE, VIEWERS, "list_ignored_areas"),
+    (PEOPLE, VIEWERS, "list_state_boxes get_state_history"),
+    (GATE_OPERATORS, OPERATORS, """add_state_box remove_state_box offer_state_pictures
+        get_state_picture get_state_examples put_state_example remove_state_example
+        evaluate_state_box"""),
     (PEOPLE, None, "list_event_classes"),
     (GATE_OPERATORS, OPERATORS, """get_controls move_camera stop_camera go_home list_presets
         save_preset go_to_preset remove_preset"""),
@@ -115,7 +119,7 @@ def build_request(operation, camera, event, case):
     known = VALUES | {"id": ids.get(path.split("/")[2], str(uuid.uuid4()))}
     if operation.name.endswith("_output"):
         known["kind"] = "webhook"
-    if operation.name == "get_crop":
+    if operation.name in {"get_crop", "get_state_picture", "remove_state_example"}:
         known["at"] = SPAN["from"]
     fields = {field.alias or name: field for name, field in operation.takes.model_fields.items()}
     schema = {} if operation.accepts else properties_of(operation.takes)

@@ -31,6 +31,7 @@ _USE = re.compile(
     rf"|GET /v1/(status|health|active-cameras|brands|zones)"
     rf"|(POST|DELETE) {_CAMERA}/(ptz/[^/]+|presets(/.*)?|rules/[^/]+/evaluate)"
     rf"|(PUT|DELETE) {_CAMERA}/corrections/[^/]+"
+    rf"|(POST|PUT|DELETE) {_CAMERA}/state-boxes(/.+)?"
     rf"|POST /v1/(search|events|site/calls/[^/]+)"
     rf"|DELETE /v1/operations/[^/]+"
 )

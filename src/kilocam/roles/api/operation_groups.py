@@ -85,6 +85,7 @@ from kilocam.roles.api.camera_probe import PlayingProber
 from kilocam.roles.api.picture_searches import picture_searches
 from kilocam.roles.api.question_answering import question_service
 from kilocam.roles.api.server import ApiServer, site_footage_receiver
+from kilocam.roles.api.state_boxes import state_box_operations
 from kilocam.roles.api.stores import ApiStores
 
 _R = TypeVar("_R", bound=Report)
@@ -158,7 +159,7 @@ async def event_operations(
     limit, zone_of = services.limit, stores.users.zone
     models = ModelOperations(lambda: read_model_status(installation.data.run, server.models))
     queries = SharedQueries(stores.regions, events, cameras, fleet)
-    hybrid, similarity, pictures = await stack.enter_async_context(
+    hybrid, similarity, pictures, workers = await stack.enter_async_context(
         picture_searches(
             installation, stores, models.likeness_problem, is_first=server.is_first, queries=queries
         )
@@ -227,6 +228,7 @@ async def event_operations(
         SeenEventOperations(ReviewService(database), stores.users, stores.regions),
         CorrectionOperations(corrections, events, stores.playback, cameras, stores.users),
         IgnoredAreaOperations(fleet),
+        *state_box_operations(stores, workers),
         RuleOperations(fleet, hits, cameras),
         RuleEvaluation(fleet, hits, stores.operations),
         TimeZoneOperations(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),

@@ -14,7 +14,7 @@ from kilocam.enrichments.strong_look.crop_classifier import CropClassifier
 from kilocam.events import HybridSearch, SimilarityIndex
 from kilocam.installation.installation import Installation
 from kilocam.llm import llm_endpoint
-from kilocam.roles.api.embedding_workers import embedding_workers
+from kilocam.roles.api.embedding_workers import EmbeddingWorkers, embedding_workers
 from kilocam.roles.api.stores import ApiStores
 from kilocam.roles.api.vision_socket import SharedVisionModel, share_vision_model
 from kilocam.roles.api.vision_worker import LocalVisionModel
@@ -41,8 +41,8 @@ async def picture_searches(
     *,
     is_first: bool,
     queries: SharedQueries,
-) -> AsyncIterator[tuple[HybridSearch, SimilarityOperations, PictureChecks]]:
-    """Search by description, similarity search and picture check.
+) -> AsyncIterator[tuple[HybridSearch, SimilarityOperations, PictureChecks, EmbeddingWorkers]]:
+    """Search by description, similarity search, picture check, and their embedding workers.
 
     `problem` is that of the analyst's model.
     """
@@ -66,7 +66,8 @@ async def picture_searches(
         async with missing.serving(), nearest.copying(), AsyncExitStack() as stack:
             vision = await _open_vision_model(installation, stack, is_first=is_first)
             checks = PictureCheckService(database, workers, missing, vision, CropClassifier.load())
-            yield hybrid, similarity, PictureChecks(checks, stores.cameras, stores.playback)
+            pictures = PictureChecks(checks, stores.cameras, stores.playback)
+            yield hybrid, similarity, pictures, workers
 
 
 async def _open_vision_model(

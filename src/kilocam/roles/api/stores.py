@@ -19,11 +19,13 @@ from kilocam.api.mask_access import MaskAccess
 from kilocam.api.operations.events.event_classes import EventClasses
 from kilocam.api.operations.sites.sites import SiteCameraStatuses
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.regions.state_boxes import StateBoxLookup
 from kilocam.api.sites.links import SiteLinks
 from kilocam.api.sites.regions import Regions
 from kilocam.api.stream_choice import StreamChooser
 from kilocam.database import TenantDatabase
 from kilocam.events import ChangeFeed, ChangeNotifications, EventQueries
+from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.stored_classes import StoredClasses
 from kilocam.fleet import AuditLog, Fleet, Keyring, KeyUse, load_zone_names
 from kilocam.fleet.linked_sites import SiteDirectory
@@ -83,6 +85,7 @@ class ApiStores:
     operations: LongCalls
     site_links: SiteLinks
     regions: Regions
+    state_boxes: StateBoxLookup
 
 
 async def open_stores(
@@ -159,6 +162,7 @@ async def open_stores(
         operations=LongCalls(operations, worker, users, fleet.tokens, audit_log),
         site_links=site_links,
         regions=regions,
+        state_boxes=StateBoxLookup(StateBoxStore(database), fleet, regions),
     )
 
 
