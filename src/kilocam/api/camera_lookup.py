@@ -8,6 +8,7 @@ from datetime import tzinfo
 from functools import cached_property, partial
 from typing import Protocol, TypeVar
 
+from kilocam.alerts.recognised_targets import may_see_names
 from kilocam.alerts.types import Alert, SavedSearch
 from kilocam.api.catalogue import Caller
 from kilocam.api.mask_access import MaskAccess, sees_unmasked
@@ -151,7 +152,11 @@ class CameraLookup:
     async def visible_searches(
         self, caller: Caller, searches: Sequence[SavedSearch]
     ) -> Sequence[SavedSearch]:
-        """The saved searches that name no camera that is hidden from the caller."""
+        """The saved searches that name no camera and no person that is hidden from the caller."""
+        has_names = not caller.is_forwarded and any(each.condition.names for each in searches)
+        if has_names and not sees_unmasked(caller):
+            known = await self.known_names(caller)
+            searches = [each for each in searches if may_see_names(each.condition, known)]
         permitted = caller.principal.cameras
         if permitted is None or not searches:
             return searches

@@ -204,7 +204,9 @@ async def event_operations(
             asking.read_alert,
             remove_rules=notifications.rules.remove_alert_rules,
             regions=stores.regions,
-            targets=ConditionTargets(notifications, fleet.rules, cameras, stores.regions),
+            targets=(
+                targets := ConditionTargets(notifications, fleet.rules, cameras, stores.regions)
+            ),
             conditions=conditions,
             has_captions=settings.llm.describes,
         ),
@@ -215,6 +217,7 @@ async def event_operations(
             pictures,
             stores.regions,
             conditions=conditions,
+            targets=targets,
         ),
         similarity,
         AnalysisOperations(events, cameras, backfills, stores.regions),
