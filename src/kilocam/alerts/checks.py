@@ -20,12 +20,13 @@ _SQL = load_queries("kilocam.alerts")
 
 def is_parked(event: Event) -> bool:
     """Whether it is an object other than a person that was not moving when it was last seen."""
-    return event.still and event.label != "person" and not event.text and not event.is_fault
+    is_thing = event.label != "person" and not (event.text or event.state_box)
+    return event.still and is_thing and not event.is_fault
 
 
 def mark_plate(event: Event, condition: Condition) -> Event:
     """Note that an event was found by its plate, so that it is hidden with the plate."""
-    if not (event.plate and (condition.plate or condition.plates)):
+    if not (event.plate and (condition.plate or condition.plates or condition.names)):
         return event
     wanted = condition.plate
     is_exact = wanted in ("", ANY_PLATE) or match_plate(wanted, event.plate) == "exact"
@@ -50,8 +51,10 @@ def _fits_class(watch: Watch, event: Event) -> bool:
         return False
     if event.label in watch.labels or _is_known_by_plate(condition, event):
         return True
-    if condition.classes or event.is_unknown_thing:
+    if watch.labels or event.is_unknown_thing:
         return False
+    if event.state:  # the word "open" means speech or a sign, and a duration means a visit
+        return condition.any_event and not (condition.words or condition.min_seconds)
     if condition.words:
         return True
     if condition.any_event or condition.phrases:
@@ -79,7 +82,13 @@ def _fits_phrases(watch: Watch, event: Event) -> bool:
     return has_all or _is_known_by_plate(watch.condition, event)
 
 
-FILTERS = (_fits_class, _fits_zone, _fits_colour, _fits_plate, _fits_phrases)
+def _fits_attributes(watch: Watch, event: Event) -> bool:
+    if watch.condition.names and not (event.person_id or event.plate):
+        return False
+    return watch.attributes is None or watch.attributes.accepts(event)
+
+
+FILTERS = (_fits_class, _fits_attributes, _fits_zone, _fits_colour, _fits_plate, _fits_phrases)
 """Tests that need only the event."""
 
 

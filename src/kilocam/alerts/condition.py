@@ -8,26 +8,58 @@ from pydantic import BaseModel, ConfigDict, Field, StringConstraints
 
 from kilocam.core import ConfigError
 from kilocam.core.types.active_hours import ActiveHours, ClockTime
-from kilocam.core.types.analysis_results import TEXT
-from kilocam.core.types.object_classes import SEEN_LABELS
-from kilocam.core.types.plates import MAX_KEY_LENGTH, MIN_KEY_LENGTH, PLATE_LABELS, plate_key
+from kilocam.core.types.analysis_results import SOUND, TEXT
+from kilocam.core.types.event_attributes import (
+    DELIVERED,
+    FACE_KNOWN,
+    FACE_NOT_SEEN,
+    FACE_STRANGER,
+    PACKAGE,
+    STATE,
+    TAKEN,
+)
+from kilocam.core.types.known_names import KnownNames, name_key
+from kilocam.core.types.object_classes import SEEN_LABELS, VEHICLE
+from kilocam.core.types.plates import (
+    MAX_KEY_LENGTH,
+    MIN_KEY_LENGTH,
+    PLATE_LABELS,
+    KnownPlates,
+    plate_key,
+)
+from kilocam.core.types.sounds import SOUNDS, expand_sounds
 from kilocam.core.units import find_timezone
 from kilocam.events import Event, stored_labels
 from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.vocabulary import COLOURS
+from kilocam.events.types import AttributeFilter
 from kilocam.fleet import DisplayName, InvalidField, OptionalName, Tags
 from kilocam.visual_search.picture_checks.questions import MAX_DESCRIPTION_LENGTH
 
 CONDITION_VERSION = 1
 """Of stored conditions. Raise it if a field changes its meaning, but not for a new field."""
 ANY_PLATE = "*"
+ANY_NAME = "*"
+"""For regions, which know no names: each enrolled person, and each plate that is read."""
+MAX_NAMES = 50
+PARCEL_STATES = (DELIVERED, TAKEN)
 ALL_HOURS = ActiveHours()
+_FACES = (FACE_KNOWN, FACE_STRANGER, FACE_NOT_SEEN)
+_OF_OBJECTS = ("colours", "description", "plate", "plates", "faces", "names")
+_IMPOSSIBLE_FIELDS = {
+    SOUND: (*_OF_OBJECTS, "zones", "rules", "state_box", "states"),
+    STATE: (*_OF_OBJECTS, "zones", "rules", "phrases"),
+    PACKAGE: (*_OF_OBJECTS, "phrases", "min_seconds"),
+    "person": ("plate", "plates", "phrases"),
+    VEHICLE: ("phrases",),
+}
+"""By implied class: what its events never have."""
 _NO_CONTROLS = r"^[^\x00-\x1f]*$"
 _Text = Annotated[
     str,
     StringConstraints(strip_whitespace=True, min_length=1, max_length=500, pattern=_NO_CONTROLS),
 ]
-_Names = Annotated[tuple[DisplayName, ...], Field(max_length=50)]
+_Names = Annotated[tuple[DisplayName, ...], Field(max_length=MAX_NAMES)]
 
 
 class Absence(BaseModel):
@@ -159,6 +191,38 @@ class Condition(BaseModel):
         """Whether a sign or a caption may show the plate instead of a vehicle."""
         return bool(self.plate and (self.words or self.phrases or TEXT in self.classes))
 
+    @property
+    def asks_who(self) -> bool:
+        """Whether a match tells who a person is, or is not."""
+        return bool(self.faces or self.names)
+
+    @property
+    def implied_classes(self) -> tuple[str, ...]:
+        """The classes whose events can have its sounds, states, faces or names."""
+        if self.sounds:
+            return (SOUND,)
+        if self.state_box or (self.states and self.classes == (STATE,)):
+            return (STATE,)
+        if self.states:
+            return tuple(
+                sorted({PACKAGE if e.lower() in PARCEL_STATES else STATE for e in self.states})
+            )
+        if self.faces:
+            return ("person",)
+        return ("person", VEHICLE) if self.names else ()
+
+    @property
+    def wanted_classes(self) -> tuple[str, ...]:
+        """`classes`, or else the implied ones."""
+        return self.classes or self.implied_classes
+
+    def attribute_filter(self) -> AttributeFilter:
+        """Its sounds, states and faces."""
+        return AttributeFilter(
+            sounds=expand_sounds(each.lower() for each in self.sounds), states=self.states,
+            state_boxes=(self.state_box,) if self.state_box else (), faces=self.faces,
+        )  # fmt: skip
+
     def zone_or(self, tenant_zone: tzinfo) -> tzinfo:
         """The time zone of `hours`."""
         return find_timezone(self.timezone) if self.timezone else tenant_zone
@@ -180,6 +244,20 @@ class Condition(BaseModel):
         is_listed = bool(lists.intersection(self.plate_lists or lists))
         return bool(event.plate) and is_listed == (self.plates == "listed")
 
+    def accepts_name(self, event: Event) -> bool:
+        """Whether a reader's view of a matched event has its face, and one of `names`.
+
+        The kind of face is not compared again: one that was not seen may be a stranger's by now.
+        """
+        if self.faces and not event.face:
+            return False
+        if ANY_NAME in self.names:
+            return bool(event.person_id or event.plate)
+        plates = KnownNames(plates=KnownPlates(event.known_plates))
+        return not self.names or any(
+            is_same_name(e, event.name) or plates.find(e) for e in self.names
+        )
+
     def accepts_direction(self, kind: str, direction: str | None) -> bool:
         """Whether `direction` fits the hit of a rule; only lines have one."""
         return kind != "line" or self.direction in ("", direction)
@@ -194,19 +272,45 @@ class Condition(BaseModel):
         return [name for name, field in fields if getattr(self, name) != field.default]
 
 
+def is_same_name(one: str, other: str) -> bool:
+    """Case and accents do not matter."""
+    return (name_key(one) or one) == (name_key(other) or other)
+
+
 def check_condition(condition: Condition) -> None:
     """Refuse a new condition for events that contradicts itself; stored ones are not checked.
 
     Raises:
         InvalidField: with the field to change.
     """
-    for find in (_object_mistakes, _plate_mistakes, _time_mistakes):
+    for find in (_attribute_mistakes, _object_mistakes, _plate_mistakes, _time_mistakes):
         for field, remedy in find(condition):
             raise InvalidField(field, remedy)
 
 
+def _attribute_mistakes(given: Condition) -> Iterator[tuple[str, str]]:
+    if not (implied := given.implied_classes):
+        return
+    for field, known in (("sounds", SOUNDS), ("faces", _FACES)):
+        for value in sorted({each.lower() for each in getattr(given, field)} - {*known}):
+            yield field, f"{value!r} is not known: choose from {', '.join(known)}"
+    classes = " or ".join(implied)
+    for field in given.filled_fields():
+        if all(field in _IMPOSSIBLE_FIELDS[each] for each in implied):
+            yield field, f"events of the class {classes} never have it: make it a second alert"
+    for name in given.classes:
+        if {*stored_labels([name])}.isdisjoint(stored_labels(implied)):
+            yield "classes", f"this alert is for the class {classes}: leave {name!r} out"
+    if ANY_NAME in given.names:
+        yield "names", "for all known people, choose the face `known`"
+    if given.names and any(each.lower() != FACE_KNOWN for each in given.faces):
+        yield "faces", "only known people have names: make a second alert for the others"
+    if given.names and given.min_count > 1:
+        yield "min_count", "names are not counted: leave out either this or the names"
+
+
 def _object_mistakes(given: Condition) -> Iterator[tuple[str, str]]:
-    labels = {*stored_labels(given.classes)}
+    labels = {*stored_labels(given.wanted_classes)}
     if labels and labels <= {*stored_labels(given.excluded_classes)}:
         yield "excluded_classes", "it excludes all chosen classes: leave one out"
     if given.any_event and given.classes:

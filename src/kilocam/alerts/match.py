@@ -12,6 +12,7 @@ from kilocam.core import Span
 from kilocam.database import Transaction
 from kilocam.events import Event, stored_labels
 from kilocam.events.plates.disclosure import LoadPlates
+from kilocam.events.types import AttributeFilter
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -31,12 +32,17 @@ class Watch:
 
     @cached_property
     def labels(self) -> frozenset[str]:
-        """The labels of events in `classes`."""
-        return frozenset(stored_labels(self.condition.classes))
+        """The labels of events in `classes`, or in the implied ones."""
+        return frozenset(stored_labels(self.condition.wanted_classes))
+
+    @cached_property
+    def attributes(self) -> AttributeFilter | None:
+        """Its sounds, states and faces, if it has any."""
+        return self.condition.attribute_filter() or None
 
     @cached_property
     def excluded_labels(self) -> frozenset[str]:
-        """The same for `excluded_classes`."""
+        """The labels of events in `excluded_classes`."""
         return frozenset(stored_labels(self.condition.excluded_classes))
 
 
@@ -103,6 +109,8 @@ class MatchScope:
     plates: LoadPlates
     from_us: int
     """The caller drops earlier matches, so checks need not read further back."""
+    is_past: bool = False
+    """The events are no news, so states that were worked out later count too."""
 
 
 @dataclass(frozen=True, slots=True)

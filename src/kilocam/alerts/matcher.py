@@ -10,6 +10,7 @@ from dataclasses import replace
 from datetime import UTC, tzinfo
 
 from kilocam.alerts import checks
+from kilocam.alerts.attribute_checks import NAMES, STATES
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.match import Match, MatchScope, Watch, Watches
 from kilocam.alerts.rule_hits import RULE_HITS
@@ -31,9 +32,11 @@ _SQL = load_queries("kilocam.alerts")
 
 CHECKS = (
     checks.PLATE_LISTS,
+    NAMES,
     checks.WORDS,
     checks.CYCLISTS,
     checks.PARKED,
+    STATES,
     RULE_HITS,
     SIMULTANEOUS_OBJECTS,
     # Checks that give a match another time come before this one.
@@ -105,7 +108,7 @@ class Matcher:
             return []
         scope = MatchScope(
             transaction=transaction, tenant=tenant, zone=await self._zone(transaction, tenant),
-            plates=self._plates, from_us=from_us,
+            plates=self._plates, from_us=from_us, is_past=at_first_sight,
         )  # fmt: skip
         places = {each.id: at for at, each in enumerate(events)}
         matches = await self._check_apart_on_failure(scope, matches)

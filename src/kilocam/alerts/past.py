@@ -50,7 +50,8 @@ class PastMatcher:
             watch = Watch(name="preview", condition=condition, since_us=start_us)
             wanted = EventFilter(
                 cameras=tuple(cameras or (() if condition.groups else condition.cameras)),
-                labels=() if condition.is_plate_or_text else condition.classes,
+                labels=() if condition.is_plate_or_text else condition.wanted_classes,
+                attributes=condition.attribute_filter(),
                 zones=condition.zones if drawn_us < start_us else (),
                 text=words, from_us=start_us, to_us=end_us,
             )  # fmt: skip

@@ -31,6 +31,10 @@ from unnest($2::text[]::uuid[], $3::timestamptz[]) asked (event, start), lateral
   order by c.last desc limit 1
 ) moved;
 
+-- name: heard_cameras
+-- The cameras whose sound is being analysed, and the time that is done without a break.
+select camera, start as since_us, until as until_us from hearing where tenant = $1 and ends is null;
+
 -- name: queue
 -- Lets events without an alert wait up to $2 seconds for a check. One with a better picture waits again:
 -- after a pause from $3, which has one for each further check.

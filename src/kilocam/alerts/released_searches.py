@@ -101,7 +101,7 @@ def released_part(search: SavedSearch) -> ReleasedSearch:
 
 def released_labels(condition: Condition) -> tuple[str, ...]:
     """The classes, with single labels in place of groups."""
-    groups = ((each,) if each == CYCLIST else labels_of_class(each) for each in condition.classes)
+    groups = ((e,) if e == CYCLIST else labels_of_class(e) for e in condition.wanted_classes)
     return tuple(dict.fromkeys(label for group in groups for label in group))
 
 

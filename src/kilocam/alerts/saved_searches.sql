@@ -83,10 +83,12 @@ select changed, event::text as event, looked as looked_us,
 from alert_place where tenant = $1 for update;
 
 -- name: fresh
--- The next changed events. Those that began over a day before the last search are not new.
+-- The next changed events. Those that began over a day before the last search are not new; the
+-- event of a state goes on for 25 hours.
 select {{event_columns}} from event
 where tenant = $1 and (changed, id) > ($2::bigint, $3::text::uuid)
-  and changed < $6::bigint and start > $4::timestamptz - interval '1 day'
+  and changed < $6::bigint and start > $4::timestamptz - interval '26 hours'
+  and (start > $4::timestamptz - interval '1 day' or state_box <> '')
 order by changed, id limit $5;
 
 -- name: move_place

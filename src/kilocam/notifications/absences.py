@@ -14,6 +14,7 @@ from weakref import WeakKeyDictionary
 
 from kilocam.alerts.absence.evidence import MAX_UNSEEN_US, AbsenceEvidence, Fit
 from kilocam.alerts.absence.quiet_times import Timetable
+from kilocam.alerts.recognised_targets import is_known_name, names_plates
 from kilocam.alerts.watch_cache import report_failed_check
 from kilocam.core import Span, format_time
 from kilocam.core.background import cancel_tasks
@@ -163,15 +164,15 @@ class AbsenceWatcher:
     async def _notify(self, subject: _Subject, quiet: Span) -> bool:
         """Deliver an absence; return False to be asked again."""
         user, rule, cameras = subject.user, subject.rule, subject.cameras
-        blind = await self._evidence.blind_cameras(
-            user.tenant, rule.plain_condition(), cameras, quiet.start_us, quiet.end_us + _DELAY_US
-        )
+        blind = await self._blind_cameras(subject, quiet)
         if blind and self._service.clock.wall_us() < quiet.end_us + _PATIENCE_US:
             return False
         if (await self._load_busy(subject, quiet, needs_all=False))[0]:  # it was analysed meanwhile
             return False
         muted = await load_muted_cameras(self._service.documents, user.tenant)
-        named = sorted(blind or cameras, key=muted.__contains__)  # the first must not drop it
+        named = sorted(
+            blind or cameras, key=lambda e: (e in muted, e)
+        )  # the first must not drop it
         detail = {
             "absence": "blind" if blind else "nothing", "since": format_time(quiet.start_us),
             "other_cameras": str(len(named) - 1),
@@ -182,6 +183,23 @@ class AbsenceWatcher:
         )
         await self._service.deliver(user.tenant, [(rule, occurrence)])
         return True
+
+    async def _blind_cameras(self, subject: _Subject, quiet: Span) -> set[str]:
+        """Also those whose faces the user is not told, whoever came."""
+        user, condition, cameras = subject.user, subject.rule.plain_condition(), subject.cameras
+        hidden: set[str] = set()
+        if condition.asks_who:
+            known, shows = await self._service.known_names(user), self._service.shows_picture
+            if not all(is_known_name(each, condition, known) for each in condition.names):
+                return {*cameras}
+            hidden = {each for each in cameras if not await shows(user, each, (0, 0, 1, 1))}
+            if not names_plates(condition, known):
+                hidden |= {*cameras} - known.people.cameras
+                condition = condition.model_copy(update={"classes": ("person",)})
+        span = quiet.start_us, quiet.end_us + _DELAY_US
+        return hidden.union(
+            await self._evidence.blind_cameras(user.tenant, condition, cameras, *span)
+        )
 
     async def _search(
         self, subject: _Subject, searched: Span

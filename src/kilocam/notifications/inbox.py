@@ -30,6 +30,7 @@ class Notification:
     id: int
     rule: str
     rule_name: str
+    """Not stored for a rule with `names`, as it may have one: it is read from the rule."""
     kind: str
     camera: str
     label: str
@@ -84,11 +85,12 @@ class Inbox:
                 is_flood = faults[rule.id, each.kind] > _MAX_SINGLE_FAULTS
                 quiet_us = max(rule.quiet_s * 1_000_000, _FLOOD_QUIET_US if is_flood else 0)
                 label = each.event.label if each.event else ""
+                title = "" if rule.names else rule.name
                 values.append((
-                    tenant, rule.owner, rule.id, rule.name, each.kind, each.camera,
+                    tenant, rule.owner, rule.id, title, each.kind, each.camera,
                     "" if region else label, each.event.id if each.event else "", each.at_us,
                     each.not_checked, region, {**each.detail}, quiet_us, MAX_GROUP_US,
-                    rule.per_camera and not is_flood,
+                    rule.per_camera and not is_flood, rule.topic_of(each),
                 ))  # fmt: skip
             await transaction.execute_many(_SQL["add"], values)
 

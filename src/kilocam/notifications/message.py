@@ -9,7 +9,9 @@ from kilocam.core.languages import capitalise, translatable, translate, translat
 from kilocam.core.problem_kinds import PROBLEM_KINDS, describe_problem
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.types.reported_events import FAULT_LABELS
-from kilocam.notifications.details import describe_detail
+from kilocam.events import Event
+from kilocam.events.public_event import describe_plate
+from kilocam.notifications.details import describe_detail, describe_recognised
 from kilocam.notifications.inbox import Notification
 from kilocam.notifications.problems.names import problem_of
 from kilocam.reports.story.public_story import link_to_moment
@@ -40,11 +42,14 @@ def compose_message(
     camera_name: str,
     language: str,
     zone: tzinfo,
-    plate: str = "",
+    event: Event | None = None,
     *,
     story: str = "",
 ) -> NotificationMessage:
-    """Such as "Person · Front door · 02:04", with advice or a story below it."""
+    """Such as "Person · Front door · 02:04", with advice or a story below it.
+
+    `event` is as the receiver may see it.
+    """
     subject, camera, at_us = (
         notification.label or notification.kind,
         notification.camera,
@@ -62,14 +67,15 @@ def compose_message(
             what, advice, _ = describe_problem(problem, notification.detail.get("cause", ""))
             camera_name = camera_name or notification.label
         else:
-            what = describe_detail(what, notification.detail, at_us, zone)
+            recognised = describe_recognised(event, at_us, zone) if event else ""
+            what = describe_detail(recognised or what, notification.detail, at_us, zone)
         if is_over:
             what, advice = translate("Resolved: {problem}", problem=what), ""
         doubt = translate("not checked") if notification.not_checked else ""
     parts = (
         capitalise(what),
         doubt,
-        plate,
+        describe_plate(event) if event else "",
         (camera_name + more).strip(),
         f"{datetime.fromtimestamp(at_us // 1_000_000, zone):%H:%M}",
     )

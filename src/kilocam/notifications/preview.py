@@ -42,7 +42,11 @@ class RuleTrial:
         now_us = self.service.clock.wall_us()
         week = range(now_us - _WEEK_US, now_us)
         if rule.trigger == "search":
-            found, since_us = await self._try_search(rule, week)
+            searches = await self.searches.list_searches(self.user.tenant)
+            if (search := next((e for e in searches if e.name == rule.search), None)) is None:
+                return [], None
+            rule = rule.for_search(search.condition)
+            found, since_us = await self._try_search(rule, search, week)
         else:
             found, since_us = await self._try_condition(rule, week, self.drawn_us)
         visible = await self.service.select_visible(self.user, [(rule, each) for each in found])
@@ -61,11 +65,8 @@ class RuleTrial:
                 return found, page.since_us
         return found, None
 
-    async def _try_search(self, rule: NotificationRule, week: range) -> _Found:
+    async def _try_search(self, rule: NotificationRule, search: SavedSearch, week: range) -> _Found:
         """Earlier events lack the rule's zones, so only the time since then counts."""
-        searches = await self.searches.list_searches(self.user.tenant)
-        if (search := next((each for each in searches if each.name == rule.search), None)) is None:
-            return [], None
         span = range(max(week.start, self.drawn_us), week.stop)
         if search.condition.description:
             found, since_us = await self._load_alerts(search, span)
@@ -92,7 +93,8 @@ def count_messages(rule: NotificationRule, found: Sequence[Occurrence]) -> int:
     groups: dict[tuple[object, ...], tuple[int, int]] = {}
     count = 0
     for each in sorted(found, key=lambda each: each.at_us):
-        key = each.camera if rule.per_camera else "", each.not_checked, *sorted(each.detail.items())
+        camera = each.camera if rule.per_camera else ""
+        key = camera, each.not_checked, rule.topic_of(each), *sorted(each.detail.items())
         first_us, last_us = groups.get(key, (0, 0))
         if each.at_us >= min(last_us + rule.quiet_s * 1_000_000, first_us + MAX_GROUP_US):
             first_us = each.at_us

@@ -35,14 +35,14 @@ with times as (
     select max(id) from notification n
     where tenant = $1 and rule = $3 and kind = $5 and (not $15::boolean or camera = $6)
       and last > $9::timestamptz - (select quiet from times) and at > $9 - (select longest from times)
-      and at < $9 + (select quiet from times) and not_checked = $10 and detail = $12
+      and at < $9 + (select quiet from times) and not_checked = $10 and detail = $12 and topic = $16
       and not exists (select from correction c
         where c.tenant = $1 and c.camera = n.camera and c.event::text = n.event))
   returning id
 )
 insert into notification (tenant, owner, rule, rule_name, kind, camera, label, event, at, last,
-  not_checked, region, detail)
-select $1, $2, $3, $4, $5, $6, $7, $8, $9, $9, $10, $11, $12 where not exists (select from joined);
+  not_checked, region, detail, topic)
+select $1, $2, $3, $4, $5, $6, $7, $8, $9, $9, $10, $11, $12, $16 where not exists (select from joined);
 
 -- name: cancel
 -- The messages of a removed rule are not sent any more, also if a new rule gets its id.
@@ -50,8 +50,11 @@ update notification set due = null where tenant = $1 and rule = $2 and due is no
 
 -- name: newest
 -- The newest notifications of a user before an id, but none that is only about a dismissed event.
-select id, rule, rule_name, kind, n.camera, coalesce(c.label, n.label) as label, n.event,
-  n.at as at_us, count, acknowledged, attempts, reached, problem, not_checked, region, detail
+select id, rule, kind, n.camera, coalesce(c.label, n.label) as label, n.event,
+  n.at as at_us, count, acknowledged, attempts, reached, problem, not_checked, region, detail,
+  coalesce(nullif(rule_name, ''), (select d.data->>'name' from document d
+    where d.tenant = $1 and d.kind = 'notification rule' and d.id = n.rule
+      and d.data->>'owner' = n.owner), '') as rule_name
 from notification n
   left join correction c on c.tenant = $1 and c.camera = n.camera and c.event::text = n.event
 where n.tenant = $1 and owner = $2 and ($3::text[] is null or n.camera = any($3 || ''::text))
@@ -69,9 +72,12 @@ select each.rule, newest.last from unnest($2::text[]) each (rule), lateral (
 update notification set acknowledged = true where tenant = $1 and owner = $2 and id = any($3);
 
 -- name: prune
--- Delete old rows.
+-- Delete old rows, and the topics of groups that have ended.
 with counted as (
   delete from notified where tenant = $1 and not is_fault and at < now() - interval '2 days'
+), ended as (
+  update notification set topic = '' where tenant = $1 and topic <> ''
+    and at between now() - interval '30 days' and now() - interval '1 hour'
 ), reviewed as (
   delete from reviewed_event where tenant = $1 and at < now() - interval '90 days'
 )

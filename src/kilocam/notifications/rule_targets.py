@@ -4,8 +4,10 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
+from kilocam.alerts.abilities import CameraAbility
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.types import SavedSearch
+from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.events import stored_labels
 from kilocam.fleet import Principal
@@ -23,6 +25,9 @@ class RuleTargets:
     zones: Sequence[CameraZone]
     drawn_rules: Sequence[CameraZone]
     searches: Mapping[str, SavedSearch]
+    abilities: Sequence[CameraAbility]
+    unanswered_cameras: frozenset[str]
+    """As in `RecognisedTargets`."""
 
     def cameras_of(self, rule: Condition, user: Principal) -> set[str]:
         """The cameras that a rule of this user watches."""
@@ -64,7 +69,7 @@ class RuleTargets:
                 for each in (present if names else ())
                 if (each.camera in cameras if cameras else user.sees(each.camera))
             ]
-            if obstacle := find_zone_obstacle(names, own, objects.classes):
+            if obstacle := find_zone_obstacle(names, own, objects.wanted_classes):
                 return obstacle
         return None
 
@@ -85,7 +90,7 @@ def find_zone_obstacle(
 
 
 def _counts(zone: CameraZone, labels: Collection[str]) -> bool:
-    """Only objects of a zone's classes get the zone, and unknown things."""
-    if UNKNOWN in labels:
+    """Only objects of a zone's classes get the zone, and unknown things and parcels."""
+    if UNKNOWN in labels or PACKAGE in labels:
         return True
     return not (zone.classes and labels) or not {*stored_labels(zone.classes)}.isdisjoint(labels)

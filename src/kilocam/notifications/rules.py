@@ -18,7 +18,7 @@ from kilocam.core.types.geometry import Box
 from kilocam.core.types.reported_events import FAULT_LABELS, FaultLabel
 from kilocam.core.units import MINUTE_US
 from kilocam.events import Event
-from kilocam.fleet import DisplayName, Document, InvalidField, OptionalName
+from kilocam.fleet import DisplayName, Document, InvalidField, OptionalName, hash_secret
 
 FaultKind = Literal["offline", "disk", "no_analysis"]
 _FIELDS_OF_ALL_TRIGGERS = ("cameras", "groups", "zones", "classes", "hours", "timezone")
@@ -45,6 +45,11 @@ class Occurrence:
     def is_fault(self) -> bool:
         """Rules for `health` apply to it."""
         return self.kind not in ("event", "search")
+
+    @property
+    def is_state(self) -> bool:
+        """It is about a taught box."""
+        return bool(self.event and self.event.state_box)
 
     @property
     def key(self) -> str:
@@ -182,17 +187,31 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
             return self.replace(language=code, other_language="")
         return self.replace(language="en", other_language=code)
 
-    def is_active(self, at_us: int, presence: Presence) -> bool:
+    def for_search(self, search: Condition) -> Self:
+        """The rule with the faces and names of its search, which its user may not get to see."""
+        who = {"faces": search.faces, "names": search.names}
+        return self.model_copy(update=who) if search.asks_who else self
+
+    def topic_of(self, occurrence: Occurrence) -> str:
+        """Only equal ones form a group: glass is no more barking, and each change is news."""
+        if (event := occurrence.event) is None:
+            return ""
+        topic = event.id if event.state else event.sound
+        if self.asks_who:
+            topic = event.person_id or event.face or event.plate
+        return topic and hash_secret(f"{self.id}/{topic}")[:8]
+
+    def is_active(self, at_us: int, presence: Presence, *, is_state: bool = False) -> bool:
         """Whether pause and mode allow a notification."""
-        # A hit is found again while its object stays, and must not count in a later mode.
-        is_earlier = bool(self.rules or self.absence) and at_us < presence.since_us
+        # A hit or a change is found again while its event lasts. It must not count in a later mode.
+        is_earlier = bool(self.rules or self.absence or is_state) and at_us < presence.since_us
         fits_mode = self.mode == "always" or (self.mode == presence.mode and not is_earlier)
         return fits_mode and at_us >= self.active_from_us
 
 
 def may_know(rule: Condition, event: Event, shown: Event | None) -> bool:
-    """A match must not tell a user a plate or a caption that is hidden in the user's view."""
-    if shown is None or not rule.accepts_plate(shown):
+    """A match must not tell a plate, a face or a caption that is hidden in a user's view."""
+    if shown is None or not rule.accepts_plate(shown) or not rule.accepts_name(shown):
         return False
     if all(set(each.split(" or ")) & set(shown.colours) for each in rule.words):
         return True

@@ -14,10 +14,11 @@ from kilocam.core.failures import TASK_FAILING
 from kilocam.core.languages import use_language
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.retry import backoff
+from kilocam.core.types.analysis_results import SOUND
+from kilocam.core.types.event_attributes import PACKAGE, STATE
 from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.database import TenantDatabase
 from kilocam.events import Event, stored_labels
-from kilocam.events.public_event import describe_plate
 from kilocam.fleet import AddressCipher, DecryptionFailed, DocumentStore, Principal, hash_secret
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.notifications.apprise_services import ServiceSender, messages_at_once
@@ -36,6 +37,8 @@ _FAILURE_VALID_S = 3600.0
 """A rule may have nothing more to send, or be removed through another server."""
 _PATH_WAIT_S = 1.0
 """Then a message goes out with a shorter story."""
+_DESCRIBED_LABELS = frozenset({*SEEN_LABELS, SOUND, STATE, PACKAGE})
+"""Their messages say more than the class."""
 _log = logging.getLogger(__name__)
 
 
@@ -120,7 +123,7 @@ class NotificationSender:
             user = self.users.principal(tenant, rule.user) if rule else None
             if rule and user and _is_still_wanted(user, rule, stored, corrected):
                 queue.sending[stored.id] = due_now = replace(
-                    stored, label=corrected or stored.label
+                    stored, label=corrected or stored.label, rule_name=stored.rule_name or rule.name
                 )
                 attempt = self._attempt(queue, user, rule, due_now, _own(user, devices))
                 attempts[stored.id] = asyncio.create_task(attempt)
@@ -163,10 +166,11 @@ class NotificationSender:
         camera_name = (details.name if details else "") or notification.camera
         zone = self.users.zone(user.tenant)
         sent, event = await self._read_event(user, notification)
+        if event and not rule.accepts_name(event):  # its title would tell what is hidden by now
+            return replace(sent, problem="")
         language = rule.other_language or rule.language
-        plate = describe_plate(event) if event else ""
         story = await self._tell_story(user, event, language) if event else ""
-        message = compose_message(sent, camera_name, language, zone, plate, story=story)
+        message = compose_message(sent, camera_name, language, zone, event, story=story)
 
         async def send_to(id_: str, receiver: Receiver) -> str:
             nonlocal sent
@@ -204,8 +208,8 @@ class NotificationSender:
     async def _read_event(
         self, user: Principal, stored: Notification
     ) -> tuple[Notification, Event | None]:
-        """The notification with its label, and its event: a plate expires too soon to be stored."""
-        if self.event is not None and (stored.region or stored.label in SEEN_LABELS):
+        """The notification with its label, and its event: no plate or name is stored with it."""
+        if self.event is not None and (stored.region or stored.label in _DESCRIBED_LABELS):
             with suppress(KilocamError):  # an intruder may have cut the line: do not wait for it
                 event = await self.event(user, stored.camera, stored.event)
                 return replace(stored, label=stored.label or event.label), event
@@ -260,7 +264,7 @@ def _is_still_wanted(
         return False
     if corrected in (None, stored.label):
         return True
-    is_chosen = not rule.classes or corrected in stored_labels(rule.classes)
+    is_chosen = not rule.wanted_classes or corrected in stored_labels(rule.wanted_classes)
     is_excluded = corrected in stored_labels(rule.excluded_classes)
     return rule.trigger == "event" and is_chosen and not is_excluded
 

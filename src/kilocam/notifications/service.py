@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 
 from kilocam.accounts import UserDirectory
+from kilocam.alerts.abilities import AbilityReader
 from kilocam.alerts.match import Watches
 from kilocam.alerts.past import PastMatcher
 from kilocam.alerts.saved_searches import SavedSearchStore
@@ -17,6 +18,7 @@ from kilocam.core.background import wait_for_event
 from kilocam.core.languages import ENGLISH
 from kilocam.core.retry import RetryDelay
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.known_names import KnownNames
 from kilocam.core.units import HOUR_US
 from kilocam.database.exclusive_work import ExclusiveLock
 from kilocam.events import ChangeCursor, ChangeFeed, Event, EventQueries
@@ -71,6 +73,9 @@ class NotificationService:
     visible: Callable[[Principal, Sequence[Event]], Awaitable[Sequence[Event]]]
     shows_picture: Callable[[Principal, str, Box], Awaitable[bool]]
     """Whether a user may see an object of a camera, and its surroundings."""
+    known_names: Callable[[Principal], Awaitable[KnownNames]]
+    """The people and plates that a user may be told of."""
+    abilities: AbilityReader
     language: str = ENGLISH
     """Of rules that name none."""
     health_lock: ExclusiveLock | None = None
@@ -194,8 +199,10 @@ class NotificationService:
         oldest_us = self.clock.wall_us() - MAX_AGE_US
         await self.problems.add_faults(tenant, [e for e in found if e.at_us > oldest_us])
         by_search = defaultdict[str, list[NotificationRule]](list)
+        searches = {each.name: each.condition for each in await self.searches.list_searches(tenant)}
         for watch in (await self.rules.load(tenant)).all:
-            by_search[watch.condition.search].append(watch.condition)
+            if (name := watch.condition.search) in searches:
+                by_search[name].append(watch.condition.for_search(searches[name]))
         zone = self.users.zone(tenant)
         matches = [
             (rule, each)
@@ -225,7 +232,8 @@ class NotificationService:
         presence = await self.documents.get_or(tenant, Presence())
         by_user = defaultdict[str, list[RuleMatch]](list)
         for rule, each in recent:
-            if rule.is_active(each.at_us, presence) and each.camera not in muted:
+            is_active = rule.is_active(each.at_us, presence, is_state=each.is_state)
+            if is_active and each.camera not in muted:
                 by_user[rule.user].append((rule, each))
         allowed: list[RuleMatch] = []
         for user_id, own in by_user.items():

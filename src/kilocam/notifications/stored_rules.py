@@ -2,8 +2,9 @@
 
 import asyncio
 from collections import defaultdict
+from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.match import Watch, Watches
@@ -11,6 +12,7 @@ from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import SavedSearch
 from kilocam.alerts.watch_cache import Json, WatchCache, known_fields
 from kilocam.core.cache import Cache
+from kilocam.core.types.known_names import KnownNames
 from kilocam.database import TenantDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.events import EventQueries, EventsNotFound
@@ -22,7 +24,9 @@ from kilocam.fleet import (
     hash_secret,
     tenant_transaction,
 )
+from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.notifications.inbox import Inbox
+from kilocam.notifications.person_names import NameChange
 from kilocam.notifications.rules import NotificationRule, delivery_failure
 
 _SQL = load_queries("kilocam.notifications")
@@ -143,6 +147,48 @@ class StoredRules:
         if not users - ({rule.id} if is_removed else set()):
             with suppress(EventsNotFound):
                 await self._searches.delete(tenant, rule.search)
+
+    async def forget_person(self, tenant: str, name: str) -> None:
+        """Take a name out of all rules and searches; those without another name are removed."""
+        await self.rename_person(tenant, name, "")
+
+    async def rename_person(self, tenant: str, old: str, new: str) -> None:
+        """Let rules and searches follow a person. They keep a name that a listed plate has."""
+        plates = KnownNames(plates=await PlateDirectory(self._documents).load(tenant))
+        change = NameChange(old, new, keeps_old=plates.find(old) is not None)
+        rules = [each.condition for each in (await self.load(tenant)).all]
+        for rule in filter(change.concerns, rules):
+            if names := change.names(rule):
+                await self.put(tenant, rule.replace(names=names, name=change.title(rule.name)))
+            else:
+                await self.remove(tenant, rule)
+        for search in await self._searches.list_searches(tenant):
+            if change.concerns(search.condition):
+                users = [e for e in rules if (e.trigger, e.search) == ("search", search.name)]
+                await self._rename_in_search(tenant, search, users, change)
+
+    async def _rename_in_search(
+        self, tenant: str, old: SavedSearch, rules: Sequence[NotificationRule], change: NameChange
+    ) -> None:
+        """Programs know a search by its name, so that changes only for a removal."""
+        condition = old.condition.model_copy(update={"names": change.names(old.condition)})
+        new = replace(old, query="", condition=condition)
+        if not change.new and (title := change.title(old.name)) != old.name:
+            new = replace(new, name=f"{title[:90]} ({old.created_us % 10_000})")  # it must be free
+        if condition.names and new.name != old.name:
+            await self._searches.add(tenant, new)
+        for rule in rules:
+            id_ = _alert_rule_id(rule.owner, new.name) if owns_search(rule) else rule.id
+            if condition.names:
+                moved = rule.replace(id=id_, search=new.name, name=change.title(rule.name))
+                await self._documents.put(tenant, moved)
+            if id_ != rule.id or not condition.names:
+                await self._drop(tenant, rule)
+        # The old search goes last, so that a second call completes an interrupted one.
+        if condition.names and new.name == old.name:
+            await self._searches.change(tenant, new)
+        else:
+            await self._searches.delete(tenant, old.name)
 
     async def add_fault_rule(self, tenant: str, user: str, language: str) -> None:
         """Give a new administrator a rule for all faults, unless the user has a rule for faults."""

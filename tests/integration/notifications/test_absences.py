@@ -42,7 +42,10 @@ class Dock:
         stores = self.api.stores
         service = replace(self.api.application.notifications, clock=self.clock)
         evidence = LocalEvidence(
-            stores.database, service.past, BackfillRequestStore(stores.database, 1)
+            stores.database,
+            service.past,
+            BackfillRequestStore(stores.database, 1),
+            service.abilities,
         )
         targets = ConditionTargets(service, stores.fleet.rules, stores.cameras, stores.regions)
         self.watcher = AbsenceWatcher(service, evidence, targets.watched_cameras)

@@ -27,7 +27,10 @@ class CentralDock(Dock):
         stores = self.api.stores
         service = replace(self.api.application.notifications, clock=self.clock)
         local = LocalEvidence(
-            stores.database, service.past, BackfillRequestStore(stores.database, 1)
+            stores.database,
+            service.past,
+            BackfillRequestStore(stores.database, 1),
+            service.abilities,
         )
         evidence = RegionEvidence(local, stores.events, stores.cameras, stores.regions)
         targets = ConditionTargets(service, stores.fleet.rules, stores.cameras, stores.regions)

@@ -26,6 +26,18 @@ from kilocam.notifications import RuleConditions
         ({"absence": {}}, "absence"),
         ({"absence": {"by": "09:00", "for_s": 600}}, "absence"),
         ({"absence": {"by": "09:00"}, "description": "a van"}, "description"),
+        ({"sounds": ["purring"]}, "sounds"),
+        ({"sounds": ["siren"], "zones": ["porch"]}, "zones"),
+        ({"sounds": ["siren"], "states": ["open"]}, "states"),
+        ({"sounds": ["siren"], "classes": ["sound", "person"]}, "classes"),
+        ({"state_box": "gate", "faces": ["known"]}, "faces"),
+        ({"states": ["delivered"], "min_seconds": 60}, "min_seconds"),
+        ({"faces": ["unknown"]}, "faces"),
+        ({"faces": ["stranger"], "names": ["Anna"]}, "faces"),
+        ({"faces": ["stranger"], "plates": "unlisted"}, "plates"),
+        ({"faces": ["stranger"], "excluded_classes": ["person"]}, "excluded_classes"),
+        ({"names": ["*"]}, "names"),
+        ({"names": ["Anna"], "min_count": 2}, "min_count"),
     ],
 )
 def test_contradiction_is_refused_at_its_field(fields, refused):

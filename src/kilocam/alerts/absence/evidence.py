@@ -4,11 +4,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
+from kilocam.alerts.abilities import AbilityReader, CameraAbility
 from kilocam.alerts.checks import is_parked
 from kilocam.alerts.condition import ALL_HOURS, Condition
 from kilocam.alerts.match import Match
 from kilocam.alerts.past import PastMatcher
 from kilocam.core import Span
+from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_STRANGER, STATE
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.types.plates import PLATE_LABELS
 from kilocam.core.units import SECOND_US
@@ -24,6 +26,8 @@ MAX_UNSEEN_US = 15 * SECOND_US
 """A visit fits into a longer time without analysis. A reconnect is shorter."""
 HIDING_FAULTS = ("frozen", "black", "covered", "moved", "out_of_focus")
 _MAX_EVENTS = 500
+_REPORT_S = 40
+"""Lasting states and the progress in quiet sound are stored at least so often."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,12 +70,15 @@ class LocalEvidence:
     database: TenantDatabase
     past: PastMatcher
     backfills: BackfillRequestStore
+    abilities: AbilityReader
 
     async def fits(
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> FitPage:
         """See `AbsenceEvidence`."""
         condition = condition.model_copy(update={"absence": None, "hours": ALL_HOURS})
+        if condition.states and condition.implied_classes == (STATE,):  # also one that only lasts
+            condition = condition.model_copy(update={"min_seconds": condition.min_seconds or 1})
         matches: list[Match] = []
         since_us, cost = from_us, 0
         async for page in self.past.pages(tenant, condition, cameras, from_us, to_us):
@@ -96,16 +103,45 @@ class LocalEvidence:
                 ):  # fmt: skip
                     blind.add(camera)
         disabled = await self.backfills.disabled_classes(tenant, cameras, from_us, to_us)
-        wanted = stored_labels([*(condition.classes or ["person"]), *condition.with_classes])
+        wanted = stored_labels([*(condition.wanted_classes or ["person"]), *condition.with_classes])
         blind.update(each.camera for each in disabled if each.label in wanted)
-        # Something that no model could name, or a plate that was not read, may have been it.
-        has_plates = condition.plate or condition.plates
-        unclear = Condition(
-            classes=(UNKNOWN, *(sorted(PLATE_LABELS) if has_plates else ())), zones=condition.zones
-        )
+        is_for_objects = condition.asks_who or not condition.implied_classes
+        find = self._with_unclear_objects if is_for_objects else self._without_ability
+        return sorted(blind | await find(tenant, condition, cameras, from_us, to_us))
+
+    async def _with_unclear_objects(
+        self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
+    ) -> set[str]:
+        """Something that no model could name may have been it; so may an unread plate or face."""
+        labels = {UNKNOWN, *(condition.wanted_classes if condition.asks_who else ())}
+        labels.update(PLATE_LABELS if condition.plate or condition.plates else ())
+        unclear = Condition(classes=tuple(sorted(labels)), zones=condition.zones)
         page = await self.fits(tenant, unclear, cameras, from_us, to_us)
-        blind.update(each.event.camera for each in page.fits if not each.event.plate)
-        return sorted(blind)
+        events = (each.event for each in page.fits)
+        return {e.camera for e in events if not (e.plate or e.face in (FACE_KNOWN, FACE_STRANGER))}
+
+    async def _without_ability(
+        self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
+    ) -> set[str]:
+        """The cameras that did not watch for its sound, state or parcel all the time."""
+        abilities = await self.abilities.load(tenant)
+        serving = [each for each in abilities if each.camera in cameras and each.serves(condition)]
+        blind = {
+            e.camera for e in serving if not await self._has_watched(tenant, e, from_us, to_us)
+        }
+        return blind | ({*cameras} - {each.camera for each in serving})
+
+    async def _has_watched(
+        self, tenant: str, ability: CameraAbility, from_us: int, to_us: int
+    ) -> bool:
+        if not ability.box:
+            is_done = (ability.until_us or to_us) >= to_us - _REPORT_S * SECOND_US
+            return is_done and ability.since_us <= from_us and not ability.missing_model
+        async with event_transaction(self.database, tenant) as transaction:
+            return not await transaction.fetchval(
+                _SQL["was_state_unknown"], tenant, ability.camera, from_us, to_us, ability.box,
+                _REPORT_S,
+            )  # fmt: skip
 
 
 def _times_of(match: Match, visits: ZoneVisits) -> Sequence[Span]:

@@ -13,3 +13,12 @@ select exists (
   or exists (select from event
     where tenant = $1 and camera = $2 and class = any($5) and ends > $3
       and start between $3::timestamptz - interval '7 days' and $4);
+
+-- name: was_state_unknown
+-- Whether no event told the state of the box $5 for $6 seconds between $3 and $4.
+select exists (
+  select from unnest(tstzmultirange(tstzrange($3, $4)) - (
+    select coalesce(range_agg(tstzrange(start, ends, '[]')), '{}') from event
+    where tenant = $1 and camera = $2 and class = 'state' and state_box = $5 and ends >= $3
+      and start between $3::timestamptz - interval '26 hours' and $4)) gap
+  where upper(gap) - lower(gap) > make_interval(secs => $6));

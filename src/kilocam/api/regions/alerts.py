@@ -92,15 +92,17 @@ def resume_number(last: int, unread: Sequence[AlertReference]) -> int:
 async def visible_alerts(
     searches: SavedSearchStore, cameras: CameraLookup, caller: Caller, alerts: Sequence[Alert]
 ) -> Sequence[Alert]:
-    """The alerts whose event, checked picture and search the caller may see."""
+    """The alerts whose event, face, checked picture and search the caller may see."""
     alerts = [
         each
         for each in await cameras.redact_results(caller, alerts)
         if each.checked_box is None
         or await cameras.shows_picture(caller, each.event.camera, each.checked_box)
     ]
-    if not alerts or caller.principal.cameras is None:
+    if not alerts:
         return alerts
     visible = await cameras.visible_searches(caller, await searches.list_searches(caller.tenant))
-    names = {each.name for each in visible}
-    return [each for each in alerts if each.search in names]
+    conditions = {each.name: each.condition for each in visible}
+    return [
+        e for e in alerts if e.search in conditions and conditions[e.search].accepts_name(e.event)
+    ]

@@ -7,7 +7,7 @@ from typing import Any
 
 from pydantic import BaseModel
 
-from kilocam.alerts.condition import ALL_HOURS, CONDITION_VERSION, Condition
+from kilocam.alerts.condition import ALL_HOURS, ANY_NAME, CONDITION_VERSION, Condition
 from kilocam.alerts.match import Watch
 from kilocam.alerts.released_searches import to_released
 from kilocam.alerts.types import SavedSearch
@@ -60,8 +60,9 @@ class RegionView:
 
 
 def any_list(given: Condition) -> Json:
-    """Changes for a region: every plate that it reads fits, and this server applies its lists."""
-    return {"plates": "unlisted", "plate_lists": ("(none)",)} if given.plates else {}
+    """Changes for a region: every plate and known face fits, and this server has the names."""
+    plates = {"plates": "unlisted", "plate_lists": ("(none)",)} if given.plates else {}
+    return plates | ({"names": (ANY_NAME,)} if given.names else {})
 
 
 def condition_json(condition: Condition) -> Json:

@@ -134,19 +134,20 @@ class RegionFollower:
             if each.search.startswith(RULE_PREFIX)
         ]
         await service.deliver_checked(tenant, of_rules, site.name)
-        alerts = await self._with_listed_plates(tenant, alerts)
+        alerts = await self._with_known_names(tenant, alerts)
         await service.searches.add_references(tenant, alerts)
         faults = [each for each in news.faults if each.is_fault and _is_valid(each, site)]
         await service.apply(tenant, [*faults, *map(alert_occurrence, alerts)], site.name)
 
-    async def _with_listed_plates(self, tenant: str, alerts: Sequence[Alert]) -> list[Alert]:
-        """The alerts of present searches whose plate fits the lists of this server."""
+    async def _with_known_names(self, tenant: str, alerts: Sequence[Alert]) -> list[Alert]:
+        """The alerts of present searches that fit the lists and the names of this server."""
         searches = await self._service.searches.list_searches(tenant) if alerts else ()
         conditions = {each.name: each.condition for each in searches}
         return [
             each
             for each in await self._cameras.redact_results(server_caller(tenant), alerts)
             if each.search in conditions and conditions[each.search].accepts_plate(each.event)
+            if conditions[each.search].accepts_name(each.event)
         ]
 
     async def read_faults(self, tenant: str, region: str) -> None:

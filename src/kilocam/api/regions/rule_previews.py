@@ -27,7 +27,7 @@ class _Trial(Generic[_Rule]):
 @dataclass(frozen=True, slots=True)
 class _Matches:
     found: list[Occurrence]
-    """They have their event only if it was found by its plate."""
+    """They have their event only if this server needs it for a name or for grouping."""
     since_us: int | None
 
 
@@ -57,14 +57,16 @@ class RulePreviews:
         for answer in answers.values():
             events = [each.event for each in answer.found if each.event]
             shown = await self._cameras.redact_events(caller, events)
-            accepted = {each.id for each in shown if condition.accepts_plate(each)}
+            accepted = {
+                e.id for e in shown if condition.accepts_plate(e) and condition.accepts_name(e)
+            }
             from_us = 0 if answer.since_us == since_us or rule.trigger == "search" else since_us
             found += [
                 each
                 for each in answer.found
                 if each.at_us >= from_us and (not each.event or each.event.id in accepted)
             ]
-        return count_messages(rule, found), since_us or None
+        return count_messages(rule.for_search(condition), found), since_us or None
 
     async def _gather(
         self, caller: Caller, rule: NotificationRule, cameras: tuple[str, ...], drawn_us: int
@@ -92,7 +94,9 @@ class RulePreviews:
         )  # fmt: skip
         found, since_us = await trial.run(rule.replace(**any_list(rule)))
         visible = await self._cameras.redact_events(caller, [e.event for e in found if e.event])
-        events = {each.id: each if each.plate_match else None for each in visible}
+        events = {
+            e.id: e if e.plate_match or e.face or e.sound or e.state else None for e in visible
+        }
         shown = [
             replace(e, event=events[e.event.id]) for e in found if e.event and e.event.id in events
         ]

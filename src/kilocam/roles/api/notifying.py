@@ -4,11 +4,19 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 
+from kilocam.alerts.abilities import AbilityReader
 from kilocam.alerts.absence.evidence import LocalEvidence
 from kilocam.alerts.past import PastMatcher
+from kilocam.analysis.models.manifest import (
+    SOUND_MODEL,
+    has_sound_model,
+    is_installed,
+    models_directory,
+)
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.catalogue import Caller
+from kilocam.api.operations.alerts.condition_choices import ConditionChoiceOperations
 from kilocam.api.operations.alerts.inbox import InboxOperations
 from kilocam.api.operations.alerts.notification_rules import NotificationRuleOperations
 from kilocam.api.operations.alerts.rule_actions import RuleActions
@@ -19,7 +27,11 @@ from kilocam.api.regions.notified_events import NotifiedEvents
 from kilocam.api.regions.object_paths import PathLookup
 from kilocam.api.regions.sent_conditions import RegionConditions
 from kilocam.core.background import share_calls
+from kilocam.core.types.analysis_results import SOUND
+from kilocam.core.types.faces import FACE_MODEL
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.known_names import KnownNames
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.database.exclusive_work import ExclusiveLock
 from kilocam.events import (
     BackfillRequestStore,
@@ -87,14 +99,18 @@ def build_notifying(
         region_faults=follower.faults,
     )  # fmt: skip
     backfills = BackfillRequestStore(stores.database, installation.limits.shares.divide(1).backfill)
-    local = LocalEvidence(stores.database, notifications.past, backfills)
+    local = LocalEvidence(stores.database, notifications.past, backfills, notifications.abilities)
     evidence = RegionEvidence(local, stores.events, stores.cameras, stores.regions)
     rules = NotificationRuleOperations(
         notifications, stores.fleet.rules, stores.cameras, stores.regions, actions=actions,
         conditions=conditions, evidence=evidence,
     )  # fmt: skip
     notifications.further_steps["looking for absences"] = rules.absences.check, CHECK_S
-    operations: Sequence[OperationGroup] = (rules, InboxOperations(notifications.sender, notified))
+    operations: Sequence[OperationGroup] = (
+        rules,
+        InboxOperations(notifications.sender, notified),
+        ConditionChoiceOperations(stores.cameras),
+    )
     return Notifying(notifications, follower, conditions, health, operations)
 
 
@@ -113,6 +129,9 @@ def _notification_service(
     async def shows_picture(user: Principal, camera: str, box: Box) -> bool:
         caller = Caller(tenant=user.tenant, principal=user)
         return await stores.cameras.shows_picture(caller, camera, box)
+
+    async def known_names(user: Principal) -> KnownNames:
+        return await stores.cameras.known_names(Caller(tenant=user.tenant, principal=user))
 
     paths = PathLookup(PathStore(stores.database), stores.regions)
 
@@ -138,6 +157,15 @@ def _notification_service(
         past=PastMatcher(stores.searches.matcher, stores.events, hits),
         problems=ProblemNotifier(stores.database, stores.users, rules, sender.wake),
         inbox=inbox, sender=sender, visible=visible, shows_picture=shows_picture,
+        known_names=known_names, abilities=AbilityReader(stores.database, _missing_model),
         language=settings.site.language,
         health_lock=lock if installation.has_api_peers else None,
     )  # fmt: skip
+
+
+def _missing_model(label: str) -> str:
+    """The model that this machine lacks for the sounds, faces, states or parcels of a label."""
+    if label == SOUND:
+        return "" if has_sound_model(models_directory()) else SOUND_MODEL
+    model = FACE_MODEL if label == "person" else DESCRIPTION_MODEL
+    return "" if is_installed(model, models_directory()) else model

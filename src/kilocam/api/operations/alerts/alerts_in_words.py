@@ -9,6 +9,7 @@ from kilocam.alerts.checker import EventJudge
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.types import SavedSearch
 from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
+from kilocam.api.operations.alerts.condition_targets import ConditionTargets
 from kilocam.api.operations.alerts.saved_searches import (
     ReadAlert,
     SavedOut,
@@ -59,6 +60,7 @@ class AlertPlanOperations(OperationSet):
     def __init__(
         self, service: NotificationService, camera_rules: CameraRuleStore, read_alert: ReadAlert,
         judge: EventJudge, regions: Regions, *, conditions: RegionConditions,
+        targets: ConditionTargets,
     ) -> None:  # fmt: skip
         self._service = service
         self._searches = service.searches
@@ -68,6 +70,7 @@ class AlertPlanOperations(OperationSet):
         regions.share("has_vision_model", Nothing, bool, self._has_vision)
         self._read_alert = read_alert
         self._judge = judge
+        self._targets = targets
 
     @operation(
         name="create_alert", summary="Confirm an alert that ask has proposed, and be notified.",
@@ -88,9 +91,13 @@ class AlertPlanOperations(OperationSet):
         with use_language(language):
             await self._check_zones(caller, condition)
             await check_words(self._searches, caller, condition)
+            warning = await self._targets.review(caller, condition, user)
             note = "" if user else translate("Nobody is notified. For that, sign in as a person.")
         search = SavedSearch(
-            name=given.name, query=given.name, condition=condition, note=reading.note
+            name=given.name,
+            query=given.name,
+            condition=condition,
+            note=f"{reading.note} {warning}".strip(),
         )
         if condition.absence or condition.problems:
             if user is None:
@@ -118,7 +125,7 @@ class AlertPlanOperations(OperationSet):
         _, zones = await self._zones.load(caller, cameras)
         zones = [each for each in zones if not cameras or each.camera in cameras]
         for name in condition.zones:
-            if find_zone_obstacle([name], zones, condition.classes):
+            if find_zone_obstacle([name], zones, condition.wanted_classes):
                 check_zones_known(caller)
                 raise InvalidEventRequest(translate(
                     'The cameras of this alert have no zone "{zone}" for these objects. Draw it '

@@ -3,8 +3,10 @@
 from collections.abc import Sequence
 
 from kilocam.alerts.condition import Condition
+from kilocam.alerts.recognised_targets import RecognisedTargets, may_see_names
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Nothing
+from kilocam.api.catalogue import Caller, Nothing, Reach
+from kilocam.api.operations.alerts.camera_abilities import AllAbilities
 from kilocam.api.operations.events.events import check_labels
 from kilocam.api.regions.zones import AllZones, check_zones_known
 from kilocam.api.sites.regions import Regions
@@ -29,21 +31,27 @@ class ConditionTargets:
         self._cameras = cameras
         self._regions = regions
         self._zones = AllZones(camera_rules, regions)
+        self._abilities = AllAbilities(service.abilities, regions)
 
     async def load(self, caller: Caller, conditions: Sequence[Condition] = ()) -> RuleTargets:
-        """What exists; drawn rules are only read if one of the conditions names any."""
+        """What exists; drawn rules and abilities are only read if a condition needs them."""
         cameras, zones = await self._zones.load(caller)
         searches = await self._service.searches.list_searches(caller.tenant)
-        has_drawn = any(each.rules for each in (*conditions, *(e.condition for e in searches)))
+        conditions = [*conditions, *(each.condition for each in searches)]
+        has_drawn = any(each.rules for each in conditions)
+        needs_abilities = any(each.implied_classes for each in conditions)
+        abilities, unanswered = await self._abilities.load(caller) if needs_abilities else ((), ())
         return RuleTargets(
             cameras={id_: self._service.users.groups(caller.tenant, id_) for id_ in cameras},
             zones=zones, searches={each.name: each for each in searches},
             drawn_rules=await self._zones.drawn_rules(caller) if has_drawn else (),
+            abilities=abilities, unanswered_cameras=frozenset(unanswered),
         )  # fmt: skip
 
     async def watched_cameras(self, user: Principal, condition: Condition) -> list[str]:
-        """The cameras of a user at which an event can fit: those with its zones and drawn rules."""
-        if condition.cameras and not (condition.groups or condition.zones or condition.rules):
+        """The cameras of a user at which an event can fit: those that are set up for it."""
+        needs_setup = condition.zones or condition.rules or condition.implied_classes
+        if condition.cameras and not (condition.groups or needs_setup):
             return [each for each in condition.cameras if user.sees(each)]
         caller = Caller(tenant=user.tenant, principal=user)
         targets = await self.load(caller, [condition])
@@ -54,7 +62,44 @@ class ConditionTargets:
         ):
             if names and not caller.silent_regions:  # else any camera may have them
                 cameras &= {each.camera for each in drawn if each.name in names}
+        if condition.implied_classes:  # without any, an absence must still say "could not see"
+            recognised = await self._recognised(targets, user)
+            cameras = recognised.able_cameras(condition, cameras) or cameras
         return sorted(cameras)
+
+    async def check_recognised(
+        self, caller: Caller, given: Condition, targets: RuleTargets, before: Condition = _NOTHING
+    ) -> None:
+        """Refuse new boxes, states and names that are unknown, and faces without permission."""
+        if not given.implied_classes:
+            return
+        recognised = await self._recognised(targets, caller.principal)
+        known = recognised.names
+        is_shown = known.people.cameras if given.faces else may_see_names(given, known)
+        if not is_shown and (given.faces, given.names) != (before.faces, before.names):
+            caller.need(Role.OPERATOR, "an alert for faces or names", reach=Reach.PERMITTED)
+        recognised.check(given, before, targets.cameras_of(given, caller.principal))
+
+    async def warning(self, given: Condition, targets: RuleTargets, user: Principal) -> str:
+        """See `RecognisedTargets.warning`."""
+        if not given.implied_classes:
+            return ""
+        recognised = await self._recognised(targets, user)
+        return recognised.warning(given, targets.cameras_of(given, user))
+
+    async def review(self, caller: Caller, given: Condition, user: Principal | None = None) -> str:
+        """Both for a new condition of the caller, or of `user`."""
+        if not given.implied_classes:
+            return ""
+        targets = await self.load(caller, [given])
+        await self.check_recognised(caller, given, targets)
+        return await self.warning(given, targets, user or caller.principal)
+
+    async def _recognised(self, targets: RuleTargets, user: Principal) -> RecognisedTargets:
+        return RecognisedTargets(
+            abilities=targets.abilities, unanswered_cameras=targets.unanswered_cameras,
+            names=await self._service.known_names(user),
+        )  # fmt: skip
 
     async def check(self, caller: Caller, given: Condition, before: Condition = _NOTHING) -> None:
         """Check all but its places. What it had `before` may stay, so that a pause always works."""

@@ -27,7 +27,7 @@ from kilocam.api.regions.rule_previews import RulePreviews
 from kilocam.api.regions.sent_conditions import RegionConditions
 from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time, now_us
-from kilocam.core.languages import ENGLISH, language_codes
+from kilocam.core.languages import ENGLISH, language_codes, use_language
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import InvalidField, Principal, Role, missing_document
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
@@ -99,6 +99,10 @@ class NotificationRuleOut(RuleLanguage, RuleConditions, OneNotificationRule):
         tuple[str, ...],
         Field(description="It does not fire for their cameras until they are upgraded."),
     ] = ()
+    warning: Annotated[
+        str,
+        Field(description="What its sound, state, parcel, face or name lacks, in its language."),
+    ] = ""
 
 
 class ZoneOut(ApiModel):
@@ -193,7 +197,7 @@ class NotificationRuleOperations(OperationSet):
         fired = await self._service.inbox.last_fired(caller.tenant, [rule.id for rule in rules])
         plans = await self._conditions.plans(caller)
         return NotificationRuleList(
-            items=[self._out(caller, rule, targets, fired.get(rule.id), plans) for rule in rules],
+            items=[await self._out(caller, e, targets, fired.get(e.id), plans) for e in rules],
             mode=(await self._documents.get_or(caller.tenant, Presence())).mode,
         )
 
@@ -234,7 +238,7 @@ class NotificationRuleOperations(OperationSet):
         await self._service.rules.put(caller.tenant, rule)
         fired = await self._service.inbox.last_fired(caller.tenant, [rule.id])
         plans = await self._conditions.plans(caller)
-        return self._out(caller, rule, targets, fired.get(rule.id), plans)
+        return await self._out(caller, rule, targets, fired.get(rule.id), plans)
 
     @operation(
         name="remove_notification_rule", summary="Remove a notification rule.",
@@ -339,17 +343,23 @@ class NotificationRuleOperations(OperationSet):
     ) -> None:
         given.check()
         await self._targets.check(caller, given, before)
+        await self._targets.check_recognised(caller, given, targets, before)
         if given.trigger == "search":
             search = targets.searches.get(given.search)
             if not (search and await self._cameras.visible_searches(caller, [search])):
                 raise InvalidField("search", "no saved search has this name: save one first")
 
-    def _out(
+    async def _out(
         self, caller: Caller, rule: NotificationRule, targets: RuleTargets, fired_us: int | None,
         plans: Mapping[str, RegionPlan],
     ) -> NotificationRuleOut:  # fmt: skip
         is_paused = rule.active_from_us > now_us()
-        obstacle = targets.find_obstacle(rule, self._owner(caller, rule))
+        obstacle = targets.find_obstacle(rule, user := self._owner(caller, rule))
+        search = targets.searches.get(rule.search) if rule.trigger == "search" else None
+        with use_language(rule.other_language or rule.language):
+            warning = await self._targets.warning(
+                search.condition if search else rule, targets, user
+            )
         is_unknown = caller.silent_regions and obstacle in ("no_zone", "other_objects")
         return NotificationRuleOut(
             **rule.model_dump(include={*RuleConditions.model_fields, "id", "service_names"}),
@@ -361,6 +371,7 @@ class NotificationRuleOperations(OperationSet):
             paused_until=format_time(rule.active_from_us) if is_paused else None,
             last_fired=None if fired_us is None else format_time(fired_us),
             obstacle=None if is_unknown else obstacle,
+            warning=warning,
             outdated_regions=tuple(sorted(name for name in plans if plans[name].lacks(rule))),
         )
 

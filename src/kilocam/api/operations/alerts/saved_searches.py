@@ -184,7 +184,8 @@ class SavedSearchOperations(OperationSet):
             await self._targets.check(caller, condition)
             targets = await self._targets.load(caller, [condition])
             check_places(caller, condition, targets, caller.principal)
-        search = SavedSearch(name=given.name, query=given.query, condition=condition)
+        note = await self._targets.review(caller, condition) if self._targets else ""
+        search = SavedSearch(name=given.name, query=given.query, condition=condition, note=note)
         return (await self._searches.add(caller.tenant, search))[0]
 
     async def _save_query(self, caller: Caller, given: SaveSearch) -> SavedSearch:
@@ -203,9 +204,9 @@ class SavedSearchOperations(OperationSet):
                 update={"problems": (), "words": (" or ".join(faults),)}
             )
         await check_words(self._searches, caller, condition)
-        search = SavedSearch(
-            name=given.name, query=given.query, condition=condition, note=reading.note
-        )
+        warning = await self._targets.review(caller, condition) if self._targets else ""
+        note = f"{reading.note} {warning}".strip()
+        search = SavedSearch(name=given.name, query=given.query, condition=condition, note=note)
         saved, is_new = await self._searches.add(caller.tenant, search)
         if not is_new:
             raise InvalidEventRequest(describe_taken_name(given.name))
@@ -216,7 +217,7 @@ class SavedSearchOperations(OperationSet):
         method="GET", path="/v1/searches", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
     )  # fmt: skip
     async def list(self, caller: Caller, given: Nothing) -> SavedList:
-        """The saved searches, except those that name cameras that the caller may not see."""
+        """The saved searches, except those with cameras or names that the caller may not see."""
         del given
         searches = await self._searches.list_searches(caller.tenant)
         visible = await self._cameras.visible_searches(caller, searches)

@@ -1,0 +1,82 @@
+"""Tells which cameras are set up for sounds, states, parcels and faces.
+
+An alert for one of these cannot fire at the other cameras, and cannot tell of an absence there.
+"""
+
+import asyncio
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+
+from kilocam.alerts.condition import Condition
+from kilocam.core.types.analysis_results import SOUND
+from kilocam.core.types.event_attributes import PACKAGE, STATE
+from kilocam.database import TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
+from kilocam.events.state_boxes.store import load_state_boxes
+from kilocam.events.transactions import event_transaction
+from kilocam.fleet.documents import list_documents
+from kilocam.fleet.people.types import FaceSettings
+from kilocam.fleet.rules import load_parcel_areas
+
+_SQL = load_queries("kilocam.alerts")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CameraAbility:
+    """One thing that a camera is set up to recognise."""
+
+    camera: str
+    label: str
+    """Of its events; `person` stands for faces."""
+    since_us: int = 0
+    until_us: int | None = None
+    """How far its sound has been analysed."""
+    box: str = ""
+    states: tuple[str, ...] = ()
+    is_taught: bool = True
+    missing_model: str = ""
+
+    def serves(self, condition: Condition) -> bool:
+        """Whether it is what a condition waits for; cameras are not compared."""
+        if self.label not in condition.implied_classes:
+            return False
+        wanted = {each.lower() for each in condition.states}
+        return self.label != STATE or (
+            condition.state_box.lower() in ("", self.box.lower())
+            and (not wanted or any(each.lower() in wanted for each in self.states))
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class AbilityReader:
+    """Reads this Kilocam; `missing_model` names the model that a label lacks, and may block."""
+
+    database: TenantDatabase
+    missing_model: Callable[[str], str]
+
+    async def load(self, tenant: str) -> list[CameraAbility]:
+        """Those of all cameras of a tenant, also of removed ones."""
+        async with event_transaction(self.database, tenant) as transaction:
+            found = await _load_abilities(transaction, tenant)
+        labels = {each.label for each in found}
+        missing = await asyncio.to_thread(lambda: {e: self.missing_model(e) for e in labels})
+        return [replace(each, missing_model=missing[each.label]) for each in found]
+
+
+async def _load_abilities(transaction: Transaction, tenant: str) -> list[CameraAbility]:
+    heard = await transaction.fetch(_SQL["heard_cameras"], tenant)
+    found = [CameraAbility(label=SOUND, **row) for row in heard]
+    found += [
+        CameraAbility(
+            camera=box.camera, label=STATE, box=box.name, is_taught=box.is_taught,
+            states=tuple(each.name for each in box.states),
+        )
+        for box in await load_state_boxes(transaction, tenant)
+    ]  # fmt: skip
+    found += [
+        CameraAbility(camera=camera, label=PACKAGE, since_us=min(each.since_us for each in areas))
+        for camera, areas in (await load_parcel_areas(transaction, tenant)).items()
+    ]
+    for settings in await list_documents(transaction, tenant, FaceSettings):
+        found += [CameraAbility(camera=each, label="person") for each in settings.cameras]
+    return found

@@ -1,0 +1,69 @@
+"""A gate camera that is set up for all four kinds of recognition, and its events."""
+
+from dataclasses import replace
+
+import pytest
+from bench.harness.sample_windows import make_contribution, window_at
+from tests.fakes.known_people import know_people
+from tests.fakes.whole_api import GATE
+from tests.integration.notifications.scenes import HALL, draw, film
+from tests.integration.notifications.test_alerts_in_words import see
+
+from kilocam.core.types.state_boxes import BoxState
+from kilocam.events.state_boxes.store import StateBoxStore
+from kilocam.events.store.faces import EventFaceStore
+from kilocam.events.store.lasting_events import put_lasting_contributions
+from kilocam.visual_search.states.periods import StatePeriod, StateSpan, follow_period
+
+ANNA, BOB = "a" * 16, "b" * 16
+PEOPLE = {ANNA: "Anna Berg", BOB: "Bob"}
+
+
+@pytest.fixture(autouse=True)
+def missing_models(monkeypatch):
+    """By label; the tests store the events themselves."""
+    missing = {}
+    monkeypatch.setattr("kilocam.roles.api.notifying._missing_model", lambda e: missing.get(e, ""))
+    monkeypatch.setattr("kilocam.fleet.people.directory._FRESH_US", 0)
+    return missing
+
+
+async def set_up_gate(api, names=PEOPLE, **settings):
+    """Return the box."""
+    await know_people(api.stores.fleet.documents, "default", ["gate"], names, **settings)
+    await draw(api.admin(), porch={**HALL, "classes": ["package"]})
+    states = [BoxState(name="Open"), BoxState(name="closed")]
+    return await StateBoxStore(api.stores.database).add(GATE, "Garage", (0, 0, 0.3, 0.3), states)
+
+
+async def hear(api, window, sound):
+    await see(api, window, label="sound", text=sound, sound=sound)
+
+
+async def move_parcel(api, window, state):
+    await see(api, window, label="package", state=state)
+
+
+async def show_face(api, event, face, person=""):
+    assert await EventFaceStore(api.stores.database).save_face(GATE, event, face, person)
+    await film(api)
+
+
+async def hold_state(api, state, first, last=None, *, is_change=True, is_history=False):
+    """The garage has a state from one window to another."""
+    start_us = window_at(first).start_us
+    before = StatePeriod(id="0", state="other", start_us=0, end_us=start_us - 1, score=1)
+    span = StateSpan(state=state, start_us=start_us, end_us=start_us, score=1)
+    period = follow_period(
+        GATE, "Garage", before if is_change else None, span, is_history=is_history
+    )
+    contributions = [
+        replace(
+            make_contribution(first, window, label="state"), event_id=period.id, state=state,
+            state_box="Garage", still=window > first or is_history or not is_change,
+        )
+        for window in {first, last or first}
+    ]  # fmt: skip
+    async with api.stores.database.for_tenant("default") as transaction:
+        await put_lasting_contributions(transaction, GATE, contributions)
+    await film(api)
