@@ -52,6 +52,9 @@ TABLE = [
         change_output remove_output resend_dead_letters"""),
     (OPERATORS, None, """list_plate_lists get_plate_list put_plate_list import_plates
         remove_plate_list"""),
+    ({"admin"}, None, "set_face_settings"),
+    (OPERATORS, None, """get_face_settings list_people enrol_from_photo enrol_from_event
+        rename_person remove_person get_person_photo remove_person_photo"""),
     (OPERATORS, OPERATORS, "change_camera remove_camera restore_camera find_sub_stream"),
     (GATE_OPERATORS, OPERATORS, """get_pipeline put_rule remove_rule evaluate_rule keep_footage
         remove_case add_case_note get_kept_clip export_case share_case revoke_share_link"""),
@@ -76,7 +79,7 @@ TABLE = [
     (OPERATORS, None, "mute_camera unmute_camera"),
     (PEOPLE, None, "list_muted_cameras"),
     (PEOPLE, None, "preview_notification_rule"),
-    (PEOPLE, None, "get_timezone get_privacy list_zones"),
+    (PEOPLE, None, "get_timezone get_privacy list_zones list_condition_choices"),
     (VIEWERS, None, "show_digest list_models plan_operation list_operations"),
     (PEOPLE, None, "get_operation follow_operation cancel_operation"),  # see test_long_calls.py
     (PEOPLE, VIEWERS, """get_camera get_footage get_playlist get_clip get_timelapse fetch_footage
