@@ -8,9 +8,8 @@ from typing import Any
 from kilocam.analysis.models.manifest import (
     EMBEDDING_MODEL,
     OCR_MODEL,
-    SOUND_MODEL,
-    has_sound_model,
     load_model,
+    sound_model_name,
 )
 from kilocam.analysis.workers.worker import NICENESS, prepare_process, serve_tasks
 from kilocam.core.machine.resources import die_first_without_memory
@@ -38,12 +37,15 @@ def _load_ocr(models: Path) -> Callable[[Any], object]:
 
 def _load_audio(models: Path, model: str = "") -> Callable[[Any], object]:
     from kilocam.analysis.models.speech_models import SpeechModelChoice
-    from kilocam.enrichments.audio.sound_classifier import SoundClassifier
     from kilocam.enrichments.audio.speech_recognition import Transcriber
 
-    # The sound model is optional, but a damaged one must be reported.
-    sounds = SoundClassifier(load_model(SOUND_MODEL, models)) if has_sound_model(models) else None
-    return Transcriber(SpeechModelChoice(models, model), sounds).process
+    return Transcriber(SpeechModelChoice(models, model)).process
+
+
+def _load_sounds(models: Path) -> Callable[[Any], object]:
+    from kilocam.enrichments.audio.sound_recognition import SoundRecogniser
+
+    return SoundRecogniser(load_model(sound_model_name(models), models)).process
 
 
 def _load_strong_look(models: Path) -> Callable[[Any], object]:
@@ -114,6 +116,7 @@ TaskLoader = Callable[..., Callable[[Any], object]]
 _TASK_LOADERS: Mapping[str, TaskLoader] = {
     "read": _load_ocr,
     "listen": _load_audio,
+    "sounds": _load_sounds,
     "cut": _load_crop,
     "grey": _load_grey,
     "strong_look": _load_strong_look,
@@ -132,7 +135,8 @@ of the models."""
 def main() -> None:
     """`python -m kilocam.enrichments.worker KIND MODELS_DIRECTORY [MODEL...]`."""
     _, kind, directory, *names = sys.argv
-    pipes = prepare_process(kind, niceness=AWAITED_NICENESS if kind in _AWAITED else NICENESS)
+    is_urgent = kind in _AWAITED or kind == "sounds"  # an alarm must not wait for speech
+    pipes = prepare_process(kind, niceness=AWAITED_NICENESS if is_urgent else NICENESS)
     serve_tasks(lambda: _TASK_LOADERS[kind](Path(directory), *names), *pipes)
 
 

@@ -572,50 +572,16 @@ select case when to_regclass($1) is null or to_regproc('follow_server') is null 
 -- Makes new changes come after all earlier ones; returns whether that was necessary.
 select follow_server($1);
 
--- name: audio_progress
--- Unfinished audio ranges of a camera.
-select start as start_us, until as until_us, ends as ends_us from hearing
-where tenant = $1 and camera = $2 order by start;
-
 -- name: unheard
--- Audio ranges of some cameras that are not transcribed yet; the live range counts up to now.
-select camera, until as start_us, coalesce(ends, $3) as end_us from hearing
-where tenant = $1 and camera = any($2) and until < coalesce(ends, $3) order by camera, start;
-
--- name: end_audio_range
--- Ends the live range that began at a time; its remaining part is transcribed later.
-update hearing set ends = greatest(until, $3)
-where tenant = $1 and camera = $2 and ends is null and start = $4;
-
--- name: end_live_audio
--- Ends the live ranges of cameras that have no audio any more.
-update hearing set ends = greatest(until, each.since)
-from unnest($2::text[], $3::timestamptz[]) each (camera, since)
-where hearing.tenant = $1 and hearing.camera = each.camera and ends is null;
-
--- name: start_live_audio
--- Starts a live range if there is none.
-insert into hearing (tenant, camera, start, until)
-select $1, $2, $3::timestamptz, $3::timestamptz
-where not exists (select from hearing where tenant = $1 and camera = $2 and ends is null)
-on conflict (tenant, camera, start) do update set ends = null;
-
--- name: advance_audio_range
--- Moves the progress of a range forward, if it is where the caller expects it.
-update hearing set until = $5
-where tenant = $1 and camera = $2 and start = $3 and until <= $4
-  and (ends is null or $5 <= ends) returning true;
-
--- name: save_silence
--- Moves the progress of ranges without a transcript.
-update hearing set until = each.until
-from unnest($2::text[], $3::timestamptz[], $4::timestamptz[]) each (camera, start, until)
-where hearing.tenant = $1 and hearing.camera = each.camera and hearing.start = each.start
-  and hearing.until < each.until;
-
--- name: delete_finished_audio
--- Deletes ranges that are completely transcribed.
-delete from hearing where tenant = $1 and camera = $2 and until >= ends;
+-- Audio of some cameras that waits for speech or sound recognition; live ranges count up to now.
+select camera, lower(span) as start_us, upper(span) as end_us from (
+  select camera, range_agg(tstzrange(until, coalesce(ends, $3))) as spans from (
+    select tenant, camera, until, ends from hearing
+    union all select tenant, camera, until, ends from sound_progress
+  ) each
+  where tenant = $1 and camera = any($2) and until < coalesce(ends, $3) group by camera
+) merged, unnest(spans) span
+order by camera, start_us;
 
 -- name: needs_caption
 -- Whether an event exists and has no caption.

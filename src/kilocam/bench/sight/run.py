@@ -7,6 +7,7 @@ from kilocam.bench.sight.detection import score_detection
 from kilocam.bench.sight.embeddings import score_descriptions, score_same_person
 from kilocam.bench.sight.picture_sets import LABEL_FILE, Figures, PictureSet, find_sets, read_set
 from kilocam.bench.sight.plates import score_plates
+from kilocam.bench.sight.sounds import score_sounds
 from kilocam.core import ConfigError, KilocamError
 
 Scorer = Callable[[PictureSet, Path], Figures]
@@ -16,6 +17,7 @@ SCORERS: Mapping[str, Scorer] = {
     "match": score_same_person,
     "describe": score_descriptions,
     "read": score_plates,
+    "hear": score_sounds,
 }
 """By the `task` of a label file."""
 

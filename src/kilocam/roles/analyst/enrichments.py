@@ -17,9 +17,7 @@ from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.models.manifest import (
     OCR_MODEL,
-    SOUND_MODEL,
     STRONG_MODEL,
-    has_sound_model,
     is_installed,
 )
 from kilocam.analysis.models.speech_models import SpeechModelChoice
@@ -43,6 +41,7 @@ from kilocam.events import EnrichmentStore, SimilarityIndex
 from kilocam.llm import llm_endpoint
 from kilocam.llm.client import LanguageModel
 from kilocam.roles.analyst.enrichment_switches import EnrichmentSwitches
+from kilocam.roles.analyst.sounds import sound_enrichment
 
 _log = logging.getLogger(__name__)
 
@@ -74,6 +73,7 @@ async def enrichment_runner(parts: EnrichmentParts) -> AsyncIterator[EnrichmentR
     async with AsyncExitStack() as stack:
         embeddings = list(_embeddings(parts))
         declared = [*_text(parts), _audio(parts), *embeddings, _strong_look(parts, embeddings)]
+        declared.append(sound_enrichment(parts.sound, parts.database, parts.clock, _pool("sounds")))
         declared += (_plugin(parts, name) for name in entry_points(group=ENTRY_POINT_GROUP).names)
         if parts.settings.llm.describes:
             declared.append(await _captions(parts, stack))
@@ -112,11 +112,11 @@ def _audio(parts: EnrichmentParts) -> Enrichment:
     pool = _pool("listen", speech.configured)
     service = AudioService(
         parts.sound, parts.clock, pool, EnrichmentStore(parts.database), language=language,
-        transcribes=parts.switches.transcribes, finds_sounds=partial(has_sound_model, models),
+        is_wanted=parts.switches.transcribes,
     )  # fmt: skip
     return Enrichment(
         name="audio", title="audio analysis", service=service, share=lambda shares: shares.speech,
-        models=lambda: [speech.name, SOUND_MODEL], workers=pool,
+        models=lambda: [speech.name], workers=pool,
     )  # fmt: skip
 
 
