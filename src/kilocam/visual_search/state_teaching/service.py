@@ -9,6 +9,7 @@ from functools import partial
 import numpy as np
 
 from kilocam.core import CameraKey, format_time, now_us
+from kilocam.core.cache import Cache
 from kilocam.core.types.state_boxes import StateBox, StateDoubt, StateExample, StateWords, TaughtBox
 from kilocam.core.units import SECOND_US
 from kilocam.events import EventFilter, EventQueries, EventsNotFound, EventsUnavailable
@@ -23,6 +24,9 @@ from kilocam.visual_search.states.appearance import BoxAppearance
 from kilocam.visual_search.states.classifier import StateClassifier, StateVerdict
 from kilocam.visual_search.states.default_words import default_words
 
+_Tested = tuple[StateClassifier, dict[int, StateVerdict]]
+"""With the verdicts on left-out examples, by their time."""
+_MAX_TESTED = 8
 _MAX_EVENTS = 500
 _NOW_US = 30 * SECOND_US
 """An older picture is not the present one."""
@@ -38,23 +42,26 @@ class StateAssessment:
     uses_words: bool
 
 
-@dataclass(frozen=True, slots=True)
 class StateTeaching:
     """Methods raise `EventsNotFound` without box or picture, and `EventsUnavailable`."""
 
-    store: StateBoxStore
-    model: BoxModel
-    events: EventQueries
-    playback: Playback
+    def __init__(
+        self, store: StateBoxStore, model: BoxModel, events: EventQueries, playback: Playback
+    ) -> None:
+        self.store = store
+        self.model = model
+        self._events = events
+        self._playback = playback
+        self._tested = Cache[tuple[CameraKey, str, int, str], _Tested](_MAX_TESTED)
 
     async def offer(
         self, key: CameraKey, box_id: str, span_us: tuple[int, int], count: int, round_number: int
     ) -> list[int]:
         """The times of pictures that are worth sorting; each round looks at other moments."""
         taught, (from_us, to_us) = await self.store.taught_box(key, box_id), span_us
-        recorded = (await self.playback.footage(key, from_us, to_us)).ranges
+        recorded = (await self._playback.footage(key, from_us, to_us)).ranges
         wanted = EventFilter(cameras=(key.camera,), from_us=from_us, to_us=to_us)
-        events = (await self.events.events(key.tenant, wanted, limit=_MAX_EVENTS)).items
+        events = (await self._events.events(key.tenant, wanted, limit=_MAX_EVENTS)).items
         moments = choose_moments(recorded, events, taught.box.box, round_number)
         view = partial(self.model.view_box, key, box=taught.box.box, embeds=False, key_frame=True)
         known = {e.at_us: BoxAppearance.from_bytes(e.appearance).grey for e in taught.examples}
@@ -85,13 +92,20 @@ class StateTeaching:
 
     async def assess(self, key: CameraKey, box_id: str) -> StateAssessment:
         """Test each example on the others. Doubts that are solved or lack footage are removed."""
-        taught = await self._load_embedded(key, box_id)
-        stored = await self.store.doubts(key.tenant, box_id)
-        shown = [each for each in stored if await self._has_footage(key, each.at_us)]
-        found = await asyncio.to_thread(_assess, taught, shown, self.model.state_model())
-        if gone := {each.at_us for each in stored} - {each.at_us for each in found.doubts}:
+        taught, model = await self._load_embedded(key, box_id), self.model.state_model()
+        version = key, box_id, taught.box.changed_us, model
+        classifier, verdicts = self._tested.get(version) or self._tested.put(
+            version, await asyncio.to_thread(_test_examples, taught, model)
+        )
+        stored, doubts = await self.store.doubts(key.tenant, box_id), []
+        for each in (e for e in stored if e.model == model):
+            verdict = classifier.classify(BoxAppearance.from_bytes(each.appearance))
+            if verdict.is_doubtful and await self._has_footage(key, each.at_us):
+                doubts.append(replace(each, guess=verdict.likeliest))
+        if gone := {each.at_us for each in stored} - {each.at_us for each in doubts}:
             await self.store.remove_doubts(key.tenant, box_id, sorted(gone))
-        return found
+        examples = [(each, verdicts.get(each.at_us)) for each in taught.examples]
+        return StateAssessment(examples=examples, doubts=doubts, uses_words=classifier.uses_words)
 
     async def _load_embedded(self, key: CameraKey, box_id: str) -> TaughtBox:
         """The box, after embedding its words, and its examples from before a change of model."""
@@ -125,40 +139,27 @@ class StateTeaching:
         return seen
 
     async def _present_moment(self, key: CameraKey) -> int:
-        taken_us = (await self.playback.snapshot(key, max_width=16)).taken_us
+        taken_us = (await self._playback.snapshot(key, max_width=16)).taken_us
         if now_us() - taken_us > _NOW_US:
             raise EventsNotFound(f"camera {key.camera!r} is not recorded now: choose a time")
         return taken_us
 
     async def _has_footage(self, key: CameraKey, at_us: int) -> bool:
-        found = await self.playback.footage(key, at_us - SECOND_US, at_us + SECOND_US)
+        found = await self._playback.footage(key, at_us - SECOND_US, at_us + SECOND_US)
         return bool(found.ranges or found.away)
 
 
 def _words_of(box: StateBox) -> dict[str, str]:
     own = {each.name: each.words for each in box.states if each.words}
-    return own or default_words(box.name, [each.name for each in box.states])
+    return default_words(box.name, [each.name for each in box.states]) | own
 
 
-def _assess(taught: TaughtBox, doubts: Sequence[StateDoubt], model: str) -> StateAssessment:
-    if not model or not taught.box.is_taught:
-        untested = [(each, None) for each in taught.examples]
-        return StateAssessment(examples=untested, doubts=(), uses_words=False)
-    classifier = StateClassifier(
-        [(each.state, BoxAppearance.from_bytes(each.appearance)) for each in taught.examples],
-        {each.state: tuple(each.vector) for each in taught.words if each.model == model} or None,
-    )
-    states = [each.state for each in taught.examples]
-    verdicts = zip(taught.examples, classifier.leave_one_out(), strict=True)
-    judged = (
-        (each, classifier.classify(BoxAppearance.from_bytes(each.appearance)))
-        for each in doubts
-        if each.model == model
-    )
-    return StateAssessment(
-        examples=[(e, verdict if states.count(e.state) > 1 else None) for e, verdict in verdicts],
-        doubts=[
-            replace(e, guess=verdict.likeliest) for e, verdict in judged if verdict.is_doubtful
-        ],
-        uses_words=classifier.uses_words,
-    )
+def _test_examples(taught: TaughtBox, model: str) -> _Tested:
+    classifier = StateClassifier.of_box(taught, model)
+    used = [each for each in taught.examples if each.model == model]
+    states = [each.state for each in used]
+    return classifier, {
+        each.at_us: verdict
+        for each, verdict in zip(used, classifier.leave_one_out(), strict=True)
+        if classifier.is_ready and states.count(each.state) > 1
+    }

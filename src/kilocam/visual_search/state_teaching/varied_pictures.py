@@ -67,18 +67,22 @@ async def find_varied_pictures(
     found = [e for e in await _view_some(view, moments, 3 * count) if e.at_us not in examples]
     looks = [_describe(each.grey) for each in found]
     known = [_describe(each) for each in examples.values()]
-    settled: list[BoxPicture] = []
-    moving: list[BoxPicture] = []
-    while found and len(settled) < count:
+    chosen: list[BoxPicture] = []
+    moving: list[tuple[BoxPicture, Floats]] = []
+    deadline_s = time.monotonic() + _SEARCH_S  # in rain or among leaves nothing ever settles
+    while found and len(chosen) < count:
         index = _most_novel(looks, known)
         picture, look = found.pop(index), looks.pop(index)
-        # In rain or among leaves nothing ever settles.
-        if len(moving) >= 2 * count or await _is_settled(view, picture.at_us, look):
-            settled.append(picture)
+        if time.monotonic() > deadline_s or await _is_settled(view, picture.at_us, look):
+            chosen.append(picture)
             known.append(look)
         else:
-            moving.append(picture)
-    return (settled + moving)[:count]
+            moving.append((picture, look))
+    while moving and len(chosen) < count:
+        picture, look = moving.pop(_most_novel([look for _, look in moving], known))
+        chosen.append(picture)
+        known.append(look)
+    return chosen
 
 
 async def _view_some(view: ViewKeyFrame, moments: Sequence[int], least: int) -> list[BoxPicture]:

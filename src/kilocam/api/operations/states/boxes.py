@@ -224,8 +224,6 @@ def _check_states(given: Sequence[BoxStateIn]) -> list[BoxState]:
         raise InvalidField("states", "name two or more different states, such as open, closed")
     if UNKNOWN_STATE in names:
         raise InvalidField("states", "every box has the state unknown already: leave it out")
-    if len({bool(each.words) for each in given}) > 1:
-        raise InvalidField("states", "give words for all states, or for none")
     return [BoxState(name=_check_name("states", each.name), words=each.words) for each in given]
 
 

@@ -149,7 +149,7 @@ class StateExampleOperations(OperationSet):
         return StatePictureOut(at=format_time(at_us))
 
     @operation(
-        name="remove_state_example", summary="Remove a picture from the examples and doubts of a box.",
+        name="remove_state_example", summary="Remove an example or a doubt of a state box.",
         method="DELETE", path=BOX_PATH + "/examples", needs=Role.OPERATOR, reach=Reach.CAMERA,
         status=204,
     )  # fmt: skip

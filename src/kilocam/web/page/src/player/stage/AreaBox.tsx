@@ -1,4 +1,4 @@
-// The box on the picture in which tracks are searched.
+// A box that users draw on the picture; in the player, tracks are searched in it.
 import { RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Box } from "../../api";
@@ -46,26 +46,38 @@ function useAspect(element: RefObject<HTMLElement>): number {
 }
 
 export function AreaBox({ player: { area, isDrawing, select } }: { player: Player }) {
+  const finish = (box: Box) => select({ area: box, words: "", label: "", isDrawing: false });
+  const label = t("Box. The arrow keys move it, with shift they change its size. Enter searches.");
+  return <BoxFrame {...{ area, isDrawing, label, finish }} />;
+}
+
+type Framing = { area: Box | null; isDrawing: boolean; label: string; finish: (box: Box) => void };
+
+/** Lies over the video or picture beside it. */
+export function BoxFrame({ area, isDrawing, label, finish }: Framing) {
   const frame = useRef<HTMLDivElement>(null);
   const start = useRef<Place | null>(null);
   const [draft, setDraft] = useState<Box | null>(null);
   useLayoutEffect(() => void (isDrawing && frame.current!.focus({ preventScroll: true })), []);
-  const finish = (box: Box) => select({ area: box, words: "", label: "", isDrawing: false });
   const drawing = {
     role: "application" as const,
     tabIndex: 0,
-    "aria-label": t("Box. The arrow keys move it, with shift they change its size. Enter searches."),
+    "aria-label": label,
     onPointerDown: (event: PointerEvent) => {
       frame.current!.setPointerCapture(event.pointerId);
       start.current = cornerOf(event);
     },
     onPointerMove: (event: PointerEvent) =>
       start.current && setDraft(between(start.current, cornerOf(event))),
-    onPointerUp: (event: PointerEvent) => start.current && finish(between(start.current, cornerOf(event))),
+    onPointerUp: (event: PointerEvent) => {
+      if (start.current) finish(between(start.current, cornerOf(event)));
+      start.current = null;
+      setDraft(null);
+    },
     onKeyDown: (event: KeyboardEvent) => {
-      const [x, y, width, height] = draft ?? FIRST;
+      const [x, y, width, height] = draft ?? area ?? FIRST;
       const step = DIRECTIONS[event.key];
-      if (event.key === "Enter") finish(draft ?? FIRST);
+      if (event.key === "Enter") finish(draft ?? area ?? FIRST);
       else if (!step) return;
       else if (event.shiftKey) setDraft(fit([x, y, width + step.x * STEP, height + step.y * STEP]));
       else setDraft(fit([x + step.x * STEP, y + step.y * STEP, width, height]));
