@@ -35,6 +35,7 @@ from kilocam.api.operations.footage.exports import ExportOperations
 from kilocam.api.operations.footage.keep_footage import KeepSteps
 from kilocam.api.operations.health.overview import HealthOperations
 from kilocam.api.operations.outputs.output_settings import OutputSettingOperations
+from kilocam.api.operations.people.site_copies import SitePeople
 from kilocam.api.operations.system.api_servers import ApiServerOperations
 from kilocam.api.operations.system.machines import MachineOperations
 from kilocam.api.operations.system.model_catalogue import ModelCatalogueOperations
@@ -71,6 +72,7 @@ from kilocam.outputs import OutputStatusReader
 from kilocam.roles.api.camera_controls import open_camera_controls
 from kilocam.roles.api.camera_health import CameraHealthMonitor
 from kilocam.roles.api.health_overview import health_operations, wall_operations
+from kilocam.roles.api.known_people import people_operations
 from kilocam.roles.api.machine_admin import MachineAdmin
 from kilocam.roles.api.notifying import build_notifying
 from kilocam.roles.api.operation_groups import (
@@ -100,6 +102,7 @@ class ApiApplication:
     alerts: AlertChecker
     overview: HealthOperations
     follower: RegionFollower
+    site_people: SitePeople
 
 
 async def build_application(
@@ -152,6 +155,9 @@ async def build_application(
         model_report=lambda: read_model_status(installation.data.run, server.models),
         notifying=notifying,
     )  # fmt: skip
+    on_people, site_people = await people_operations(
+        installation.keyring, stores, notifications.rules, stack
+    )
     subjects: Sequence[OperationGroup] = (
         *camera_operations(installation, stores, health, networks),
         *on_events,
@@ -173,6 +179,7 @@ async def build_application(
         *notifying.operations,
         EventAddressOperations(stores.fleet),
         PlateListOperations(documents, stores.cameras.plates, stores.users.zone, stores.searches),
+        *on_people,
         servers,
         SiteListOperations(stores.site_links),
     )  # fmt: skip
@@ -187,7 +194,7 @@ async def build_application(
     ).mount(app)  # fmt: skip
     return ApiApplication(
         app, catalogue, https, notifications, services.limit, servers, clips, health, alerts,
-        overview, notifying.follower,
+        overview, notifying.follower, site_people,
     )  # fmt: skip
 
 
