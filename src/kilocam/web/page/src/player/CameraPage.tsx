@@ -6,6 +6,7 @@ import { CorrectionList } from "../corrections/CorrectionList";
 import { ClipForm } from "../evidence/KeepFootage";
 import { t } from "../i18n";
 import { operates, useShared } from "../session";
+import { CameraStates } from "../states/CameraStates";
 import { IconButton } from "../ui/IconButton";
 import { TURNED_PHONE, useMedia } from "../ui/useMedia";
 import { Period } from "./address";
@@ -66,6 +67,7 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
       </div>
       {!several && (
         <div class="player-rules">
+          <CameraStates camera={id} />
           <RulesEditor camera={id} {...rules} />
           {operates(session, id) && <CorrectionList camera={id} />}
         </div>

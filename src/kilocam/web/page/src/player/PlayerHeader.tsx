@@ -54,7 +54,7 @@ export function PlayerHeader({ player, silentSince }: { player: Player; silentSi
           onClick={player.toggleWhy}
         />
       )}
-      {mayDraw && <AddRuleMenu {...rules} showLabel={isWide} />}
+      {mayDraw && <AddRuleMenu {...rules} camera={id} showLabel={isWide} />}
       {player.maySave && (
         <IconButton
           icon={icons.Scissors}

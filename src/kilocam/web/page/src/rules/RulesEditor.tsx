@@ -4,6 +4,7 @@ import { PencilRuler } from "lucide-preact";
 import { api } from "../api";
 import { DraftForm } from "./DraftForm";
 import { KINDS, Kind } from "./kinds";
+import { TeachStateLink } from "../states/CameraStates";
 import { Menu } from "../ui/Menu";
 import { RuleRow } from "./RuleRow";
 import { Rules } from "./useRules";
@@ -46,7 +47,7 @@ export function RulesEditor(given: Rules & { camera: string }) {
   );
 }
 
-export function AddRuleMenu({ rules, draw, showLabel }: Rules & { showLabel: boolean }) {
+export function AddRuleMenu({ rules, draw, camera, showLabel }: Rules & { camera: string; showLabel: boolean }) {
   const has = (kind: Kind) => rules.some((rule) => rule.kind === kind);
   const kinds = (Object.keys(KINDS) as Kind[]).filter((kind) => kind !== "blur" || !has(kind));
   return (
@@ -63,6 +64,7 @@ export function AddRuleMenu({ rules, draw, showLabel }: Rules & { showLabel: boo
           </button>
         );
       })}
+      <TeachStateLink camera={camera} />
     </Menu>
   );
 }

@@ -10,6 +10,7 @@ const PLACE_OF: Record<string, string> = {
   camera: "",
   charts: "review",
   day: "review",
+  states: "review",
   follow: "search",
   health: "settings",
   system: "settings",
@@ -42,7 +43,7 @@ export function Navigation({ place }: { place: string }) {
 
 export function ReviewTabs({ place }: { place: string }) {
   const { session } = useShared();
-  const tabs = { review: t("Incidents"), charts: t("Charts"), ...(session.all_cameras && { day: t("Day") }) };
+  const tabs = { review: t("Incidents"), charts: t("Charts"), ...(session.all_cameras && { day: t("Day") }), states: t("States") };
   if (!Object.hasOwn(tabs, place)) return null;
   return (
     <nav class="place-tabs" aria-label={t("Review")}>

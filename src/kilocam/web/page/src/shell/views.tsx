@@ -15,6 +15,7 @@ import { ReviewPage } from "../review/ReviewPage";
 import { Route } from "../route";
 import { SearchInput } from "../events/SearchField";
 import { SettingsPage } from "../settings/SettingsPage";
+import { StatesPage } from "../states/StatesPage";
 import { WelcomePage } from "../welcome/WelcomePage";
 
 type Given = Route & {
@@ -33,6 +34,8 @@ export function viewOf({ place, id, query, visit, fleet, wanted, want, inbox }: 
       return <ReviewPage key={visit} query={query} />;
     case "charts":
       return <ChartsPage key={visit} query={query} />;
+    case "states":
+      return <StatesPage key={visit} {...{ id, query }} />;
     case "day":
       return <DigestPage day={id} />;
     case "search":
