@@ -1,4 +1,4 @@
-"""Decode JPEG, PNG and WebP files that users send."""
+"""Decode JPEG, HEIC, PNG and WebP files that users send."""
 
 import io
 import struct
@@ -14,7 +14,11 @@ from kilocam.media.video_decoder import DecodedPicture
 if TYPE_CHECKING:
     from PIL import Image
 
-_FORMATS = ("JPEG", "PNG", "WEBP")
+_FORMATS = ("JPEG", "PNG", "WEBP", "HEIF")
+
+
+class ImageTooLarge(DecodeError):
+    """An image has more pixels than the caller allows."""
 
 
 def _grey(image: "Image.Image") -> "Image.Image":
@@ -30,13 +34,15 @@ def decode_image(data: bytes, *, max_pixels: int) -> DecodedPicture:
     """Decode an image file, turned upright by its EXIF data. Of an animation, the first picture.
 
     Raises:
-        DecodeError: the file has another format or is damaged. Or it has more than `max_pixels`
-            pixels, which is checked before decoding.
+        DecodeError: the file has another format or is damaged.
+        ImageTooLarge: it has more than `max_pixels` pixels, which is checked before decoding.
     """
     # Imported here, because decoding video does not need it.
     from PIL import Image, ImageOps, UnidentifiedImageError
+    from pillow_heif import register_heif_opener
 
-    too_large = DecodeError(
+    register_heif_opener(thumbnails=False, depth_images=False, aux_images=False, decode_threads=1)
+    too_large = ImageTooLarge(
         f"the picture has over {max_pixels // 1_000_000} million pixels; send a smaller one"
     )
     try:
@@ -52,7 +58,9 @@ def decode_image(data: bytes, *, max_pixels: int) -> DecodedPicture:
     except (Image.DecompressionBombWarning, Image.DecompressionBombError):
         raise too_large from None
     except UnidentifiedImageError:
-        raise DecodeError("this is no picture of JPEG, PNG or WebP; send one of these") from None
-    except (OSError, SyntaxError, ValueError, EOFError, struct.error) as error:
+        raise DecodeError(
+            "this is no picture of JPEG, PNG or WebP, nor HEIC; send one of these"
+        ) from None
+    except (OSError, SyntaxError, ValueError, EOFError, RuntimeError, struct.error) as error:
         raise DecodeError(f"the picture is broken ({error}); save it again") from None
     return DecodedPicture(VideoFrame.from_ndarray(pixels, format="rgb24"), (1, 1))

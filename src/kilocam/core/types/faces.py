@@ -12,7 +12,9 @@ MAX_PHOTO_PIXELS = 65_000_000
 
 FaceVectors = Mapping[str, Sequence[Sequence[float]]]
 """The vectors of a tenant's enrolled people, by the person's id."""
-FaceProblem = Literal["no_face", "several", "too_small", "turned_away", "unreadable", "too_large"]
+FaceProblem = Literal[
+    "no_face", "several", "too_small", "turned_away", "blurred", "unreadable", "too_large"
+]
 
 
 class FaceRefused(KilocamError):
