@@ -22,6 +22,7 @@ from bench.harness.requirements import (
     is_present,
 )
 
+_COPIES = {"yolox-nano": "yolox_nano.onnx", "yamnet": "yamnet.tflite"}
 _VENV = Path(sys.prefix)
 _SERVICE_POLICY = Path("/usr/sbin/policy-rc.d")
 
@@ -80,10 +81,11 @@ def _install_from_conda(conda: str, prefix: Path, package: str, programs: tuple[
 def install_models(*, is_full: bool) -> None:
     """Fill the cache of the tests. Files in the folder `KILOCAM_TEST_MODELS` replace downloads."""
     kilocam, cache = _VENV / "bin" / "kilocam", cache_of_tests()
-    folder = os.environ.get("KILOCAM_TEST_MODELS")
-    copy = Path(folder or "", "yolox_nano.onnx")
-    if folder and copy.is_file() and not (cache / "models" / "yolox-nano.json").exists():
-        _run(kilocam, "models", "add", "yolox-nano", "--from", copy, "--cache", cache)
+    folder = os.environ.get("KILOCAM_TEST_MODELS", "")
+    for model, file in _COPIES.items():
+        has_copy = folder and Path(folder, file).is_file()
+        if has_copy and not (cache / "models" / f"{model}.json").exists():
+            _run(kilocam, "models", "add", model, "--from", folder, "--cache", cache)
     # Most tests must not see the large models (bench/harness/large_models.py).
     subprocess.run([kilocam, "setup", "--cache", cache], stdout=sys.stderr, check=False)
     for model in LARGE_MODELS + FULL_MODELS * is_full:

@@ -168,6 +168,10 @@ REQUIREMENTS = {
     "models": Requirement(
         probe=_is_cached("footage/index.json"), command="./test with a network connection"
     ),
+    "yamnet": Requirement(
+        probe=_is_cached("models/yamnet.json"),
+        command="./test where github.com answers, or with KILOCAM_TEST_MODELS",
+    ),
     "campus-film": Requirement(
         probe=_is_cached("footage/vtest.avi"),
         command="./test where `apt-get download opencv-doc alsa-utils` works",

@@ -12,6 +12,7 @@ from kilocam.analysis.models.manifest import (
     EMBEDDING_MODEL,
     ENGLISH_SPEECH_MODEL,
     FLOAT_DETECTOR_MODEL,
+    FORMER_SOUND_MODEL,
     OCR_MODEL,
     SMALL_SPEECH_MODEL,
     SOUND_MODEL,
@@ -52,6 +53,8 @@ class CatalogueEntry:
     """`kilocam setup` adds it if it can. Of the speech models it adds one, if there is none."""
     is_retired: bool = False
     """It is listed only where it is installed."""
+    replaces: str = ""
+    """A model of earlier releases, which is deleted when this one is added or removed."""
     base: str = ""
     """If this model is installed, the converter gets its network in place of `files`."""
     package: str = ""
@@ -319,20 +322,24 @@ _ENTRIES = (
     ),
     CatalogueEntry(
         name=SOUND_MODEL,
-        version="0.2.1",
+        version="f606e3f5-1",
         purpose="Recognises sounds, such as sirens, smoke alarms and barking.",
-        licence="not stated",
-        source="PyPI sead==0.2.1; YAMNet itself is Apache-2.0",
+        licence="Apache-2.0",
+        source="GitHub tensorflow/tflite-support, commit f606e3f5",
         files=(
             RemoteFile(
-                url=f"{PYPI}/sead-0.2.1-py3-none-any.whl",
-                sha256="28948fa5741994231e904fea3de7c9381a951f17f104780652bb3930e6b67e17",
-                size_bytes=7_090_619,
+                url="https://raw.githubusercontent.com/tensorflow/tflite-support/"
+                "f606e3f59240d71fd37d23316822ff0bd1d531ef/tensorflow_lite_support/cc/test/"
+                "testdata/task/audio/yamnet_audio_classifier_with_metadata.tflite",
+                sha256="10c95ea3eb9a7bb4cb8bddf6feb023250381008177ac162ce169694d05c317de",
+                size_bytes=4_126_810,
             ),
         ),
-        installed_bytes=15_020_000,
+        installed_bytes=15_000_000,
         converter="yamnet.convert",
         trial="try_sound_model",
+        is_default=True,
+        replaces=FORMER_SOUND_MODEL,
     ),
     CatalogueEntry(
         name=ENGLISH_SPEECH_MODEL,

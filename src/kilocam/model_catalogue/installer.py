@@ -82,7 +82,7 @@ class ModelInstaller:
         An installed model stays until the new one has passed its trial.
 
         Args:
-            source: a file or folder in place of the download; it is always installed.
+            source: a file or folder, whose files are not downloaded; it is always installed.
             is_optional: give up within seconds unless the download has begun.
 
         Raises:
@@ -109,8 +109,9 @@ class ModelInstaller:
         try:
             with self._lock(cancel=True):
                 was_there = is_installed(self._name, self._directory) or self._files.work.exists()
+                was_there |= self._delete_replaced()
                 note_removal(self._name, self._directory)
-                self._delete_model()
+                self._delete_model(self._name)
                 self._delete_work()
         except OSError as error:
             raise SetupError(f"{self._name} could not be removed: {_describe(error)}") from None
@@ -165,12 +166,8 @@ class ModelInstaller:
         self._staging.mkdir(parents=True)
         self._report("checking")
         sources = installed_sources(self._entry, self._directory)
-        if source is not None and not sources:
-            sources = find_sources(self._entry, source)
-        if sources:
-            check_space(self._staging, self._entry.installed_bytes)
-        else:
-            sources = self._download(is_optional=is_optional)
+        sources = sources or self._collect(source, is_optional=is_optional)
+        check_space(self._staging, self._entry.installed_bytes)
         self._prepare("converting", ["convert", self._name, self._staging, *sources], lock)
         self._prepare("trying", ["try", self._name, self._staging], lock)
         manifest = load_manifest(self._name, self._staging)
@@ -179,8 +176,22 @@ class ModelInstaller:
             manifest = replace(manifest, version=f"export-{manifest.sha256[:8]}", source=origin)
         self._move_into_place(manifest)
 
-    def _download(self, *, is_optional: bool) -> list[Path]:
-        done, total = 0, self._entry.download_bytes
+    def _collect(self, source: Path | None, *, is_optional: bool) -> list[Path]:
+        """Take the files that `source` has, and download the others."""
+        found = find_sources(self._entry, source) if source is not None else {}
+        if missing := tuple(each for each in self._entry.files if each not in found):
+            try:
+                paths = self._download(replace(self._entry, files=missing), is_optional=is_optional)
+            except SetupError as error:
+                if source is None:
+                    raise
+                names = ", ".join(each.name for each in missing)
+                raise type(error)(f"{source} is missing {names}, and {error}") from None
+            found.update(zip(missing, paths, strict=True))
+        return [found[each] for each in self._entry.files]
+
+    def _download(self, entry: CatalogueEntry, *, is_optional: bool) -> list[Path]:
+        done, total = 0, entry.download_bytes
 
         def show_bytes(length: int) -> None:
             nonlocal done
@@ -193,7 +204,7 @@ class ModelInstaller:
         )
         patience_s = _OPTIONAL_PATIENCE_S if is_optional else PATIENCE_S
         folder = self._files.work / "downloads"
-        return download_sources(self._entry, folder, show_bytes, patience_s, retries)
+        return download_sources(entry, folder, show_bytes, patience_s, retries)
 
     def _prepare(self, step: str, arguments: Sequence[str | Path], lock: int) -> None:
         """Run `preparation`. It shares the lock, in case it outlives this process."""
@@ -220,20 +231,27 @@ class ModelInstaller:
             with (self._staging / file).open("rb") as content:
                 os.fsync(content.fileno())
         sync_directory(self._staging / self._name)
-        self._delete_model()
+        self._delete_model(self._name)
         for part in {file.parts[0] for file in files}:
             (self._staging / part).rename(self._directory / part)
         write_atomic(self._directory / f"{self._name}.json", manifest.to_json(), mode=0o644)
+        self._delete_replaced()
 
-    def _delete_model(self) -> None:
+    def _delete_replaced(self) -> bool:
+        name = self._entry.replaces
+        if was_there := bool(name) and is_installed(name, self._directory):
+            self._delete_model(name)
+        return was_there
+
+    def _delete_model(self, name: str) -> None:
         """The manifest first. Processes that have loaded the model keep its open files."""
         file = ""
         with suppress(ModelError):
-            file = load_manifest(self._name, self._directory).file
-        (self._directory / f"{self._name}.json").unlink(missing_ok=True)
-        if file == f"{self._name}.onnx":  # some networks lie beside their manifest
+            file = load_manifest(name, self._directory).file
+        (self._directory / f"{name}.json").unlink(missing_ok=True)
+        if file == f"{name}.onnx":  # some networks lie beside their manifest
             (self._directory / file).unlink(missing_ok=True)
-        folder = self._directory / self._name
+        folder = self._directory / name
         if folder.is_symlink():
             folder.unlink()
         elif folder.exists():

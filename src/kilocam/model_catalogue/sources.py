@@ -89,31 +89,38 @@ def installed_sources(entry: CatalogueEntry, directory: Path) -> list[Path]:
             if base.version == CATALOGUE[entry.base].version:
                 return [directory.absolute() / base.file]
         if entry.package and (package := find_spec(entry.package)) and package.origin:
-            return find_sources(entry, Path(package.origin).with_name("models"))
+            found = find_sources(entry, Path(package.origin).with_name("models"))
+            if len(found) == len(entry.files):
+                return list(found.values())
     return []
 
 
-def find_sources(entry: CatalogueEntry, given: Path) -> list[Path]:
-    """Find and check the files in a folder, in its subfolder NAME, or at and beside a file.
+def find_sources(entry: CatalogueEntry, given: Path) -> dict[RemoteFile, Path]:
+    """Find and check those files that are in a folder, in its subfolder NAME, or beside a file.
 
     Raises:
-        SetupError: a file is missing, or is not the makers' and has to be.
+        SetupError: `given` is missing, or a file is not the makers' and has to be.
     """
     if given.is_dir():
         folder = given / entry.name if (given / entry.name).is_dir() else given
         paths = [folder / remote.name for remote in entry.files]
-    else:
+    elif given.is_file():
         paths = [given, *(given.parent / remote.name for remote in entry.files[1:])]
+    else:
+        raise SetupError(f"the file {given} is missing; get it from {entry.files[0].url}")
+    found = {}
     for path, remote in zip(paths, entry.files, strict=True):
-        if not path.is_file():
-            raise SetupError(f"the file {path} is missing; get it from {remote.url}")
-    for path, remote in zip(paths, entry.files, strict=True):
-        if not _is_acceptable(entry, path, remote):
+        if not path.is_file():  # makers publish one file under several names
+            if renamed := next((e for e in path.parent.iterdir() if _matches(e, remote)), None):
+                found[remote] = renamed.absolute()
+        elif _is_acceptable(entry, path, remote):
+            found[remote] = path.absolute()
+        else:
             raise SetupError(
                 f"{path} is not the makers' {remote.name} (SHA-256 differs); "
                 f"get it from {remote.url}"
             )
-    return [path.absolute() for path in paths]
+    return found
 
 
 def check_space(folder: Path, needed_bytes: int) -> None:
@@ -131,7 +138,11 @@ def check_space(folder: Path, needed_bytes: int) -> None:
 
 
 def _is_acceptable(entry: CatalogueEntry, path: Path, remote: RemoteFile) -> bool:
-    size = path.stat().st_size
     if entry.accepts_other_exports:
-        return size <= MAX_EXPORT_BYTES
-    return size == remote.size_bytes and file_digest(path) == remote.sha256
+        return path.stat().st_size <= MAX_EXPORT_BYTES
+    return _matches(path, remote)
+
+
+def _matches(path: Path, remote: RemoteFile) -> bool:
+    has_size = path.is_file() and path.stat().st_size == remote.size_bytes
+    return has_size and file_digest(path) == remote.sha256

@@ -83,8 +83,8 @@ def try_sound_model(model: Model) -> None:
     seconds = np.arange(6 * SAMPLE_RATE) / SAMPLE_RATE
     phase = 2 * np.pi * np.cumsum(1050 + 450 * np.sin(np.pi * seconds / 2)) / SAMPLE_RATE
     wail = 0.4 * np.sin(phase) + 0.2 * np.sin(2 * phase) + 0.12 * np.sin(3 * phase)
-    found = SoundClassifier(model).classify(AudioSegment(0, wail.astype(np.float32)), 6_000_000)
-    if all(each.label != "siren" for each in found):
+    [found] = SoundClassifier(model).classify(wail.astype(np.float32), [len(wail)])
+    if "siren" not in found:
         raise ModelError("it does not recognise a known sound")
 
 

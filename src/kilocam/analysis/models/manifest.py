@@ -28,8 +28,10 @@ ENGLISH_SPEECH_MODEL = "whisper-tiny-en"
 """Earlier releases installed it. It is kept and repaired, but not offered."""
 SPEECH_MODELS = (SMALL_SPEECH_MODEL, SPEECH_MODEL, TINY_SPEECH_MODEL, ENGLISH_SPEECH_MODEL)
 """The best first."""
-SOUND_MODEL = "yamnet-sounds"
-"""Optional; without it only speech is recognised in audio."""
+SOUND_MODEL = "yamnet"
+"""Without it only speech is recognised in audio."""
+FORMER_SOUND_MODEL = "yamnet-sounds"
+"""A weaker copy that earlier releases installed. It is used until `SOUND_MODEL` replaces it."""
 EMBEDDING_MODEL = "likeness-mobilenet-v2"
 """Makes embeddings of objects; part of the 32-bit detector."""
 YOLOX_MODEL = "yolox-nano"
@@ -201,9 +203,15 @@ def is_installed(name: str, directory: Path) -> bool:
     return os.path.exists(directory / f"{name}.json")  # noqa: PTH110 - never raises
 
 
+def sound_model_name(directory: Path) -> str:
+    """The model for sounds that is installed, intact or not; `SOUND_MODEL` if there is none."""
+    names = (SOUND_MODEL, FORMER_SOUND_MODEL)
+    return next((name for name in names if is_installed(name, directory)), SOUND_MODEL)
+
+
 def has_sound_model(directory: Path) -> bool:
-    """Whether the optional model for sounds is installed, intact or not."""
-    return is_installed(SOUND_MODEL, directory)
+    """Whether a model for sounds is installed, intact or not."""
+    return is_installed(sound_model_name(directory), directory)
 
 
 def list_manifests(directory: Path) -> Iterator[ModelManifest | ModelError]:
@@ -220,6 +228,7 @@ def list_manifests(directory: Path) -> Iterator[ModelManifest | ModelError]:
 def repair_hint(reference: str, own_advice: str) -> str:
     """How to repair a model: download it, or for a user's own model the advice in `own`."""
     name = reference.partition("@")[0]
+    name = SOUND_MODEL if name == FORMER_SOUND_MODEL else name
     if name in OPTIONAL_MODELS:
         return f"run kilocam models add {name} to fetch it"
     return "run kilocam setup to fetch it" if name in REQUIRED_MODELS else own_advice

@@ -16,8 +16,12 @@ from kilocam.model_catalogue.entries import CATALOGUE
 from kilocam.model_catalogue.installer import ModelInstaller
 from kilocam.model_catalogue.status import catalogue_status, entry_status
 
+_FORMER_NAMES = {each.replaces: each.name for each in CATALOGUE.values() if each.replaces}
 _name = click.argument(
-    "name", type=click.Choice(list(CATALOGUE), case_sensitive=False), metavar="NAME"
+    "name",
+    type=click.Choice([*CATALOGUE, *_FORMER_NAMES], case_sensitive=False),
+    metavar="NAME",
+    callback=lambda _context, _parameter, name: _FORMER_NAMES.get(name, name),
 )
 _cache = click.option(
     "--cache",
@@ -55,7 +59,7 @@ def list_models(*, cache: Path | None, as_json: bool) -> None:
     "--from",
     "source",
     type=click.Path(path_type=Path),
-    help="File or folder with the makers' files, in place of the download.",
+    help="File or folder with the makers' files; only the missing ones are downloaded.",
 )
 @_cache
 @json_option

@@ -5,7 +5,12 @@ from pathlib import Path
 import click
 
 from kilocam.analysis.errors import SetupError
-from kilocam.analysis.models.manifest import SOUND_MODEL, SPEECH_MODELS, cache_directory
+from kilocam.analysis.models.manifest import (
+    SOUND_MODEL,
+    SPEECH_MODELS,
+    cache_directory,
+    has_sound_model,
+)
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.progress_line import ProgressLine
 from kilocam.model_catalogue.entries import CATALOGUE, CatalogueEntry
@@ -13,13 +18,13 @@ from kilocam.model_catalogue.installer import ModelInstaller
 from kilocam.model_catalogue.progress import SetupProgress, ShowProgress
 
 
-@click.command(epilog="\b\nExample:\n  kilocam setup --sounds")
+@click.command(epilog="\b\nExample:\n  kilocam setup --no-footage")
 @click.option(
     "--cache",
     type=click.Path(file_okay=False, path_type=Path),
     help="Folder for them; default: KILOCAM_CACHE, else ~/.cache/kilocam.",
 )
-@click.option("--sounds", is_flag=True, help="Add the optional model for sounds, such as sirens.")
+@click.option("--sounds", is_flag=True, help="Fail if the model for sounds cannot be added.")
 @click.option(
     "--no-footage", is_flag=True, help="Download models only; `kilocam demo` then does not run."
 )
@@ -35,7 +40,7 @@ def setup(*, cache: Path | None, sounds: bool, no_footage: bool) -> None:
         directory = (cache or cache_directory()).absolute()
         models = directory / "models"
         for entry in CATALOGUE.values():
-            if entry.is_required or (sounds and entry.name == SOUND_MODEL):
+            if entry.is_required:
                 is_new = ModelInstaller(entry, models, progress.show).add()
                 progress.say(_success(entry, models, is_new=is_new))
         speech_model = SpeechModelChoice(models).name
@@ -45,6 +50,9 @@ def setup(*, cache: Path | None, sounds: bool, no_footage: bool) -> None:
         if not no_footage:
             progress.show(SetupProgress("footage", "fetching"))
             fetch_footage(directory, progress.say)
+        if sounds and not has_sound_model(models):  # again, with more patience
+            ModelInstaller(CATALOGUE[SOUND_MODEL], models, progress.show).add()
+            progress.say(_success(CATALOGUE[SOUND_MODEL], models, is_new=True))
 
 
 def _add_if_possible(entry: CatalogueEntry, directory: Path, show: ShowProgress) -> str:
@@ -54,7 +62,7 @@ def _add_if_possible(entry: CatalogueEntry, directory: Path, show: ShowProgress)
         # An export that the user has added stays, too.
         is_new = not installer.intact_manifest() and installer.add(is_optional=True)
     except SetupError as error:
-        loss = ", but analyses no sound" if entry.name in SPEECH_MODELS else ""
+        loss = ", but transcribes no speech" if entry.name in SPEECH_MODELS else ""
         return f"{error}. Kilocam works without it{loss}."
     return _success(entry, directory, is_new=is_new)
 

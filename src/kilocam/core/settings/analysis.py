@@ -77,7 +77,7 @@ class AnalysisSettings(Section):
     ] = ""
     """Model that transcribes speech. Default: the best one that is installed."""
     speech_share: _Cores | None = None
-    """Cores for speech and sounds. Default: 0.5 for each 4 cores."""
+    """Cores for speech. Sounds get up to half as much again. Default: 0.5 for each 4 cores."""
     embedding_share: _Cores | None = None
     """Cores for the embeddings of each model. Default: 0.1 for each 4 cores."""
     backfill_share: _Cores | None = None

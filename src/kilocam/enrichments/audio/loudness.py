@@ -27,6 +27,11 @@ def loudness_db(pcm: Waveform) -> NDArray[np.float32]:
     return levels
 
 
+def loud_level_db(floor_db: float | None) -> float:
+    """Return the level above which a block is loud; without a noise floor, all audible ones are."""
+    return SILENT_DB if floor_db is None else max(floor_db + MIN_ABOVE_FLOOR_DB, SILENT_DB)
+
+
 def is_loud(pcm: Waveform, floor_db: float | None) -> tuple[bool, float | None]:
     """Return whether the sound is loud, and the new noise floor.
 
@@ -40,7 +45,6 @@ def is_loud(pcm: Waveform, floor_db: float | None) -> tuple[bool, float | None]:
     quiet_db = float(np.percentile(levels, FLOOR_PERCENTILE))
     if floor_db is None:
         return bool(levels.max() > SILENT_DB), quiet_db
-    threshold = max(floor_db + MIN_ABOVE_FLOOR_DB, SILENT_DB)
-    loud = int((levels > threshold).sum()) >= MIN_LOUD_BLOCKS
+    loud = int((levels > loud_level_db(floor_db)).sum()) >= MIN_LOUD_BLOCKS
     seconds = len(pcm) / SAMPLE_RATE
     return loud, min(quiet_db, floor_db + RISE_DB_S * seconds)

@@ -1,12 +1,12 @@
-"""Runs audio analysis for every camera with audio, and stores transcripts and sounds.
+"""Runs audio analysis for every camera with audio, and stores transcripts or sounds.
 
+Speech and sounds each have a service, with its own worker and progress.
 Window analysis reports which cameras have audio. One worker analyses their ranges in turn.
 Results and progress are stored in one transaction, so a crash neither repeats nor loses events.
 Progress over silence is stored every few seconds. After a crash, that silence is analysed again.
 """
 
 import logging
-from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 
@@ -20,7 +20,7 @@ from kilocam.core.types.analysis_results import SPEECH, Contribution, ResultReje
 from kilocam.enrichments.audio.camera_queue import AudioQueue, AudioQueueOptions, AudioRequest
 from kilocam.enrichments.audio.interfaces import AudioStorage
 from kilocam.enrichments.audio.sound_events import SoundEvents, audio_contribution
-from kilocam.enrichments.audio.types import AudioOutcome, AudioTask, Transcript
+from kilocam.enrichments.audio.types import LATE_US, LEAD_US, AudioOutcome, AudioTask, Transcript
 from kilocam.enrichments.declaration import (
     TIMEOUT_S,
     CameraSwitch,
@@ -31,8 +31,6 @@ from kilocam.enrichments.declaration import (
 
 _log = logging.getLogger(__name__)
 
-LEAD_US, LATE_US = 1_000_000, 1_000_000
-"""Extra footage before and after the range: decoders need time to start, and audio arrives late."""
 MAX_ARRIVAL_DELAY_US = 10_000_000
 """After this time, missing footage is treated as lost."""
 FORGET_CAMERA_AFTER_US = 300_000_000
@@ -53,6 +51,12 @@ class AudioServiceOptions:
     """Between two writes of progress over silence."""
 
 
+SOUND_OPTIONS = AudioServiceOptions(
+    queue=AudioQueueOptions(interval_us=1_500_000, quiet_interval_us=1_500_000, arrival_delay_us=0)
+)
+"""Glass breaks in a quiet night, so quiet cameras get as many turns as loud ones."""
+
+
 @dataclass(eq=False)
 class AudioService(EnrichmentService[AudioRequest]):
     """Requests are `turns`, their failures `failed`, `unreadable`, `refused` and `overtaken`.
@@ -65,9 +69,8 @@ class AudioService(EnrichmentService[AudioRequest]):
     workers: TaskWorkers[AudioTask, AudioOutcome]
     sink: AudioStorage
     options: AudioServiceOptions = field(default_factory=AudioServiceOptions)
-    transcribes: CameraSwitch = always_on
-    finds_sounds: Callable[[], bool] = lambda: True
-    """Whether the workers have the model for other sounds, which they find also without speech."""
+    is_wanted: CameraSwitch = always_on
+    """The audio of other cameras is passed over."""
     language: str = "en"
     """Of the transcripts."""
     _queue: AudioQueue = field(init=False)
@@ -234,12 +237,11 @@ class AudioService(EnrichmentService[AudioRequest]):
 
     @override
     async def run(self, request: AudioRequest) -> None:
-        transcribes = await self.load(_DATABASE, self.transcribes(request.key))
-        if not (transcribes or self.finds_sounds()):  # no worker has to start for this camera
+        if not await self.load(_DATABASE, self.is_wanted(request.key)):  # no worker has to start
             self._queue.complete(request, request.to_us, loud=False, floor_db=None)
             return
         self.counts["turns"] += 1
-        if (outcome := await self._transcribe(request, transcribes=transcribes)) is not None:
+        if (outcome := await self._analyse(request)) is not None:
             self._count(outcome)
             await self._save(request, outcome)
 
@@ -251,7 +253,7 @@ class AudioService(EnrichmentService[AudioRequest]):
         elif failure != "no_model":  # that pauses all cameras; neither skips audio
             self._queue.postpone(request, self.clock.wall_us())
 
-    async def _transcribe(self, request: AudioRequest, *, transcribes: bool) -> AudioOutcome | None:
+    async def _analyse(self, request: AudioRequest) -> AudioOutcome | None:
         """Fetch and analyse footage. Returns None if no new footage has arrived."""
         key = request.audio_range.key
         since_us, upto_us = request.from_us - LEAD_US, request.to_us + LATE_US
@@ -271,7 +273,6 @@ class AudioService(EnrichmentService[AudioRequest]):
                 last=request.last,
                 floor_db=request.floor_db,
                 footage=footage,
-                transcribes=transcribes,
                 language=self.language,
             ),
         )

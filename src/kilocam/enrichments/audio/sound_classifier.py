@@ -1,80 +1,52 @@
-"""Classifies sounds such as a siren, breaking glass or a dog. Does no I/O.
+"""Names the sounds of one moment, such as a siren, breaking glass or a dog. Does no I/O.
 
-The model is like YAMNet (AudioSet; Gemmeke et al. 2017). Its input is a spectrogram of 0.96 s with
-64 mel bands, every 0.48 s. Consecutive patches above the threshold are one sound.
-The model is optional: `kilocam setup --sounds`.
+YAMNet (AudioSet; Gemmeke et al. 2017) scores a patch of 0.96 s. A moment has the mean of two
+patches that are half a second apart. Even a short sound lies in both, but a mistake seldom does.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
-
-import numpy as np
-from numpy.typing import NDArray
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache
 
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.models.onnx_session import OnnxSession
-from kilocam.enrichments.audio.audio_reader import AudioSegment
+from kilocam.core.types.sounds import INCLUDED_SOUNDS
 from kilocam.enrichments.audio.loudness import SAMPLE_RATE, Waveform
-from kilocam.enrichments.audio.types import DetectedSound
+from kilocam.enrichments.audio.sound_rules import (
+    BANG,
+    GENERAL_SOUNDS,
+    GLASS,
+    GLASS_RIVALS,
+    SMOKE_ALARM,
+    SOUND_RULES,
+    SUDDEN_GLASS,
+    ClassScores,
+)
+from kilocam.enrichments.audio.spectrogram import (
+    BANDS,
+    FRAME,
+    STEP,
+    Spectra,
+    compute_spectra,
+    ends_with_three_beeps,
+    extend_bandwidth,
+    is_narrow_band,
+    log_mel,
+    measure_impact,
+)
 
-FRAME, STEP, FFT = 400, 160, 512
-"""In samples: frames of 25 ms every 10 ms."""
-BANDS, LOW_HZ, HIGH_HZ = 64, 125.0, 7500.0
-PATCH_SPECTRA, PATCH_STEP = 96, 48
-"""Length of a patch and distance between patches, in spectra."""
-PATCH_SAMPLES = (PATCH_SPECTRA - 1) * STEP + FFT
-THRESHOLD = 0.5
-"""Least probability of a detected sound."""
-_INPUT = (1, 1, PATCH_SPECTRA, BANDS)
-_OFFSET = 0.001
-"""Added before the logarithm as in the training of YAMNet. Otherwise quiet bands stand out."""
-
-Spectra = NDArray[np.float32]
-
-
-def log_mel(pcm: Waveform) -> Spectra:
-    """Return the log mel spectrogram, spectra x `BANDS`; empty for less than `FFT` samples."""
-    if len(pcm) < FFT:
-        return np.zeros((0, BANDS), np.float32)
-    frames = np.lib.stride_tricks.sliding_window_view(pcm, FFT)[::STEP]
-    magnitudes = np.abs(np.fft.rfft(frames * _WINDOW, axis=1))
-    mel: Spectra = np.log(magnitudes @ _MEL + _OFFSET).astype(np.float32)
-    return mel
-
-
-def _window() -> NDArray[np.float32]:
-    """Return a periodic Hann window, centred in `FFT` samples."""
-    window = np.zeros(FFT, np.float32)
-    at = (FFT - FRAME) // 2
-    window[at : at + FRAME] = 0.5 - 0.5 * np.cos(2 * np.pi * np.arange(FRAME) / FRAME)
-    return window
-
-
-def _mel_bands() -> NDArray[np.float32]:
-    """Return triangular mel filters, (`FFT` / 2 + 1) x `BANDS` (O'Shaughnessy's mel scale)."""
-    bins = np.linspace(0, SAMPLE_RATE / 2, FFT // 2 + 1)
-    low, high = (2595 * np.log10(1 + hertz / 700) for hertz in (LOW_HZ, HIGH_HZ))
-    edges = 700 * (10 ** (np.linspace(low, high, BANDS + 2) / 2595) - 1)
-    rising = (bins[:, None] - edges[:-2]) / (edges[1:-1] - edges[:-2])
-    falling = (edges[2:] - bins[:, None]) / (edges[2:] - edges[1:-1])
-    return np.clip(np.minimum(rising, falling), 0, None).astype(np.float32)
-
-
-_WINDOW, _MEL = _window(), _mel_bands()
-
-
-@dataclass(slots=True)
-class _OngoingSound:
-    """A sound that was present in the last patch. Positions are in spectra."""
-
-    first: int
-    last: int = 0
-    score: float = 0.0
+HOP_SAMPLES = SAMPLE_RATE // 2
+CONTEXT_SAMPLES = 5 * SAMPLE_RATE
+"""So much audio is needed before the end of a moment."""
+_PATCH, _HOP = 96, HOP_SAMPLES // STEP
+"""In spectra."""
+_INPUT = (1, 1, _PATCH, BANDS)
+_MIN_RISE_DB, _MIN_HIGH_SHARE = 15.0, 0.1
+_RHYTHM_SCORE = 0.9
 
 
 class SoundClassifier:
-    """The loaded sound model. Several of its classes may share a label in the manifest."""
+    """The loaded sound model."""
 
     def __init__(self, model: Model) -> None:
         """Load the model.
@@ -88,45 +60,44 @@ class SoundClassifier:
                 f"model {manifest.name} is not a sound classifier: "
                 f"its input is {manifest.input}, not {_INPUT}"
             )
-        self._columns = dict(manifest.classes)
         self._network = OnnxSession(model)
 
-    def classify(self, sound: AudioSegment, until_us: int) -> tuple[DetectedSound, ...]:
-        """Return the sounds in a segment before `until_us`, in order of time."""
-        upto = (until_us - sound.at_us) * SAMPLE_RATE // 1_000_000
-        spectra = log_mel(sound.pcm[: max(0, upto)])
-        last = len(spectra) - PATCH_SPECTRA
-        # The last patch ends with the audio, because the next segment is classified separately.
-        starts = sorted({*range(0, last + 1, PATCH_STEP), last}) if last >= 0 else []
-        patches = [(at, self._scores(spectra[at : at + PATCH_SPECTRA])) for at in starts]
-        return tuple(sorted(_join_patches(patches, sound.at_us), key=lambda each: each.from_us))
+    def classify(self, pcm: Waveform, ends: Sequence[int]) -> Iterator[dict[str, float]]:
+        """Yield the sounds, with their scores, of the moments that end at these samples."""
+        spectra = compute_spectra(pcm)
 
-    def _scores(self, patch: Spectra) -> Mapping[str, float]:
-        (scores,) = self._network.run(patch.reshape(_INPUT))
-        row = scores.reshape(-1)
-        best: dict[str, float] = {}
-        for column, label in self._columns.items():
-            best[label] = max(best.get(label, 0.0), float(row[column]))
-        return best
+        @cache
+        def score_patch(end: int, is_extended: bool) -> ClassScores:
+            patch = spectra[end - _PATCH : end]
+            mel = log_mel(extend_bandwidth(patch) if is_extended else patch)
+            return self._network.run(mel.reshape(_INPUT))[0].reshape(-1)
+
+        for end in ends:
+            yield _name_sounds(spectra[: (end - FRAME) // STEP + 1], score_patch)
 
 
-def _join_patches(
-    patches: Sequence[tuple[int, Mapping[str, float]]], at_us: int
-) -> Iterator[DetectedSound]:
-    """Join consecutive patches (first spectrum, scores) with the same label above the threshold."""
-    ongoing: dict[str, _OngoingSound] = {}
-    for at, scores in patches:
-        for label, score in scores.items():
-            if score >= THRESHOLD:
-                run = ongoing.setdefault(label, _OngoingSound(at))
-                run.last, run.score = at, max(run.score, score)
-            elif label in ongoing:
-                yield _detected_sound(label, ongoing.pop(label), at_us)
-    for label, run in ongoing.items():
-        yield _detected_sound(label, run, at_us)
+def _name_sounds(
+    spectra: Spectra, score_patch: Callable[[int, bool], ClassScores]
+) -> dict[str, float]:
+    """The sounds at the end of `spectra`."""
 
+    def mean_scores(*, is_extended: bool) -> ClassScores:
+        end = len(spectra)
+        return (score_patch(end - _HOP, is_extended) + score_patch(end, is_extended)) / 2
 
-def _detected_sound(label: str, run: _OngoingSound, at_us: int) -> DetectedSound:
-    from_us = at_us + run.first * STEP * 1_000_000 // SAMPLE_RATE
-    to_us = at_us + (run.last * STEP + PATCH_SAMPLES) * 1_000_000 // SAMPLE_RATE
-    return DetectedSound(from_us=from_us, to_us=to_us, label=label, score=run.score)
+    recent = spectra[-_PATCH - 2 * _HOP :]
+    is_narrow, (rise_db, high_share) = is_narrow_band(recent), measure_impact(recent)
+    scores = mean_scores(is_extended=False)
+    found = {name: rule.score(scores, is_narrow=is_narrow) for name, rule in SOUND_RULES.items()}
+    if rise_db < _MIN_RISE_DB:
+        found[BANG] = 0.0
+    elif high_share >= _MIN_HIGH_SHARE and not GLASS_RIVALS.score(scores, is_narrow=is_narrow):
+        if is_narrow:  # the model knows glass by tones that such a microphone lacks
+            scores = (scores + mean_scores(is_extended=True)) / 2
+        found[GLASS] = SUDDEN_GLASS.score(scores, is_narrow=is_narrow)
+    if ends_with_three_beeps(spectra):
+        found[SMOKE_ALARM] = _RHYTHM_SCORE
+    for name in GENERAL_SOUNDS:
+        if any(found[each] for each in INCLUDED_SOUNDS[name]):
+            found[name] = 0.0
+    return {name: score for name, score in found.items() if score}

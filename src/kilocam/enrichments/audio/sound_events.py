@@ -27,7 +27,7 @@ class SoundEvents:
         events = []
         for sound in sounds:
             id_, end_us = last.get(sound.label, ("", 0))
-            opens = not (id_ and 0 <= sound.from_us - end_us <= MAX_PAUSE_US)
+            opens = not (id_ and end_us < sound.to_us and sound.from_us - end_us <= MAX_PAUSE_US)
             if opens:
                 id_ = event_id(key, sound.from_us, 0, sound.label)
             last[sound.label] = id_, sound.to_us
@@ -55,6 +55,7 @@ def audio_contribution(
         label=label,
         still=False,
         text=text,
+        sound=text if label == SOUND else "",
         boxes=tuple(
             TimedBox(at_us=at_us, box=WHOLE_PICTURE, score=source.score)
             for at_us in (source.from_us, source.to_us)

@@ -1,9 +1,9 @@
-"""Transcribes speech and classifies sounds. Runs in a worker process.
+"""Transcribes speech. Runs in a worker process.
 
 Each stage processes only what the previous one selected: loudness above the noise floor, voice
 activity (Silero), speech recognition (`whisper_model.py`) on one thread.
 Audio is cut at pauses. If a range ends during speech, the result ends where that speech began, and
-the next task starts there. With the optional sound model, loud audio is also classified.
+the next task starts there.
 """
 
 import time
@@ -21,8 +21,7 @@ from kilocam.core import CameraKey
 from kilocam.core.cache import Cache
 from kilocam.enrichments.audio.audio_reader import AudioReader, AudioSegment
 from kilocam.enrichments.audio.loudness import SAMPLE_RATE, is_loud
-from kilocam.enrichments.audio.sound_classifier import SoundClassifier
-from kilocam.enrichments.audio.types import AudioOutcome, AudioTask, DetectedSound, Transcript
+from kilocam.enrichments.audio.types import AudioOutcome, AudioTask, Transcript
 from kilocam.enrichments.audio.whisper_model import SHORT_S, WhisperRecogniser
 
 PAUSE_US = 800_000
@@ -78,15 +77,13 @@ def find_speech(sound: AudioSegment) -> list[AudioSegment]:
 
 
 class Transcriber:
-    """The loaded speech model and the optional sound model. Not thread-safe."""
+    """The loaded speech model. Not thread-safe."""
 
     def __init__(
         self,
         choice: SpeechModelChoice,
-        sounds: SoundClassifier | None = None,
         stopwatch_ns: Callable[[], int] = time.process_time_ns,
     ) -> None:
-        self._sounds = sounds
         self._choice = choice
         self._recogniser = WhisperRecogniser(choice.load())
         self._stopwatch_ns = stopwatch_ns
@@ -94,7 +91,7 @@ class Transcriber:
         self._last_sentences = Cache[CameraKey, Transcript](_MAX_CAMERAS)
 
     def process(self, task: AudioTask) -> AudioOutcome:
-        """Transcribe and classify the audio of a task."""
+        """Transcribe the audio of a task."""
         run = _Transcription(task, self._stopwatch_ns)
         with run.timed("decode"):
             parts = self._reader(task.key)(task.footage, task.from_us, task.to_us)
@@ -104,9 +101,6 @@ class Transcriber:
             broken = following - sound.end_us > PAUSE_US
             until_us, speech = run.find_speech(sound, ends=task.last or broken)
             run.until_us = following if broken else until_us
-            if self._sounds is not None and run.is_loud:
-                with run.timed("sounds", sound):
-                    run.sounds += self._sounds.classify(sound, min(until_us, sound.end_us))
             for part in speech:
                 with run.timed("speech", part):
                     transcript = self._transcribe(part, task)
@@ -147,12 +141,9 @@ class _Transcription:
         self._stopwatch_ns = stopwatch_ns
         self._floor_db = task.floor_db
         self._loud = False
-        self.is_loud = False
-        """The last segment was above the noise floor."""
         self._spent_us: dict[str, int] = {}
         self._heard_us: dict[str, int] = {}
         self.transcripts: list[Transcript] = []
-        self.sounds: list[DetectedSound] = []
         self.until_us = task.to_us
 
     @contextmanager
@@ -173,10 +164,10 @@ class _Transcription:
             ends: Nothing follows directly, so speech at the end is complete.
         """
         with self.timed("loudness", sound):
-            self.is_loud, self._floor_db = is_loud(sound.pcm, self._floor_db)
-        self._loud |= self.is_loud
+            loud, self._floor_db = is_loud(sound.pcm, self._floor_db)
+        self._loud |= loud
         done_us = sound.end_us if ends else max(sound.at_us, sound.end_us - OVERLAP_US)
-        if not (self.is_loud and self._task.transcribes):
+        if not loud:
             return done_us, []
         with self.timed("voice", sound):
             parts = find_speech(sound)
@@ -190,7 +181,6 @@ class _Transcription:
         return AudioOutcome(
             until_us=min(self.until_us, self._task.to_us),
             transcripts=tuple(self.transcripts),
-            sounds=tuple(self.sounds),
             floor_db=self._floor_db,
             loud=self._loud,
             spent_us=self._spent_us,

@@ -5,6 +5,9 @@ from dataclasses import dataclass
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey
 
+LEAD_US, LATE_US = 1_000_000, 1_000_000
+"""Extra footage before and after the range: decoders need time to start, and audio arrives late."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AudioTask:
@@ -18,8 +21,6 @@ class AudioTask:
     floor_db: float | None
     """Noise floor of the camera; None if unknown."""
     footage: StoredPieces
-    transcribes: bool = True
-    """False: only sounds other than speech are wanted."""
     language: str = "en"
     """Speech in another language gets no text."""
 
@@ -50,7 +51,7 @@ class DetectedSound:
     label: str
     """For example "siren" or "breaking glass"."""
     score: float
-    """Highest probability by the model, 0 to 1."""
+    """0.5 at the threshold of the sound, and up to 1."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,7 +8,7 @@ plate, which never changes. Tags are only added.
 """
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import date
 
@@ -23,6 +23,7 @@ from kilocam.core.types.analysis_results import (
 )
 from kilocam.core.types.event_attributes import MAX_EVENT_TAGS
 from kilocam.database import DatabaseError, Row, TenantDatabase
+from kilocam.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.store.contributions import (
@@ -38,11 +39,17 @@ _PLATE_SQL = load_event_queries("kilocam.events.store", "plates.sql")
 _TAG_SQL = load_event_queries("kilocam.events.store", "tags.sql")
 
 
+def _audio_queries(table: str) -> Mapping[str, str]:
+    return load_queries("kilocam.events.store", "audio_progress.sql", lambda: {"progress": table})
+
+
 class EnrichmentStore:
     """Stores OCR text, transcripts, plates, captions and tags.
 
     Every call may raise `DatabaseError` and can be repeated.
     """
+
+    _audio_sql = _audio_queries("hearing")
 
     def __init__(self, database: TenantDatabase) -> None:
         self._database = database
@@ -84,7 +91,9 @@ class EnrichmentStore:
             ResultRejected: the tenant does not exist.
         """
         async with storage_transaction(self._database, key.tenant) as transaction:
-            rows = await transaction.fetch(_SQL["audio_progress"], key.tenant, key.camera)
+            rows = await transaction.fetch(
+                self._audio_sql["audio_progress"], key.tenant, key.camera
+            )
         return tuple(AudioProgress(**row) for row in rows)
 
     async def start_live_audio(
@@ -100,9 +109,11 @@ class EnrichmentStore:
         async with storage_transaction(self._database, key.tenant) as transaction:
             if instead_of is not None:
                 await transaction.execute(
-                    _SQL["end_audio_range"], key.tenant, key.camera, at_us, instead_of
+                    self._audio_sql["end_audio_range"], key.tenant, key.camera, at_us, instead_of
                 )
-            await transaction.execute(_SQL["start_live_audio"], key.tenant, key.camera, at_us)
+            await transaction.execute(
+                self._audio_sql["start_live_audio"], key.tenant, key.camera, at_us
+            )
 
     async def save_transcript(
         self,
@@ -122,7 +133,7 @@ class EnrichmentStore:
         """
         at = (key.tenant, key.camera, start_us, from_us, until_us)
         async with storage_transaction(self._database, key.tenant) as transaction:
-            ours = await transaction.fetchval(_SQL["advance_audio_range"], *at)
+            ours = await transaction.fetchval(self._audio_sql["advance_audio_range"], *at)
             if ours:
                 at_once: dict[int, list[Contribution]] = defaultdict(list)
                 for each in contributions:  # two may begin at the same time
@@ -161,7 +172,7 @@ class EnrichmentStore:
             try:
                 with suppress(ResultRejected):  # the tenant was deleted
                     async with storage_transaction(self._database, tenant) as transaction:
-                        await transaction.execute(_SQL[query], tenant, *columns)
+                        await transaction.execute(self._audio_sql[query], tenant, *columns)
             except DatabaseError as error:
                 failure = error  # go on with the other tenants
         if failure is not None:
@@ -170,7 +181,9 @@ class EnrichmentStore:
     async def delete_finished_audio(self, key: CameraKey) -> None:
         """Delete a camera's ranges that are completely transcribed."""
         async with storage_transaction(self._database, key.tenant) as transaction:
-            await transaction.execute(_SQL["delete_finished_audio"], key.tenant, key.camera)
+            await transaction.execute(
+                self._audio_sql["delete_finished_audio"], key.tenant, key.camera
+            )
 
     async def reserve_caption(
         self, key: CameraKey, event_id: str, day: date, budget: int
@@ -258,3 +271,9 @@ class EnrichmentStore:
                 rows = await transaction.fetch(_TAG_SQL["add_tags"], *at, " ".join(new))
                 before = [{**each, "tags": ""} for each in rows]
                 await publish_changes(transaction, key.tenant, before, rows)
+
+
+class SoundStore(EnrichmentStore):
+    """Its audio ranges are those of sound recognition, which does not wait for speech."""
+
+    _audio_sql = _audio_queries("sound_progress")

@@ -17,6 +17,10 @@ def show_enrichment_metrics(child: RoleProcess, runner: EnrichmentRunner) -> Non
     def counts(name: str) -> list[tuple[tuple[str], float]]:
         return counts_by_label(services[name].counts if name in services else {})
 
+    def audio_counts() -> list[tuple[tuple[str], float]]:
+        of_sounds = [each for each in counts("sounds") if each[0][0].startswith("sounds")]
+        return [e for e in counts("audio") if e[0][0] not in ("cost_us", "sounds")] + of_sounds
+
     def all_counts() -> Iterable[tuple[tuple[str, str], float]]:
         return (((name, what), many) for name in services for (what,), many in counts(name))
 
@@ -36,7 +40,7 @@ def show_enrichment_metrics(child: RoleProcess, runner: EnrichmentRunner) -> Non
     )  # fmt: skip
     metrics.watch_counters(
         "listening", "Audio analysis: runs by result, audio for each stage, and CPU time.",
-        ("what",), lambda: [each for each in counts("audio") if each[0] != ("cost_us",)],
+        ("what",), audio_counts,
     )  # fmt: skip
     metrics.watch_counters(
         "describing", "Captions: events by result, and CPU time for their pictures.",

@@ -39,12 +39,12 @@ export const PURPOSES: Record<string, string> = {
   "ssdlite-mobilenet-v2-int8": t("The built-in detector. It finds what to blur, and stands in for yolox-nano."),
   "likeness-mobilenet-v2": t("Finds similar events, and searches by picture."),
   "ppocr-v6-small": t("Reads text and number plates."),
-  "yamnet-sounds": t("Recognises sounds, such as sirens, smoke alarms and barking."),
+  yamnet: t("Recognises sounds, such as sirens, smoke alarms and barking."),
   "whisper-tiny-en": t("Transcribes only English; whisper-base replaces it."),
 };
-/** The first run does not offer models that come with Kilocam, replace each other, or state no licence.
+/** The first run does not offer models that come with Kilocam, or replace each other.
  * The language model is larger than all others together, so it is chosen by itself. */
-export const isOffered = (name: string): boolean => !/^(ssdlite|likeness|ppocr|whisper|yamnet|smollm2)-/.test(name);
+export const isOffered = (name: string): boolean => !/^(ssdlite|likeness|ppocr|whisper|yamnet|smollm2)\b/.test(name);
 
 export function ModelSettings() {
   const { data, trouble, reload } = useLoad(() => api("list_model_catalogue", {}), [], RENEW_MS);

@@ -1,0 +1,106 @@
+"""The input of YAMNet, and what spectra tell about a sound and its microphone. Does no I/O."""
+
+import numpy as np
+from numpy.typing import NDArray
+
+from kilocam.enrichments.audio.loudness import SAMPLE_RATE, Waveform
+
+FRAME, STEP, FFT = 400, 160, 512
+"""In samples: frames of 25 ms every 10 ms."""
+BANDS, LOW_HZ, HIGH_HZ = 64, 125.0, 7500.0
+_OFFSET = 0.001
+"""Added before the logarithm as in the training of YAMNet. Otherwise quiet bands stand out."""
+_NARROW_HZ = 3700
+"""Sound that is sampled at 8 kHz, such as G.711, ends here."""
+_MISSING_LEVEL = 0.03
+"""No microphone is this much weaker (30 dB) one octave higher, unless a filter cuts it off."""
+_OCTAVE_LEVEL = 0.4
+_BRIGHT_HZ = 1500
+_TONE_BINS = 3
+_CALM_SPECTRA, _RISE_SPECTRA = 25, 10
+_BEEPS = np.array([0, 0, 1, 0, 1, 0, 1, 0, 0], bool)
+"""The evacuation signal of ISO 8201 ("T3") with the pauses around it, in half seconds."""
+_BEEP_SPECTRA = 50
+_ALARM_TONES_HZ = ((470, 570), (2500, 4000))
+"""Of sounders for bedrooms (520 Hz, NFPA 72), and of the usual piezo horns."""
+_MIN_BEEP_CONTRAST, _MIN_TONE_CONTRAST = 2.5, 5.0
+
+Spectra = NDArray[np.float32]
+"""One row for each frame."""
+
+
+def compute_spectra(pcm: Waveform) -> Spectra:
+    """Return the magnitudes of all frames of at least `FRAME` samples."""
+    frames = np.lib.stride_tricks.sliding_window_view(pcm, FRAME)[::STEP]
+    magnitudes: Spectra = np.abs(np.fft.rfft(frames * _HANN, FFT)).astype(np.float32)
+    return magnitudes
+
+
+def log_mel(spectra: Spectra) -> Spectra:
+    """Return the logarithms of the `BANDS` mel bands."""
+    mel: Spectra = np.log(spectra @ _MEL + _OFFSET).astype(np.float32)
+    return mel
+
+
+def is_narrow_band(spectra: Spectra) -> bool:
+    """Whether sound above 4 kHz is missing. The codec does not tell: AAC may carry such sound."""
+    middle = np.median(spectra[:, _bin(2000) : _bin(3400)], axis=1)
+    high = np.median(spectra[:, _bin(5000) : _bin(7000)], axis=1)
+    # Each frame has one vote, because those that are clipped have all frequencies.
+    return bool(np.sign(high - _MISSING_LEVEL * middle).sum() < 0)
+
+
+def extend_bandwidth(spectra: Spectra) -> Spectra:
+    """Fill the missing octave of narrow-band sound with a weaker copy of the one below it."""
+    missing = np.arange(_bin(_NARROW_HZ), spectra.shape[1])
+    extended = spectra.copy()
+    extended[:, missing] = _OCTAVE_LEVEL * spectra[:, missing // 2]
+    return extended
+
+
+def measure_impact(spectra: Spectra) -> tuple[float, float]:
+    """Return the steepest rise in dB, and the share of the power that high noise has.
+
+    A rise takes up to 0.1 s, and is measured from the loudest moment of the 0.25 s before it.
+    """
+    power = np.square(spectra)
+    high = power[:, _bin(_BRIGHT_HZ) :]
+    levels = high.sum(axis=1) + 1e-6
+    runs = np.lib.stride_tricks.sliding_window_view(levels, _CALM_SPECTRA + _RISE_SPECTRA)
+    rise = (runs[:, -1] / runs[:, :_CALM_SPECTRA].max(axis=1)).max()
+    noise = np.sort(high.sum(axis=0))[:-_TONE_BINS].sum()  # without the tone of a beep
+    return float(10 * np.log10(rise)), float(noise / (power[:, _bin(200) :].sum() + 1e-6))
+
+
+def ends_with_three_beeps(spectra: Spectra) -> bool:
+    """Whether the last 5 s have the rhythm and the tone of a smoke alarm.
+
+    The model hears one second at a time, and takes a beep with an echo for a bell.
+    """
+    for end in (len(spectra), len(spectra) - _BEEP_SPECTRA // 2):
+        halves = spectra[end - len(_BEEPS) * _BEEP_SPECTRA : end : 3]
+        levels = np.array([np.median(each, 0) for each in np.array_split(halves, len(_BEEPS))])
+        beep, pause = levels[_BEEPS].min(axis=0), levels[~_BEEPS].max(axis=0)
+        tone = int((beep - pause).argmax())
+        around = np.median(beep[max(0, tone - _bin(400)) : tone + _bin(400)])
+        if beep[tone] > max(_MIN_BEEP_CONTRAST * pause[tone], _MIN_TONE_CONTRAST * around) and any(
+            _bin(low) <= tone <= _bin(high) for low, high in _ALARM_TONES_HZ
+        ):
+            return True
+    return False
+
+
+def _bin(hertz: int) -> int:
+    return hertz * FFT // SAMPLE_RATE
+
+
+def _mel_filters() -> NDArray[np.float32]:
+    """Return triangles on the mel scale, (`FFT` / 2 + 1) x `BANDS`, as in the makers' file."""
+    bins = np.log1p(np.linspace(0, SAMPLE_RATE / 2, FFT // 2 + 1) / 700)[:, None]
+    edges = np.linspace(np.log1p(LOW_HZ / 700), np.log1p(HIGH_HZ / 700), BANDS + 2)
+    heights = np.minimum(bins - edges[:-2], edges[2:] - bins) / (edges[1] - edges[0])
+    filters: NDArray[np.float32] = np.clip(heights, 0, None).astype(np.float32)
+    return filters
+
+
+_HANN, _MEL = np.hanning(FRAME + 1)[:FRAME].astype(np.float32), _mel_filters()
