@@ -9,6 +9,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tempfile
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -21,6 +22,7 @@ from bench.harness.requirements import (
     cache_of_tests,
     is_present,
 )
+from tools.face_model_copy import copy_face_models
 
 _COPIES = {"yolox-nano": "yolox_nano.onnx", "yamnet": "yamnet.tflite"}
 _VENV = Path(sys.prefix)
@@ -90,6 +92,11 @@ def install_models(*, is_full: bool) -> None:
     subprocess.run([kilocam, "setup", "--cache", cache], stdout=sys.stderr, check=False)
     for model in LARGE_MODELS + FULL_MODELS * is_full:
         _run(kilocam, "models", "add", model, "--cache", cache / "large")
+    if not is_present("faces"):
+        with tempfile.TemporaryDirectory() as copies:
+            if folder and (detector := Path(folder, "yunet_n_dynamic.onnx")).is_file():
+                copy_face_models(detector, Path(copies))
+            _run(kilocam, "models", "add", "faces", "--from", copies, "--cache", cache / "large")
 
 
 def _run(*argv: str | Path) -> bool:

@@ -172,6 +172,10 @@ REQUIREMENTS = {
         probe=_is_cached("models/yamnet.json"),
         command="./test where github.com answers, or with KILOCAM_TEST_MODELS",
     ),
+    "faces": Requirement(
+        probe=_is_cached("large/models/faces.json"),
+        command="./test where github.com answers, or with KILOCAM_TEST_MODELS",
+    ),
     "campus-film": Requirement(
         probe=_is_cached("footage/vtest.avi"),
         command="./test where `apt-get download opencv-doc alsa-utils` works",

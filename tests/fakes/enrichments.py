@@ -13,6 +13,7 @@ from kilocam.database import TenantDatabase
 from kilocam.enrichments.declaration import Enrichment, EnrichmentService
 from kilocam.enrichments.runner import EnrichmentRunner
 from kilocam.events import DisabledClassLog
+from kilocam.fleet import Keyring
 from kilocam.roles.analyst.corrections import CorrectionCache
 from kilocam.roles.analyst.enrichment_switches import EnrichmentSwitches
 from kilocam.roles.analyst.enrichments import EnrichmentParts, enrichment_runner
@@ -38,7 +39,7 @@ async def analyst_enrichments(
     parts = EnrichmentParts(
         footage=footage, sound=footage, database=database, clock=clock,
         settings=settings or Settings(), switches=EnrichmentSwitches(database, clock),
-        objects=storage, states=DetectionStateStore(), labels=lambda _: None,
+        objects=storage, states=DetectionStateStore(), labels=lambda _: None, keyring=Keyring([]),
         corrections=CorrectionCache(database, clock).of_camera,
     )  # fmt: skip
     async with enrichment_runner(parts) as runner:

@@ -13,11 +13,12 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.analysis.workers.worker import NICENESS, prepare_process, serve_tasks
 from kilocam.core.machine.resources import die_first_without_memory
+from kilocam.core.types.faces import FACE_MODEL
 from kilocam.core.types.model_states import VISION_MODEL
 
 AWAITED_NICENESS = 2
 """After recording (0), but before the analyst (5) and its detectors (10), which can catch up."""
-_AWAITED = frozenset({"embed_text", "embed_picture", "embed_asked", "vision", "language"})
+_AWAITED = frozenset({"embed_text", "embed_picture", "embed_asked", "enrol", "vision", "language"})
 """The kinds for which somebody waits. The API starts them: only root may lower a niceness."""
 
 
@@ -105,6 +106,13 @@ def _load_language(models: Path) -> Callable[[Any], object]:
     return LanguageEngine.load(models).complete
 
 
+def _load_faces(models: Path) -> Callable[[Any], object]:
+    from kilocam.analysis.picture_reader import PictureReader
+    from kilocam.enrichments.faces.engine import FaceEngine
+
+    return FaceEngine(load_model(FACE_MODEL, models), PictureReader()).do
+
+
 def _load_tag(models: Path, plugin: str) -> Callable[[Any], object]:
     from kilocam.analysis.picture_reader import PictureReader
     from kilocam.enrichments.tags.engine import TagEngine
@@ -126,6 +134,8 @@ _TASK_LOADERS: Mapping[str, TaskLoader] = {
     "embed_text": _load_embed_text,
     "vision": _load_vision,
     "language": _load_language,
+    "faces": _load_faces,
+    "enrol": _load_faces,
     "tag": _load_tag,
 }
 """Each function imports only what it needs. Its arguments are the models folder and the references

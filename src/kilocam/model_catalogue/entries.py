@@ -21,6 +21,7 @@ from kilocam.analysis.models.manifest import (
     TINY_SPEECH_MODEL,
     YOLOX_MODEL,
 )
+from kilocam.core.types.faces import FACE_MODEL
 from kilocam.core.types.model_states import DESCRIPTION_MODEL, LANGUAGE_MODEL, VISION_MODEL
 from kilocam.model_catalogue.download.http_download import RemoteFile
 
@@ -148,6 +149,7 @@ _SMOLLM = (
     f"{HUGGING_FACE}/HuggingFaceTB/SmolLM2-1.7B-Instruct/resolve/"
     "31b70e2e869a7173562077fd711b654946d38674"
 )
+_DLIB = "https://github.com/davisking/dlib-models/raw"
 _ENTRIES = (
     CatalogueEntry(
         name=YOLOX_MODEL,
@@ -251,6 +253,40 @@ _ENTRIES = (
         installed_bytes=1_950_000_000,
         converter="smollm.convert",
         trial="try_language_model",
+    ),
+    CatalogueEntry(
+        name=FACE_MODEL,
+        version="2a61575d-1",
+        purpose="Tells enrolled people from strangers, at the cameras that you choose.",
+        licence="public domain, Apache-2.0",
+        source="GitHub davisking/dlib-models and ShiqiYu/libfacedetection.train",
+        files=(
+            RemoteFile(
+                url=f"{_DLIB}/2a61575dd45d818271c085ff8cd747613a48f20d/"
+                "dlib_face_recognition_resnet_model_v1.dat.bz2",
+                sha256="abb1f61041e434465855ce81c2bd546e830d28bcbed8d27ffbe5bb408b11553a",
+                size_bytes=21_428_389,
+                unpacked_sha256="55533b28a95800a551ba546ba62fe69625c7e95a7061c338adffead08719da30",
+                unpacked_bytes=22_466_066,
+            ),
+            RemoteFile(
+                url=f"{_DLIB}/4af9b776281dd7d6e2e30d4a2d40458b1e254e40/"
+                "shape_predictor_5_face_landmarks.dat.bz2",
+                sha256="6e787bbebf5c9efdb793f6cd1f023230c4413306605f24f299f12869f95aa472",
+                size_bytes=5_706_710,
+                unpacked_sha256="c4b1e9804792707d3a405c2c16a80a20269e6675021f64a41d30fffafbc41888",
+                unpacked_bytes=9_150_489,
+            ),
+            RemoteFile(
+                url="https://github.com/ShiqiYu/libfacedetection.train/raw/"
+                "02246e79b1e976c83d1e135a85e0628120c93769/onnx/yunet_n_dynamic.onnx",
+                sha256="104ee26c71d5c270ce79a6b3dced91c91013260d29a6bf18f9296c5b8c4c2b12",
+                size_bytes=322_906,
+            ),
+        ),
+        installed_bytes=28_600_000,
+        converter="faces.convert",
+        trial="try_face_model",
     ),
     _whisper_entry(
         SPEECH_MODEL,

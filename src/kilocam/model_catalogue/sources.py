@@ -144,5 +144,5 @@ def _is_acceptable(entry: CatalogueEntry, path: Path, remote: RemoteFile) -> boo
 
 
 def _matches(path: Path, remote: RemoteFile) -> bool:
-    has_size = path.is_file() and path.stat().st_size == remote.size_bytes
-    return has_size and file_digest(path) == remote.sha256
+    has_size = path.is_file() and path.stat().st_size in (remote.size_bytes, remote.unpacked_bytes)
+    return has_size and file_digest(path) in (remote.sha256, remote.unpacked_sha256)

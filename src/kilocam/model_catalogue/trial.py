@@ -27,6 +27,7 @@ from kilocam.enrichments.audio.sound_classifier import SoundClassifier
 from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
 from kilocam.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.enrichments.embeddings.types import TextEmbeddingTask
+from kilocam.enrichments.faces.types import CHIP_SIDE
 from kilocam.enrichments.language.engine import LanguageEngine
 from kilocam.enrichments.language.types import LanguageTask
 from kilocam.enrichments.strong_look.detr import DetrDetector
@@ -37,6 +38,8 @@ from kilocam.media import decode_audio_file, encode_jpeg
 
 _SIDE = 416
 _MAN = (0.0, 0.12, 0.64, 0.87)
+_FACE_PIXELS = (159, 90, 50, 70)
+_PATTERN_VECTOR = (-0.025, 0.088, 0.055, -0.013, -0.093, -0.020)
 _MIN_OVERLAP = 0.7
 """A box around the whole picture has 0.56."""
 _RIGHT_TEXT = "a man with a camera on a tripod"
@@ -86,6 +89,20 @@ def try_sound_model(model: Model) -> None:
     [found] = SoundClassifier(model).classify(wail.astype(np.float32), [len(wail)])
     if "siren" not in found:
         raise ModelError("it does not recognise a known sound")
+
+
+def try_face_model(model: Model) -> None:
+    """YuNet finds the man's face, and the vector of a pattern begins as that of dlib does."""
+    from kilocam.enrichments.faces.engine import FaceEngine  # slow to import
+
+    engine = FaceEngine(model, PictureReader())
+    faces = engine.detector.find(known_picture(_SIDE, _SIDE), _SIDE)
+    if not any(iou(each.box, _FACE_PIXELS) >= _MIN_OVERLAP for each in faces):
+        raise ModelError("it does not find the face in a known picture")
+    y, x = np.mgrid[:CHIP_SIDE, :CHIP_SIDE]
+    vector = engine.recogniser.embed(np.dstack([x, y, x * y % 256]).astype(np.uint8))
+    if not np.allclose(vector[: len(_PATTERN_VECTOR)], _PATTERN_VECTOR, atol=0.002):
+        raise ModelError("it gives a known picture another vector")
 
 
 def try_joint_model(model: Model) -> None:

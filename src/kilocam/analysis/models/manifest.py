@@ -15,6 +15,7 @@ from typing import TypeVar
 
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.json_fields import parse_fields
+from kilocam.core.types.faces import FACE_MODEL
 from kilocam.core.types.model_states import DESCRIPTION_MODEL, LANGUAGE_MODEL, VISION_MODEL
 
 DETECTOR_MODEL = "ssdlite-mobilenet-v2-int8"
@@ -50,7 +51,7 @@ EMBEDDING_RUNTIME = "embedding"
 REQUIRED_MODELS = frozenset({DETECTOR_MODEL, FLOAT_DETECTOR_MODEL, OCR_MODEL, EMBEDDING_MODEL})
 OPTIONAL_MODELS = frozenset({
     YOLOX_MODEL, STRONG_MODEL, DESCRIPTION_MODEL, VISION_MODEL, LANGUAGE_MODEL, SOUND_MODEL,
-    *SPEECH_MODELS,
+    FACE_MODEL, *SPEECH_MODELS,
 })  # fmt: skip
 """Both together are the catalogue; all other models are the user's own."""
 _T = TypeVar("_T")

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from kilocam.bench.sight.detection import score_detection
 from kilocam.bench.sight.embeddings import score_descriptions, score_same_person
+from kilocam.bench.sight.faces import score_faces
 from kilocam.bench.sight.picture_sets import LABEL_FILE, Figures, PictureSet, find_sets, read_set
 from kilocam.bench.sight.plates import score_plates
 from kilocam.bench.sight.sounds import score_sounds
@@ -17,6 +18,7 @@ SCORERS: Mapping[str, Scorer] = {
     "match": score_same_person,
     "describe": score_descriptions,
     "read": score_plates,
+    "name": score_faces,
     "hear": score_sounds,
 }
 """By the `task` of a label file."""

@@ -53,6 +53,9 @@ class RemoteFile:
     url: str
     sha256: str
     size_bytes: int
+    unpacked_sha256: str = ""
+    unpacked_bytes: int = -1
+    """Of the content of a compressed file, which a user may give in its place."""
 
     @property
     def name(self) -> str:

@@ -38,9 +38,11 @@ from kilocam.enrichments.strong_look.service import ObjectStorage, StrongLookSer
 from kilocam.enrichments.tags.service import TagService
 from kilocam.enrichments.worker import enrichment_command
 from kilocam.events import EnrichmentStore, SimilarityIndex
+from kilocam.fleet import Keyring
 from kilocam.llm import llm_endpoint
 from kilocam.llm.client import LanguageModel
 from kilocam.roles.analyst.enrichment_switches import EnrichmentSwitches
+from kilocam.roles.analyst.faces import face_enrichment
 from kilocam.roles.analyst.sounds import sound_enrichment
 
 _log = logging.getLogger(__name__)
@@ -58,6 +60,7 @@ class EnrichmentParts:
     footage: PieceSource
     sound: PieceSource
     database: TenantDatabase
+    keyring: Keyring
     clock: Clock
     settings: Settings
     switches: EnrichmentSwitches
@@ -74,6 +77,7 @@ async def enrichment_runner(parts: EnrichmentParts) -> AsyncIterator[EnrichmentR
         embeddings = list(_embeddings(parts))
         declared = [*_text(parts), _audio(parts), *embeddings, _strong_look(parts, embeddings)]
         declared.append(sound_enrichment(parts.sound, parts.database, parts.clock, _pool("sounds")))
+        declared.append(_faces(parts))
         declared += (_plugin(parts, name) for name in entry_points(group=ENTRY_POINT_GROUP).names)
         if parts.settings.llm.describes:
             declared.append(await _captions(parts, stack))
@@ -118,6 +122,11 @@ def _audio(parts: EnrichmentParts) -> Enrichment:
         name="audio", title="audio analysis", service=service, share=lambda shares: shares.speech,
         models=lambda: [speech.name], workers=pool,
     )  # fmt: skip
+
+
+def _faces(parts: EnrichmentParts) -> Enrichment:
+    pool = _pool("faces")
+    return face_enrichment(parts.footage, parts.database, parts.keyring, parts.clock, pool)
 
 
 def _embeddings(parts: EnrichmentParts) -> Iterator[Enrichment]:

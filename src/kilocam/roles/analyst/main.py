@@ -239,7 +239,7 @@ class _AnalystProcess:
         parts = EnrichmentParts(
             footage=ArchiveFootage(archive), sound=ArchiveSound(archive), database=database,
             clock=self._clock, settings=self._settings, switches=switches, objects=storage,
-            states=self._states, labels=by_camera.labels_of,
+            states=self._states, labels=by_camera.labels_of, keyring=self._installation.keyring,
             corrections=self._corrections.of_camera,
         )  # fmt: skip
         enrichments = await stack.enter_async_context(enrichment_runner(parts))

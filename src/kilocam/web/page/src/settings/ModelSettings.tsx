@@ -30,6 +30,7 @@ export const PURPOSES: Record<string, string> = {
   "yolox-nano": t("Finds people, vehicles and animals; better than the built-in detector."),
   "detr-resnet-50": t("Takes a second look at motion without an object; finds more people at night."),
   "siglip2-base": t("Searches by description, and finds the same person on other cameras."),
+  faces: t("Tells enrolled people from strangers, at the cameras that you choose."),
   "smolvlm-256m": t("Checks pictures for questions and alerts, such as a worker without a helmet."),
   [LANGUAGE_MODEL]: t("A language model: reads questions that are put in unusual words."),
   "whisper-base": t("Transcribes speech, and recognises speech in other languages."),
