@@ -68,7 +68,7 @@ def teach_state(browser: Browser, bay: Bay) -> TeachingRun:
         _sign_in(it, user)
         _draw(user, bay)
         _sort(it, user, bay, run)
-        user.click("Alert me")
+        user.click("Alert me…")
         user.check("alert")
         user.click("Save")
         expect(user.page.locator("dialog[open]")).to_have_count(0)

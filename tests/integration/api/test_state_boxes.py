@@ -205,4 +205,6 @@ async def test_box_of_a_site_is_taught_and_stored_there(postgres, tmp_path, foot
         assert ok(await admin.get(f"{path}/history"))["totals"][-1]["seconds"] == 86_400
         ok(await admin.delete(path))
         await site.disconnect()
-        assert ok(await admin.get("/v1/state-boxes"))["silent_regions"] == ["north"]
+        away = ok(await admin.get("/v1/state-boxes"))
+        assert away["silent_regions"] == ["north"]
+        assert [each["state"] for each in away["items"]] == ["unknown"] * (events == "send")

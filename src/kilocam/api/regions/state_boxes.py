@@ -9,9 +9,13 @@ from kilocam.api.problems import Problem
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError
-from kilocam.core.types.state_boxes import StateBox
+from kilocam.core.cache import Cache
+from kilocam.core.types.state_boxes import PresentState, StateBox
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import Fleet
+
+_SITE_WAIT_S = 0.5
+_MAX_SITES = 1000
 
 
 class StateBoxLookup:
@@ -21,39 +25,44 @@ class StateBoxLookup:
         self.store = store
         self._fleet = fleet
         self._regions = regions
+        self._last_known = Cache[tuple[str, str], list[StateBox]](_MAX_SITES)
         self._call = regions.share("list_state_boxes", Nothing, list[StateBox], self._visible)
 
-    async def boxes(self, caller: Caller, cameras: Sequence[str] = ()) -> list[StateBox]:
-        """The boxes of some cameras, or of all; `caller` notes the silent regions."""
-        return (await self.gather(caller, cameras))[0]
+    async def boxes(
+        self, caller: Caller, cameras: Sequence[str] = (), *, awaits_sites: bool = False
+    ) -> list[StateBox]:
+        """The boxes of some cameras, or of all; `caller` notes the silent regions.
 
-    async def gather(
-        self, caller: Caller, cameras: Sequence[str] = ()
-    ) -> tuple[list[StateBox], list[str]]:
-        """The same, and the names of all sites that did not answer."""
+        A site that sends its events counts as a region only with `awaits_sites`. Questions need
+        little but the names of its boxes, so the last known ones will do if it is slow or away.
+        """
         wanted = frozenset(caller.narrow(cameras))
-        sites = [
-            each
-            for each in (
-                () if caller.is_forwarded else await self._regions.links.sites(caller.tenant)
-            )
+        sites = () if caller.is_forwarded else await self._regions.links.sites(caller.tenant)
+        asked = (
+            self._of_site(caller, each, is_awaited=awaits_sites or each.events == "stay")
+            for each in sites
             if each.allow != "none" and (not wanted or each.cameras & wanted)
-        ]
-        found = await self._visible(caller, Nothing())
-        answers = await asyncio.gather(*(self._of_site(caller, each) for each in sites))
-        found += [each for answer in answers for each in answer or ()]
-        silent = [site for site, answer in zip(sites, answers, strict=True) if answer is None]
-        # The events of other sites are here, so answers about events lack nothing.
-        caller.silent_regions.update(each.name for each in silent if each.events == "stay")
-        return [e for e in found if not wanted or e.camera in wanted], [e.name for e in silent]
+        )
+        parts = await asyncio.gather(self._visible(caller, Nothing()), *asked)
+        return [each for part in parts for each in part if not wanted or each.camera in wanted]
 
-    async def _of_site(self, caller: Caller, site: LinkedSite) -> list[StateBox] | None:
+    async def _of_site(
+        self, caller: Caller, site: LinkedSite, *, is_awaited: bool
+    ) -> list[StateBox]:
         apart = replace(caller, asked_regions=set(), silent_regions=set(caller.silent_regions))
+        known = self._last_known.get((site.tenant, site.name)) or []
         try:
-            found = await self._call.at(apart, site, Nothing())
-        except KilocamError as error:
-            is_older_release = isinstance(error, Problem) and error.status == 501
-            return [] if is_older_release else None
+            async with asyncio.timeout(None if is_awaited else _SITE_WAIT_S):
+                found = await self._call.at(apart, site, Nothing())
+        except (KilocamError, TimeoutError) as error:
+            is_older_release = isinstance(error, Problem) and error.status in (404, 501)
+            if is_awaited and not is_older_release:
+                caller.silent_regions.add(site.name)
+            found = [replace(each, reported=PresentState()) for each in known]
+        else:
+            if site.events == "send":
+                others = [each for each in known if not caller.principal.sees(each.camera)]
+                self._last_known.put((site.tenant, site.name), found + others)
         return [each for each in found if each.camera in site.cameras]
 
     async def _visible(self, caller: Caller, _given: Nothing) -> list[StateBox]:

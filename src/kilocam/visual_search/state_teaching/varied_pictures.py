@@ -17,8 +17,8 @@ from kilocam.visual_search.states.appearance import Floats, edge_vector
 MAX_MOMENTS = 160
 _SEARCH_S = 3.0
 _SETTLE_US = 4 * SECOND_US
-_SETTLED = 0.2
-"""Pictures that are closer than this show the same, apart from noise."""
+_SETTLED = 0.3
+"""Pictures that are closer than this show the same. The noise of a night reaches 0.25."""
 _GOLDEN = (5**0.5 - 1) / 2
 _NEAREST_WEIGHTS = np.array([1.0, 0.5, 0.25])
 """Three neighbours count, so a rare look is offered several times: a score needs two examples."""

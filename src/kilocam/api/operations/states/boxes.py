@@ -145,8 +145,7 @@ class StateBoxOperations(OperationSet):
     async def list_boxes(self, caller: Caller, given: ListStateBoxes) -> StateBoxList:
         """The boxes of the caller's cameras."""
         cameras = await permitted_cameras(self._cameras, caller, split_names(given.camera))
-        boxes, silent = await self._lookup.gather(caller, cameras)
-        caller.silent_regions.update(silent)
+        boxes = await self._lookup.boxes(caller, cameras, awaits_sites=True)
         boxes.sort(key=lambda each: (each.camera, each.name.casefold()))
         return StateBoxList(items=[*map(_box_out, boxes)])
 

@@ -38,7 +38,7 @@ export function StateCard({ box, day, isOpen, pastRound, children }: Given) {
           {mayTeach && !isOpen && (
             <IconButton icon={GraduationCap} label={doubts ? t("Pictures to sort: {0}", doubts) : t("Examples")} href={`#/states/${id}`} showLabel />
           )}
-          {box.is_taught && <AlertMe class={isOpen ? "main" : ""} label={t("Alert me")} start={{ alert }} />}
+          {box.is_taught && <AlertMe class={isOpen ? "main" : ""} label={t("Alert me…")} start={{ alert }} />}
           {children}
         </div>
       </div>
