@@ -1,11 +1,13 @@
 // An event as a card: its picture, which plays in place, and its text, transcript or caption.
 import { Scissors, Check, Images, Route } from "lucide-preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { EventFields, withQuality } from "../api";
+import { EventFields, api, withQuality } from "../api";
 import { CorrectButtons } from "../corrections/CorrectButtons";
 import { EventPicture } from "./EventPicture";
+import { FaceLabel } from "../people/FaceLabel";
 import { IconButton } from "../ui/IconButton";
 import { PlateFields, PlateLabel } from "./PlateLabel";
+import { Recognised, describeRecognised } from "./recognised";
 import { attempt } from "../ui/Dialog";
 import { avoidH265, withH265 } from "../h265";
 import { classFamily, classIcon, className } from "../ui/classes";
@@ -32,7 +34,7 @@ export const COLOURS: Record<string, string> = {
   pink: t("Pink"),
 };
 
-type Shown = Omit<EventFields, "box"> & PlateFields & { box: number[]; colours?: string[]; near_match?: boolean };
+type Shown = Omit<EventFields, "box"> & PlateFields & Recognised & { box: number[]; colours?: string[]; near_match?: boolean };
 export type Card = Shown & {
   id: string;
   likeness: number | null; // to the one that was asked about
@@ -88,11 +90,11 @@ export function EventCard(given: Playable) {
 
 function PlayableCard({ card, playing, play, words, opened, open, seen, markSeen }: Playable) {
   const nameOf = useCameraName();
-  const [quote] = card.text;
+  const [quote] = card.sound ? [] : card.text;
   // Only the server has names for faults.
   const title =
     card.class && card.source !== "health"
-      ? className(card.class)
+      ? describeRecognised(card) || className(card.class)
       : withoutPlace(card, nameOf).split(/ ["(]/)[0]!;
   const ids = opened ? [card.id] : eventIds(card);
   const isSeen = ids.every((id) => seen?.includes(id));
@@ -159,6 +161,8 @@ function Facts({ card, title, words }: { card: Card; title: string; words?: stri
         ))}
       </div>
       <PlateLabel {...card} />
+      <FaceLabel {...card} />
+      {card.state_box && <small>{t("Seen until {0}", formatWhen(Date.parse(card.end)))}</small>}
       {card.source === "camera" && <small>{t("Detected by the camera")}</small>}
       {card.source === "external" && <small>{t("Reported by another system")}</small>}
       {label === "speech" && !card.text.length && <small>{t("No transcript. Play it to listen.")}</small>}
@@ -170,7 +174,8 @@ function Facts({ card, title, words }: { card: Card; title: string; words?: stri
 
 function Actions({ card }: { card: Card }) {
   const { session } = useShared();
-  const isObject = hasPlace(card) && !card.text.length;
+  const isObject = hasPlace(card) && !card.text.length && !card.state;
+  const showPerson = async () => location.assign(linkToEvent(await api("get_event", { id: card.person_event! })));
   const save = () => {
     const span = new URL(card.clip_url, location.href).searchParams;
     const [from, to] = [Date.parse(span.get("from")!), Date.parse(span.get("to")!)];
@@ -180,6 +185,7 @@ function Actions({ card }: { card: Card }) {
     <>
       {isObject && <IconButton icon={Route} label={t("Follow")} href={`#/follow/${card.id}`} />}
       {isObject && <IconButton icon={Images} label={t("Similar")} href={`#/search?like=${card.id}`} />}
+      {card.person_event && <IconButton icon={classIcon("person")} label={t("Who was there")} onClick={attempt(showPerson)} />}
       {operates(session, card.camera) && (
         <IconButton icon={Scissors} label={t("Save a clip")} onClick={save} />
       )}

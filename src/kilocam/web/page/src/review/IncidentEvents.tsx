@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { CorrectButtons } from "../corrections/CorrectButtons";
 import { EventOut, IncidentCardOut } from "../operations";
 import { EventPicture } from "../events/EventPicture";
+import { FaceLabel } from "../people/FaceLabel";
 import { IconButton } from "../ui/IconButton";
 import { Scope } from "./filters";
 import { api } from "../api";
@@ -41,6 +42,7 @@ export function IncidentEvents({ incident, scope, seen, leave }: Given) {
               <EventPicture event={{ ...event, title: "" }} />
               <b>{formatMinute(Date.parse(event.start))}</b> {className(event.class)}
               {event.text[0] && <q>{event.text[0]}</q>}
+              <FaceLabel {...event} />
             </a>
             {canFollow(event) && (
               <IconButton icon={Route} label={t("Follow")} href={`#/follow/${event.id}`} />
