@@ -89,3 +89,11 @@ tenant = $1
   and ($3::text[] is null or case when cardinality($3) = 1 then class = $3[1] else class = any($3) end)
   and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
   and ($6::timestamptz is null or start >= $6)
+
+-- name: is_activity
+-- Not a state whose observation only began; `is_state_change` explains the last digit of its id.
+(state_box = '' or right(id::text, 1) in ('1', '3'))
+
+-- name: activity_end
+-- Of a state only the change is activity, not the hours that it lasts.
+case when state_box = '' then ends else start end
