@@ -180,6 +180,7 @@ async def event_operations(
         paths=PathLookup(PathStore(stores.database), stores.regions),
         playback=stores.playback, digests=digests, searches=stores.searches, pictures=pictures,
         has_sound_model=lambda: has_sound_model(models_directory()),
+        state_boxes=stores.state_boxes.boxes,
     )  # fmt: skip
     asking = AskOperations(
         answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of, queries=queries
