@@ -37,7 +37,6 @@ from kilocam.core.units import HOUR_US
 from kilocam.events import stored_labels
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.lexicon import kind_of
-from kilocam.events.search.vocabulary import SOUND_WORDS
 
 FILES = sorted((Path(__file__).parent / "labels" / "plans").glob("*.txt"))
 MIN_RIGHT = 0.83
@@ -66,11 +65,13 @@ _CONDITIONS: Mapping[str, Callable[[QuestionPlan, str], object]] = {
     "per": lambda plan, value: value == (plan.unit if plan.intent == "busiest" else plan.per),
     "days": lambda plan, _: plan.hours and len(plan.hours.days) < 7,
     "plate": lambda plan, value: value == re.sub(r"\W", "", plan.plate_words or plan.text),
-    "state": lambda plan, value: _keeps(plan, value.split()[0]),
-    "sound": lambda plan, value: not plan.description and (
-        _keeps(plan, value) or SOUND_WORDS.intersection(plan.words) or plan.searches_text
+    "state": lambda plan, value: (
+        value.split()[0] in plan.further.state_box and plan.further.states == (value.split()[-1],)
     ),
-    "name": lambda plan, value: plan.is_name and _keeps(plan, value),
+    "sound": lambda plan, value: not plan.description and any(
+        each[:4] in " ".join(plan.further.sounds) for each in value.replace("loud", "bang").split()
+    ),
+    "name": lambda plan, value: value in " ".join(plan.further.names + plan.further.faces).lower(),
     "absent_until": lambda plan, value: plan.further.absence and plan.further.absence.by == value,
 }  # fmt: skip
 """Whether a plan keeps a condition."""
@@ -300,22 +301,17 @@ def _field_text(plan: QuestionPlan, name: str) -> str:
 
 
 async def score_file(path: Path, model: RewordingModel | None, *, is_verbose: bool) -> list[Check]:
-    counts, untold_count, equivalent_count = Counter[str](), 0, 0
+    counts, equivalent_count = Counter[str](), 0
     for sentence in read_file(path):
         verdict, details = await judge(replace(sentence, is_by_meaning=False), model)
         counts[verdict] += 1
         if verdict == "wrong" and sentence.is_by_meaning:
             equivalent_count += (await judge(sentence, model))[0] == "right"
-        is_past = sentence.intent != "look now"
-        untold_count += (
-            verdict == "right" and is_past and bool({"name", "state"} & {*sentence.fields})
-        )
         if is_verbose or verdict != "right":
             print(f"{verdict}: {' >> '.join(sentence.texts)}: {details}", file=sys.stderr)
     total = counts.total()
     return [
         at_least(f"{path.name}: right, of {total}", counts["right"], round(MIN_RIGHT * total)),
-        Check(f"{path.name}: of these about names and states", untold_count),
         Check(f"{path.name}: refused", counts["refused"]),
         at_most(f"{path.name}: wrong", counts["wrong"], 0),
         Check(f"{path.name}: of these equivalent", equivalent_count),

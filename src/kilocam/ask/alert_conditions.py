@@ -34,9 +34,6 @@ from kilocam.events.search.vocabulary import COLOURS, EVENT_WORDS, SOUND_WORDS
 from kilocam.fleet import InvalidField
 from kilocam.visual_search.picture_checks.questions import MAX_DESCRIPTION_LENGTH
 
-_SOUNDS = SOUND_WORDS | {"glass", "cries"}
-_ALARM_KINDS = frozenset({"smoke", "fire", "car"})
-
 
 class MissingModel(UnusableAlert):
     """The alert needs a model that is not there; `model` is its name in the catalogue."""
@@ -64,7 +61,6 @@ def condition_of_plan(
     *,
     has_vision_model: bool,
     regions: Collection[str] = (),
-    has_sound_model: bool = False,
 ) -> AlertReading:
     """Return the condition of a plan; `regions` are those of its groups that cameras do not have.
 
@@ -76,7 +72,7 @@ def condition_of_plan(
         plan = replace(plan, phrases=(*plan.phrases, plan.plate_words.lower()), plate_words="")
     if problem := _unsupported_part(plan) or _impossible_match(plan):
         raise UnusableAlert(problem)
-    note, missing_model = _describe_limits(plan, has_sound_model=has_sound_model), ""
+    note, missing_model = _describe_limits(plan), ""
     if plan.description and (plan.further.absence or not has_vision_model):
         missing_model = "" if plan.further.absence else VISION_MODEL
         plan, unchecked = _without_description(plan)
@@ -97,23 +93,22 @@ def are_words_meant(query: SearchQuery, plan: QuestionPlan | None, error: Except
     """Whether a text that has no plan, or one that is refused, is a search for its words."""
     if plan is None:
         return not isinstance(error, UnusableAlert)
-    has_more = plan.hours or plan.min_seconds or plan.plate_words or plan.further != NO_CONDITION
+    further = plan.without_recognition().further
+    has_more = plan.hours or plan.min_seconds or plan.plate_words or further != NO_CONDITION
     return not has_more and (not plan.labels or EVENT_WORDS.issuperset(query.words))
 
 
-def condition_of_words(
-    query: SearchQuery, text: str, *, has_sound_model: bool = False
-) -> AlertReading:
+def condition_of_words(query: SearchQuery, text: str) -> AlertReading:
     """Return the condition of a search for words: "parcel at gate"."""
     plan = QuestionPlan(
         intent=Intent.ALERT, labels=query.labels, cameras=query.cameras, zones=query.zones,
         words=query.words, remainder=tuple(search_words(query, text).split()),
         phrases=tuple(" ".join(each.runs) for each in query.phrases),
     )  # fmt: skip
-    note = _describe_limits(plan, has_sound_model=has_sound_model)
+    note = _describe_limits(plan)
     is_text = (
         plan.phrases
-        or sound_words(plan)
+        or _names_sound(plan)
         or not lexicon.TEXT_AND_AUDIO_CLASSES.isdisjoint(plan.labels)
     )
     if plan.labels and COLOURS.issuperset(plan.words):
@@ -139,7 +134,7 @@ def _make_condition(plan: QuestionPlan, timezone: str, regions: Collection[str])
         **dict(further),
         "cameras": [e for e in plan.cameras if not has_groups or e in plan.places],
         "groups": plan.groups if has_groups else (), "zones": plan.zones,
-        "classes": group_labels(plan.candidate_labels),
+        "classes": () if further.names else group_labels(plan.candidate_labels),  # face or plate
         "any_event": not has_subject and further == NO_CONDITION,
         "colours": () if needs_all else plan.colours,
         "words": (*words, *plan.colours) if needs_all else words, "phrases": phrases,
@@ -188,21 +183,14 @@ def _without_description(plan: QuestionPlan) -> tuple[QuestionPlan, str]:
     return replace(plan, description="", words=()), text
 
 
-def describe_missing_sounds() -> str:
-    """Say how to get the model for sounds."""
-    return translate('Sounds are only found after "{command}".', command="kilocam setup --sounds")
-
-
-def _describe_limits(plan: QuestionPlan, *, has_sound_model: bool) -> str:
+def _describe_limits(plan: QuestionPlan) -> str:
     moves = [e for e in plan.motion if e not in lexicon.PRESENCE_VERBS and not e.startswith("mov")]
     is_checked = plan.description or plan.min_seconds
     left_out = [*(plan.looks if plan.searches_text else ()), *(() if is_checked else moves)]
     signals = [word for word in _words(plan) if word in SIGNAL_LABELS and not plan.labels]
-    sounds = "" if has_sound_model else describe_missing_sounds()
     signal, unseen = quote_words(signals[:1]), quote_words([plan.unseen])
     parts = (
-        ("sound" in plan.labels or sound_words(plan)) and sounds,
-        signals and not sound_words(plan)
+        signals and not _names_sound(plan)
         and translate("Only cameras that report {words} give this alert.", words=signal),
         plan.unseen and translate("One picture cannot show {words}.", words=unseen),
         plan.away and translate("It fires at home and away. Choose the mode in the alert."),
@@ -243,7 +231,7 @@ def _impossible_match(plan: QuestionPlan) -> str:
         )
     if _plate(plan):
         return ""
-    is_text = plan.searches_text or sound_words(plan)
+    is_text = plan.searches_text or _names_sound(plan)
     if words and not is_text and (has_objects or not EVENT_WORDS.issuperset(words)):
         return translate(
             'This alert would never fire, because I cannot recognise "{words}". Put spoken or '
@@ -266,15 +254,12 @@ def _words(plan: QuestionPlan) -> tuple[str, ...]:
     if plan.description:
         return ()
     words = (each.strip("-") for each in " ".join(plan.words).replace('"', " ").lower().split())
-    return sound_words(plan) or tuple(each for each in words if each not in ("", "or"))
+    return tuple(each for each in words if each not in ("", "or"))
 
 
-def sound_words(plan: QuestionPlan) -> tuple[str, ...]:
-    """The words that the name of a sound has: of "the doorbell rings" only "doorbell"."""
-    if plan.labels not in ((), ("sound",)):
-        return ()
-    known = _SOUNDS | _ALARM_KINDS if "alarm" in plan.words else _SOUNDS
-    return tuple(each for each in plan.words if each in known)
+def _names_sound(plan: QuestionPlan) -> bool:
+    """Whether its words are those of a sound's event."""
+    return not plan.labels and not (SOUND_WORDS | {"glass"}).isdisjoint(plan.words)
 
 
 def _plate(plan: QuestionPlan) -> str:

@@ -10,6 +10,7 @@ from typing import Protocol
 
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.types import Alert
+from kilocam.ask.recognition.setup import RecognitionSetup
 from kilocam.ask.types import Citation, ReportStep
 from kilocam.core import Gap, Span
 from kilocam.core.names import NamedCamera
@@ -217,8 +218,8 @@ class CallerData(Protocol):
         """What the vision model says that the object of an event is doing."""
         ...
 
-    def classifies_sounds(self) -> bool:
-        """Whether the cameras of the question are known to have the model for sounds."""
+    async def recognition_setup(self) -> RecognitionSetup:
+        """What the cameras recognise, as far as the caller may know it."""
         ...
 
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:

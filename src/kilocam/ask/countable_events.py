@@ -19,8 +19,9 @@ _FAULT_WORDS = {
 
 
 def countable_events(events: Sequence[Event], words: str, labels: Sequence[str]) -> list[Event]:
-    """Without faults that are not asked for, and with one event for what two detectors found."""
+    """Without faults and states that are not asked for; what two detectors found counts once."""
     named = {_FAULT_WORDS.get(word) for word in re.findall("[a-z]+", words.lower())} | {*labels}
+    events = [each for each in events if not each.state_box or each.label in labels]
     seen: dict[tuple[str, str], list[Event]] = defaultdict(list)
     for event in sorted(events, key=lambda each: each.start_us):
         if event.source is EventSource.ANALYSIS and not (event.text or event.is_foreign_speech):
@@ -37,3 +38,13 @@ def countable_events(events: Sequence[Event], words: str, labels: Sequence[str])
         return not begun or ends[place][begun - 1] < event.start_us - _MARGIN_US
 
     return [event for event in events if counts(event)]
+
+
+def without_heard_twice(events: Sequence[Event]) -> list[Event]:
+    """Without the sounds that a signal reports too, as the button of a doorbell does."""
+    signals = {(each.label, each.start_us // _MARGIN_US) for each in events}
+    return [
+        each
+        for each in events
+        if signals.isdisjoint((each.sound, each.start_us // _MARGIN_US + n) for n in (-1, 0, 1))
+    ]

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from kilocam.ask.plan import QuestionPlan
 from kilocam.core.ids import EventSource
+from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_STRANGER
 from kilocam.core.types.object_classes import (
     ANIMAL,
     CAMERA_GROUPS,
@@ -24,6 +25,8 @@ _SURE_PERSON_IN_THE_DARK = 0.7
 def is_doubtful(plan: QuestionPlan, event: Event) -> bool:
     """Whether only its picture can prove that a match has the class of the question."""
     if event.source is not EventSource.ANALYSIS or not event.shows_object or plan.plates:
+        return False
+    if event.face in (FACE_KNOWN, FACE_STRANGER):
         return False
     names = [each for each in plan.class_names if event.label in stored_labels([each])]
     if plan.labels == ("person",) and not event.colours:

@@ -127,9 +127,8 @@ def _section_start(reply: Reply, kind: str) -> str:
 
 def _find_verdict(reply: Reply, headline: str, marks: _Marks) -> Verdict:
     plan = reply.plan
-    if not (
-        plan and (plan.intent is Intent.ANY or (plan.intent is Intent.LOOK_NOW and plan.words))
-    ):
+    has_claim = plan and (plan.words or (plan.further and len(plan.further.states) == 1))
+    if not (plan and (plan.intent is Intent.ANY or (plan.intent is Intent.LOOK_NOW and has_claim))):
         return reply.verdict
     if reply.refused:
         return "cannot tell"

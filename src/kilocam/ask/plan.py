@@ -20,6 +20,7 @@ from kilocam.events.search.vocabulary import (
     PERSON_WORDS,
 )
 from kilocam.events.types import Event
+from kilocam.visual_search.states.periods import is_state_change
 
 PRESENT_US = 30_000_000
 """An event that ended so recently still goes on; analysis takes some time, too."""
@@ -33,6 +34,8 @@ MAX_STAY_S = 86_400
 RELATED_WITHIN_S = 600
 """One thing follows another within this time, unless the question names one."""
 NO_CONDITION = Condition()
+RECOGNISED_FIELDS = ("sounds", "state_box", "states", "faces", "names")
+"""The fields of `further` that name a subject, as a class does."""
 TEXT_CLASSES = frozenset({"speech", "text"})
 EXAMPLES = translatable(
     "You can ask, for example: 'how many people were here today?', 'when was the last car here?' "
@@ -183,12 +186,35 @@ class QuestionPlan:
     action: bool = False
     """`EVENT` and `SUMMARY` ask what somebody is doing: in `event`, or else the newest match."""
     asks_who: bool = False
-    """The question asks who somebody is; the people can only be shown."""
+    """The question asks who somebody is, or who was there."""
     further: Condition = NO_CONDITION
     """The parts of an alert's condition that no other field has, such as the hit of a rule."""
     per: Literal["", "hour", "day", "camera"] = ""
     """`COUNT` gives a number for each; with `fewest`, it asks for those without any."""
     related: "RelatedEvent | None" = None
+    changes: bool = False
+    """A box must change to its state: "was it opened?", not "was it open?"."""
+
+    def without_recognition(self) -> Self:
+        """The plan without its sounds, states, parcels, faces and names."""
+        empty = {name: getattr(NO_CONDITION, name) for name in RECOGNISED_FIELDS}
+        versus = self.versus and self.versus.without_recognition()
+        return replace(self, further=self.further.model_copy(update=empty), versus=versus)
+
+    @property
+    def is_recognised(self) -> bool:
+        """Whether it names a sound, a state, a parcel, a face or a name."""
+        return any(getattr(self.further, name) for name in RECOGNISED_FIELDS)
+
+    @property
+    def is_about_sounds(self) -> bool:
+        """Whether it asks for some sounds, or for all."""
+        return bool(self.further.sounds) or self.labels == ("sound",)
+
+    @property
+    def is_about_parcels(self) -> bool:
+        """States without a box are those of parcels."""
+        return bool(self.further.states) and not self.further.state_box
 
     def with_further(self, **fields: object) -> Self:
         """The plan with these fields in `further`, as far as they are not empty."""
@@ -266,6 +292,7 @@ class QuestionPlan:
             (not colour_matches or (any if self.any_colour else all)(colour_matches))
             and all(phrase.is_in(text) for phrase in self.parsed_phrases)
             and (not self.now or is_present(event, self.to_us or 0))
+            and (not (self.changes and event.state_box) or is_state_change(event.id))
             and self._is_beyond_neighbour(event)
         )
 

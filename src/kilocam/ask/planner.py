@@ -4,8 +4,8 @@ Texts from cameras are only quoted. So is a model's sentence about a picture.
 """
 
 from dataclasses import replace
+from functools import partial
 
-from kilocam.ask.alert_conditions import describe_missing_sounds, sound_words
 from kilocam.ask.answers.actions import describe_action
 from kilocam.ask.answers.alert_proposals import propose_alert
 from kilocam.ask.answers.blind_times import BLINDING_FAULTS, with_blind_times
@@ -16,7 +16,6 @@ from kilocam.ask.answers.conditions import choose_condition_answer, resolve_cond
 from kilocam.ask.answers.counts import is_countable
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.misheard_speech import add_misheard_speech, find_spoken_words
-from kilocam.ask.answers.names_and_states import refuse_past_state, resolve_name
 from kilocam.ask.answers.pictures import (
     answer_by_pictures,
     can_judge,
@@ -37,6 +36,8 @@ from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.ask.plate_questions import describe_plates
+from kilocam.ask.recognition.answers import answer_recognised, answer_recognised_event
+from kilocam.ask.recognition.people_answers import add_who
 from kilocam.ask.text_format import (
     format_camera,
     format_range_with_zone,
@@ -50,7 +51,7 @@ from kilocam.ask.wording.match_text import describe_scope
 from kilocam.ask.wording.question_words import quote_words
 from kilocam.core.ids import EventSource
 from kilocam.core.languages import translate, translate_count
-from kilocam.core.types.analysis_results import SOUND, SPEECH
+from kilocam.core.types.analysis_results import SPEECH
 from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
 from kilocam.core.types.object_classes import DETECTOR_LABELS
 from kilocam.events.search.lexicon import class_of
@@ -73,22 +74,28 @@ async def run_plan(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -
         UnsupportedQuestion: it cannot be answered after all.
         ToolRefused: data could not be read.
     """
-    plan = await resolve_name(finder, await resolve_conditions(finder, plan))
+    plan = await resolve_conditions(finder, plan)
     if plan.intent is Intent.CAMERAS:
         return answer_camera_status(plan, finder.cameras)
     if plan.intent is Intent.COVERAGE:
         return await _answer_coverage(finder, plan)
     if plan.event and plan.route and plan.intent in (Intent.FIRST, Intent.LAST):
         plan = await with_neighbour(finder, plan)
+    run = partial(_choose_answer, finder, pictures_s=pictures_s)
+    if plan.intent is Intent.ALERT or not (plan.is_recognised or plan.is_about_sounds):
+        return await run(plan)
+    if plan.event:
+        return await answer_recognised_event(finder, plan, run)
+    return await answer_recognised(finder, plan, run)
+
+
+async def _choose_answer(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -> Reply:
     answer = _OWN_ANSWERS.get(plan.intent, answer_about_event if plan.event else _answer_events)
     if plan.action and plan.intent in (Intent.EVENT, Intent.SUMMARY):
         answer = _answer_action
     reply = await (choose_condition_answer(plan) or answer)(finder, plan, pictures_s)
     reply = await add_misheard_speech(finder, plan, reply)
-    if plan.asks_who:
-        text = join_parts(translate("I can't tell who somebody is."), reply.answer)
-        return replace(reply, answer=text, headline="", refused=True)
-    return reply
+    return await add_who(finder, plan, reply) if plan.asks_who else reply
 
 
 async def _answer_action(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
@@ -116,7 +123,6 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
     found = found_by_plan = await finder.find(plan)
     check = ClassCheck(finder, pictures_s)
     if not found.events:
-        refuse_past_state(plan)
         found = await _find_in_texts(finder, found)
     if label := _external_class(found):  # no doubt is left, and no picture could add anything
         found = await finder.with_coverage(found, found.events)
@@ -186,8 +192,6 @@ async def _describe_events(finder: EventFinder, found: PlanResult) -> Reply:
     plan, events = found.plan, found.events
     if not events and found.is_unrecorded:
         return finder.make_reply(found, *format_answer(found))
-    if not events and sound_words(plan):
-        return await _describe_no_sound(finder, found)
     if not events and plan.words and not plan.searches_text:
         return await _describe_without_words(finder, found)
     answer, cited = format_pending_answer(found) if finder.awaits_audio else format_answer(found)
@@ -197,23 +201,6 @@ async def _describe_events(finder: EventFinder, found: PlanResult) -> Reply:
     if plan.plates is not None:
         answer = join_parts(answer, describe_plates(events))
     return replace(finder.make_reply(found, answer, cited), refused=finder.awaits_audio)
-
-
-async def _describe_no_sound(finder: EventFinder, found: PlanResult) -> Reply:
-    """A sound has a short name: "siren" for "a police siren", which it may be."""
-    plan = replace(found.plan, labels=(SOUND,), words=sound_words(found.plan))
-    others = " ".join(each for each in found.plan.words if each not in plan.words)
-    found = await finder.find_again(found, plan)
-    text, cited = format_answer(found)
-    if cited:
-        note = translate("I left out {words}.", words=quote_words([others]))
-        return finder.make_reply(found, join_parts(text, mark_doubt(Doubt.READING, note)), cited)
-    if not finder.data.classifies_sounds():
-        note = mark_doubt(Doubt.READING, describe_missing_sounds())
-        text = join_parts(translate("I can't tell."), note)
-        return replace(finder.make_reply(found, text, ()), refused=True)
-    note = translate("Sounds are missed if they are quiet, or if a camera has no good microphone.")
-    return finder.make_reply(found, join_parts(text, mark_doubt(Doubt.METHOD, note)), ())
 
 
 async def _describe_foreign_speech(finder: EventFinder, found: PlanResult) -> str:

@@ -125,7 +125,9 @@ def _may_be_unseen(plan: QuestionPlan, data: CallerData) -> bool:
 def _plan(text: str, mention: PlateMention, parse: Parse) -> QuestionPlan:
     words = re.findall("[a-z]+", re.split(r"\b(?:except|but)\b", mention.rest())[0])
     names_vehicle = any(class_of(word) in PLATE_LABELS for word in words)
-    plan = parse(mention.rest("" if names_vehicle else VEHICLE))
+    rest = mention.rest("" if names_vehicle else VEHICLE)
+    is_verb_lost = text.startswith("has ") and not rest.startswith("has ")  # "has plate AB 12 been"
+    plan = parse(f"has {rest}" if is_verb_lost else rest)
     typed = text[len(mention.before) : len(text) - len(mention.after)].strip('" ')
     if mention.is_certain:
         typed = "unknown plates" if mention.wanted.keys is None else "known plates"

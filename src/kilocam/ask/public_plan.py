@@ -112,7 +112,10 @@ class Plan(PlanPart):
     ] = None
     further: Annotated[
         Condition | None,
-        Field(description="The parts of an alert's condition that the fields above lack."),
+        Field(
+            description="The parts of an alert's condition that the fields above lack, such as "
+            "`sounds`, `state_box`, `states`, `faces` and `names`."
+        ),
     ] = None
     per: Annotated[
         Literal["", "hour", "day", "camera"],
@@ -123,6 +126,9 @@ class Plan(PlanPart):
     ever: Annotated[bool, Field(description="Without a time, all stored events count.")] = False
     action: Annotated[
         bool, Field(description="For `event` and `summary`: what is the newest match doing?")
+    ] = False
+    changes: Annotated[
+        bool, Field(description="With `further.state_box`: only a change to the state counts.")
     ] = False
     language: Annotated[str, Field(max_length=8, description="Language of the answer.")] = ""
 
@@ -148,6 +154,7 @@ def to_public(plan: QuestionPlan) -> Plan:
         per=plan.per,
         ever=plan.ever,
         action=plan.action,
+        changes=plan.changes,
         related=_public_related(plan.related) if plan.related else None,
     )
 
@@ -168,7 +175,7 @@ def from_public(plan: Plan, *, cameras: Sequence[str | NamedCamera], now_us: int
         unit=plan.unit, route=plan.route, plate_words=plan.plates, remainder=tuple(words),
         event=str(plan.event or (is_about_one and plan.cited) or ""), cited=str(plan.cited or ""),
         further=plan.further or NO_CONDITION, per=plan.per, ever=plan.ever, action=plan.action,
-        **options,
+        changes=plan.changes, **options,
     )  # fmt: skip
     named = as_named(cameras)
     result = _read_part(common, plan, named, now_us)

@@ -22,6 +22,8 @@ from kilocam.ask.grammar.refusals import NO_COMPARISON, TOO_MUCH, check_plan, re
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.grammar.sequences import read_sequence
 from kilocam.ask.plan import Intent, QuestionPlan
+from kilocam.ask.recognition.grammar import read_recognised
+from kilocam.ask.recognition.setup import NO_SETUP, RecognitionSetup
 from kilocam.core.names import NamedCamera
 from kilocam.events.search.named_cameras import as_named
 from kilocam.events.search.query_parser import normalise_characters
@@ -41,6 +43,7 @@ def parse_question(
     zone_names: Sequence[str] = (),
     rules: Sequence[CameraZone] = (),
     is_alert: bool = False,
+    setup: RecognitionSetup = NO_SETUP,
 ) -> QuestionPlan:
     """Parse a question, a search or a request for an alert.
 
@@ -53,6 +56,7 @@ def parse_question(
         zone_names: the zones of the cameras.
         rules: their other drawn rules.
         is_alert: it is an alert, even without words such as "tell me when".
+        setup: has the names of boxes and their states.
 
     Raises:
         UnsupportedQuestion: no plan can express it.
@@ -66,17 +70,18 @@ def parse_question(
         return QuestionPlan(intent=Intent.SIMILAR if is_similar else Intent.EVENT, event=found[0])
     context = QuestionContext(
         cameras=as_named(cameras), zone_names=zone_names, now_us=now_us, zone=zone,
-        previous=previous, rules=rules,
+        previous=previous, rules=rules, setup=setup,
     )  # fmt: skip
     asked = remove_politeness(asked)
-    plan = read_alert(asked, context, is_alert=is_alert) or _read_question(asked, context)
+    plan = read_alert(asked, context, is_alert=is_alert)
+    plan = plan or read_recognised(remove_request(asked), context, _read_question)
     plan = apply_remainder(plan, plan.remainder)  # the intent may have changed since
     check_plan(plan, now_us)
     return plan
 
 
 def _read_question(sentence: str, context: QuestionContext) -> QuestionPlan:
-    text, unit, wants_none = cut_breakdown(remove_request(sentence))
+    text, unit, wants_none = cut_breakdown(sentence)
     plan = (
         read_sequence(text, context, _read_one)
         or read_absence(text, context, _read_one)

@@ -28,6 +28,8 @@ from kilocam.ask.reading.sentence_parser import SentenceParser
 from kilocam.ask.reading.small_talk import Message, complete_request, split_message
 from kilocam.ask.reading.suggestions import describe_reading, list_choices, list_near_questions
 from kilocam.ask.reading.unread_words import has_doubtful_subject
+from kilocam.ask.recognition.plans import settle_plan
+from kilocam.ask.recognition.sound_grammar import with_sound_words
 from kilocam.ask.text_format import join_parts
 from kilocam.ask.types import Question, Step, Suggestion
 from kilocam.ask.wording.event_text import quote
@@ -71,7 +73,7 @@ class QuestionReader:
         self._model, self._model_s = model, model_s
         context = QuestionContext(
             cameras=finder.cameras, zone_names=zone_names, now_us=finder.now_us, zone=finder.zone,
-            previous=None,
+            previous=None, setup=finder.setup,
         )  # fmt: skip
         self._parser = SentenceParser(finder.data, context, is_alert=question.is_alert)
         before = question.plan or question.previous
@@ -106,6 +108,9 @@ class QuestionReader:
         Raises:
             InvalidEventRequest: there is none; the text says why.
         """
+        return settle_plan(await self._read(), self._finder.setup, self._finder.cameras)
+
+    async def _read(self) -> QuestionPlan:
         question, parser = self._question, self._parser
         if question.plan is not None:
             return self._since_last_visit(await self._load(question.plan))
@@ -262,7 +267,7 @@ class QuestionReader:
 
     async def _load(self, plan: Plan) -> QuestionPlan:
         read = from_public(plan, cameras=self._finder.cameras, now_us=self._finder.now_us)
-        return await resolve_plates(read, self._finder.data)
+        return await resolve_plates(with_sound_words(read), self._finder.data)
 
     async def _plan_for_other_language(self) -> QuestionPlan:
         text = self._typed.lower()

@@ -141,9 +141,7 @@ class AskService:
                     raise InvalidEventRequest(
                         join_parts(_without_examples(error), silent)
                     ) from error
-            return condition_of_words(
-                words, question.text, has_sound_model=data.classifies_sounds()
-            )
+            return condition_of_words(words, question.text)
 
     @asynccontextmanager
     async def _open(
@@ -154,7 +152,7 @@ class AskService:
         question = replace(question, language=question.language or self._language)
         finder = EventFinder(
             data, await data.cameras(), report, now_us=now_us, zone=zone,
-            audio_retry_s=self._audio_retry_s,
+            audio_retry_s=self._audio_retry_s, setup=await data.recognition_setup(),
         )  # fmt: skip
         reader = await asyncio.to_thread(
             QuestionReader, question, finder, await data.zone_names(), self._model, self._model_s

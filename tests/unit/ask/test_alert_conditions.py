@@ -46,8 +46,7 @@ def test_description_needs_a_vision_model():
     [
         ({**HAT, "words": ("hat",), "colours": ("red",)}, "red"),
         ({"labels": ("speech",), "words": ("-help", '"fire')}, "help fire"),
-        ({"words": ("doorbell", "rings")}, "doorbell"),
-        ({"words": ("smoke", "alarm", "goes")}, "smoke alarm"),
+        ({"words": ("doorbell",)}, "doorbell"),
         (
             {"labels": ("speech",), "words": ("help", "fire"), "remainder": ("help", "or", "fire")},
             "help or fire",

@@ -128,7 +128,8 @@ def test_answers_quote_no_english_words(code, has_model, step):
         for hour in (-3, 9)
     ]
     data = House(*events, shown=events[:2] if has_model else None)
-    data.names, data.gaps, data.has_sound_model = cameras, (gap(1, 2),), has_model
+    data.names, data.gaps = cameras, (gap(1, 2),)
+    data.setup = replace(data.setup, sound_models={"": has_model})
     found = {}
     for sentence in sentences[has_model % step :: step]:
         plan = None

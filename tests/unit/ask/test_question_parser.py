@@ -126,15 +126,16 @@ def test_clothes_are_ignored_except_their_colour() -> None:
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("did the dog bark last night?", ("bark",)),
-        ("did the smoke alarm go off yesterday", ("smoke", "alarm")),
+        ("did the dog bark last night?", ("barking",)),
+        ("did the smoke alarm go off yesterday", ("smoke alarm",)),
         ("did anybody ring the doorbell", ("doorbell",)),
-        ("was breaking glass heard at the gate", ("breaking", "glass")),
+        ("was breaking glass heard at the gate", ("breaking glass",)),
     ],
 )
-def test_sounds_are_searched_as_words(text: str, words: tuple[str, ...]) -> None:
+def test_sounds_are_a_field(text: str, words: tuple[str, ...]) -> None:
     plan = read(text)
-    assert (plan.intent, plan.labels, plan.words) == (Intent.ANY, (), words)
+    assert (plan.intent, plan.labels, plan.words) == (Intent.ANY, (), ())
+    assert plan.further.sounds == words
 
 
 def test_topic_of_speech_is_searched_as_words() -> None:
@@ -295,7 +296,7 @@ def test_verb_after_camera_is_not_its_name(text: str) -> None:
         ("was that a man or a woman", "earlier questions"),
         ("did she take the car", "earlier questions"),
         ("what did the driver say", "not who spoke"),
-        ("was the door open", "how things are"),
+        ("was the fence wet", "how things were"),
         ("is everything all right in the yard", "how things are"),
         ("when was the first car and when the last one there", "question at a time"),
         ("how many people came and when did the bus leave", "question at a time"),

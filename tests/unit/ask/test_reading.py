@@ -145,7 +145,7 @@ def test_name_gives_the_people_but_no_yes():
 
 
 def test_time_of_an_open_door_is_refused_with_its_reason():
-    assert "how they were" in ask("how long was the shutter open yesterday", Shop()).answer
+    assert "not taught" in ask("how long was the shutter open yesterday", Shop()).answer
 
 
 @pytest.mark.parametrize(

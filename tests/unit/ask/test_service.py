@@ -22,6 +22,7 @@ from kilocam.ask import (
     RewordingModel,
     Step,
 )
+from kilocam.ask.recognition.setup import RecognitionSetup
 from kilocam.core import Gap, GapCause, Span
 from kilocam.events import (
     Event,
@@ -97,10 +98,10 @@ class FakeData:
     async def picture_models(self) -> PictureModels:
         return PictureModels()
 
-    has_sound_model = False
+    setup = RecognitionSetup()
 
-    def classifies_sounds(self) -> bool:
-        return self.has_sound_model
+    async def recognition_setup(self) -> RecognitionSetup:
+        return self.setup
 
     drawn: Sequence[CameraZone] = ()
 

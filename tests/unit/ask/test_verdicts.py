@@ -236,17 +236,6 @@ def test_no_needs_all_regions(data):
         assert "north" in reply.doubt
 
 
-@pytest.mark.parametrize("has_model", [True, False])
-def test_sound_model_is_asked_for_only_if_it_is_missing(has_model):
-    data = House(MAN)
-    data.has_sound_model = has_model
-    reply = ask("was there a siren today?", data)
-    assert reply.verdict == ("no" if has_model else "cannot tell")
-    assert ("was heard" in reply.headline) is has_model
-    for each in (reply, ask("tell me when there is a siren", data)):
-        assert ("setup --sounds" in each.answer) is not has_model
-
-
 def test_crowd_is_no_lower_bound():
     data = House(*(at(f"p{number}", 9) for number in range(10)))
     data.gaps = (gap(1, 2),)

@@ -4,12 +4,13 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 from kilocam.alerts.condition import Condition
-from kilocam.ask.alert_conditions import AlertReading, condition_of_plan
+from kilocam.ask.alert_conditions import AlertReading, MissingModel, condition_of_plan
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.pictures import describe_check, judge_pictures
 from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import NO_CONDITION, QuestionPlan
 from kilocam.ask.plan_result import PlanResult
+from kilocam.ask.recognition.alerts import prepare_alert
 from kilocam.ask.text_format import join_parts
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.alert_text import describe_proposal
@@ -28,15 +29,16 @@ async def read_condition(finder: EventFinder, plan: QuestionPlan) -> AlertReadin
         UnusableAlert: it would never fire, or always.
     """
     finder.data.focus(plan.cameras or finder.names)
+    plan, note = await prepare_alert(finder, plan)
     has_model = bool(plan.description and (await finder.data.picture_models()).vision)
     regions = {each.region for each in finder.cameras}
-    return condition_of_plan(
-        plan,
-        str(finder.zone),
-        has_vision_model=has_model,
-        regions=regions,
-        has_sound_model=finder.data.classifies_sounds(),
-    )
+    try:
+        reading = condition_of_plan(
+            plan, str(finder.zone), has_vision_model=has_model, regions=regions
+        )
+    except MissingModel as error:
+        raise MissingModel(join_parts(note, str(error)), error.model) from None
+    return replace(reading, note=join_parts(note, reading.note))
 
 
 async def propose_alert(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:

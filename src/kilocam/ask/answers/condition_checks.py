@@ -32,7 +32,8 @@ _MAX_HIT_PAGES = 10
 
 def has_conditions(plan: QuestionPlan) -> bool:
     """Whether a question has a part that `ConditionChecks` applies."""
-    return plan.intent is not Intent.ALERT and bool(plan.related or plan.further != NO_CONDITION)
+    further = plan.without_recognition().further
+    return plan.intent is not Intent.ALERT and bool(plan.related or further != NO_CONDITION)
 
 
 def needs_neighbours(plan: QuestionPlan) -> bool:

@@ -11,6 +11,7 @@ from kilocam.ask.plan import QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import PlanResult
 from kilocam.core.languages import translate
 from kilocam.core.types.analysis_results import TEXT
+from kilocam.core.types.event_attributes import STATE
 from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.types import EventFilter
@@ -34,7 +35,7 @@ def are_hits_countable(plan: QuestionPlan) -> bool:
 def _needs_no_events(plan: QuestionPlan) -> bool:
     return not (
         plan.filters_after_reading or plan.text or plan.plates or {TEXT, CYCLIST} & set(plan.labels)
-        or plan.related or needs_neighbours(plan)
+        or plan.related or needs_neighbours(plan) or plan.is_recognised
     )  # fmt: skip
 
 
@@ -63,7 +64,9 @@ async def count_events(
     elif is_countable(plan):
         wanted = EventFilter(cameras=plan.cameras, labels=plan.class_names, zones=plan.zones)
         counts = _without_doubles(await finder.data.counts(wanted, bounds))
-        return [each for each in counts if not is_excluded(plan, each.label)]
+        return [
+            each for each in counts if each.label != STATE and not is_excluded(plan, each.label)
+        ]
     else:
         raise UnsupportedQuestion(
             translate("There are too many events to compare. Name a camera or a shorter time.")

@@ -9,6 +9,7 @@ from datetime import tzinfo
 
 from kilocam.ask.answers.condition_checks import ConditionChecks, has_conditions
 from kilocam.ask.caller_data import CallerData, CameraState
+from kilocam.ask.countable_events import without_heard_twice
 from kilocam.ask.coverage import (
     AUDIO_CLASSES,
     LIVE_LAG_US,
@@ -24,6 +25,8 @@ from kilocam.ask.coverage_text import describe_coverage
 from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import STILL_EXTRA_US, Intent, QuestionPlan
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
+from kilocam.ask.recognition.plans import list_filters
+from kilocam.ask.recognition.setup import NO_SETUP, RecognitionSetup
 from kilocam.ask.text_format import format_period
 from kilocam.ask.types import CameraCoverage, Reply, ReportStep, Step
 from kilocam.ask.wording.event_text import describe_place
@@ -48,6 +51,7 @@ class EventFinder:
         now_us: time of the question.
         zone: time zone of the question.
         audio_retry_s: seconds between checks whether late sound is analysed.
+        setup: what these cameras recognise.
     """
 
     def __init__(
@@ -59,7 +63,9 @@ class EventFinder:
         now_us: int,
         zone: tzinfo,
         audio_retry_s: float,
+        setup: RecognitionSetup = NO_SETUP,
     ) -> None:
+        self.setup = setup
         self.data = data
         self.report_step = report_step
         self.now_us = now_us
@@ -217,9 +223,14 @@ class EventFinder:
         if plan.now and from_us is not None:
             wanted = replace(wanted, from_us=from_us - STILL_EXTRA_US)
         is_filtered = plan.filters_after_reading or has_conditions(plan)
-        found, has_all = await self.data.events(
-            wanted, newest_only=from_us is None and not is_filtered
-        )
+        parts = [
+            await self.data.events(each, newest_only=from_us is None and not is_filtered)
+            for each in list_filters(plan, wanted, self.setup)
+        ]
+        found, has_all = [e for part, _ in parts for e in part], all(whole for _, whole in parts)
+        if parts[1:]:
+            found = sorted({e.id: e for e in found}.values(), key=lambda each: -each.start_us)
+            found = without_heard_twice(found)
         events = [each for each in found if plan.matches_event(each)]
         if has_conditions(plan):
             events, is_whole = await self.conditions.select(plan, events, from_us, to_us)

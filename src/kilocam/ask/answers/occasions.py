@@ -74,7 +74,8 @@ def describe_occasions(
     found: PlanResult, what: str, occasions: Sequence[Occasion]
 ) -> tuple[str, list[Event]]:
     """Return the sentence for the intent, and its events; the occasions are in order of time."""
-    intent, what = found.plan.intent, join_parts(what, found.where, found.when)
+    when = "" if found.from_us is None and found.plan.is_recognised else found.when
+    intent, what = found.plan.intent, join_parts(what, found.where, when)
     if intent is Intent.FIRST:
         occasions = occasions[:1]
         text = translate(

@@ -24,6 +24,8 @@ _NEGATIONS = compile_replacements(
     (rf"{_START}(?:nobody|no[ -]?one|no body)\b", r"\1 somebody"),
     (rf"{_START}(?:nothing(?: happens| has happened| moves| has moved)?"
      r"|no (?:motion|movement|activity))\b", r"\1 motion"),
+    (r"(some(?:one|body)) (?:\w+ )?not (?:(?:home|back|here|arrive[sd]?|c[ao]mes?|is) )?"
+     rf"(?:until|at|before) (?={_CLOCK})", r"\1 by "),
     (r"\b(?:has|have|does|do|is|are) (?:still )?not (?:yet )?(?=(?:been )?(?:t?here|back|home|at|in"
      r"|seen|come|arrived?|shown?|turn(?:ed)?|return(?:ed)?|appear(?:ed)?|pass(?:ed)?|cross(?:ed)?)"
      r"\b(?! an? ))", ""),

@@ -22,6 +22,7 @@ from kilocam.ask.grammar.quantities import read_quantities
 from kilocam.ask.grammar.refusals import NO_LIST, NO_SEQUENCE, ONE_AT_A_TIME, refusal
 from kilocam.ask.grammar.remainder import QUOTED, apply_remainder
 from kilocam.ask.plan import FOOTAGE_INTENTS, NO_CONDITION, Intent, QuestionPlan, UnusableAlert
+from kilocam.ask.recognition.grammar import read_recognised
 from kilocam.core.languages import translatable, translate
 from kilocam.core.types.analysis_results import TEXT
 from kilocam.events.search.lexicon import DELIVERED_THINGS, WILD_ANIMALS, labels_of, singular
@@ -29,6 +30,11 @@ from kilocam.events.search.place_words import is_place
 from kilocam.events.search.plate_mentions import names_plates
 
 _TELL = r"(?:tell|notify|alert|warn|ping|text|message|let) (?:me|us)\b"
+_ONLY_STRANGERS = re.compile(
+    r"^(?=.*\b(?:only|just)\b)(?!.*\b(?:today|yesterday|last|this|since)\b)(?:only |just )?"
+    rf"{_TELL}(?: know)?(?: only| just)? (?:about|of) (?=.*\b(?:strangers?|unknown|not know)\b)"
+)
+"""Otherwise "tell me about" asks for the past."""
 _REQUESTS = compile_replacements(
     (r"^(?:going forward|from now on),? |^(?=(?:tell|let|report).*\bfrom now on\b)",
      "from now on "),
@@ -66,7 +72,7 @@ _REQUESTS = compile_replacements(
 _REFERS_BACK = re.compile(
     r"^(?:that|this|it|he|she|they|those|these|them|one)\b|\banother(?: one)?\b|^\W*$"
 )
-_NO_MEANING = re.compile(r",? (?:but )?only(?: (?:if|when))?\b|\banother\b|^(?:if|when)\b")
+_NO_MEANING = re.compile(r"(?:^|,? )(?:but )?only(?: (?:if|when))?\b|\banother\b|^(?:if|when)\b")
 _ANYTHING = re.compile(r"\b(?:(?:any|some)thing happens|activity)\b")
 _SPOKEN = re.compile(r"\b(?:sa(?:id|ys?|ying)|mention\w*|shouts?|reads|signs?)\b")
 _CHANGE = re.compile(
@@ -76,7 +82,8 @@ _CHANGE = re.compile(
 
 def is_alert_request(text: str) -> bool:
     """Whether a sentence in lower case begins or ends like "tell me when"."""
-    return asks_for_alert(replace_all(_REQUESTS, remove_marker(remove_politeness(text))[0]))
+    text = _ONLY_STRANGERS.sub("alert me about ", remove_politeness(text))
+    return asks_for_alert(replace_all(_REQUESTS, remove_marker(text)[0]))
 
 
 def read_alert(
@@ -87,11 +94,11 @@ def read_alert(
     Raises:
         InvalidEventRequest: no alert can wait for that.
     """
-    bare, has_marker = remove_marker(text)
+    bare, has_marker = remove_marker(_ONLY_STRANGERS.sub("alert me about ", text))
     request = replace_all(_REQUESTS, bare)
     if is_alert or asks_for_alert(request):
         condition, is_request = alert_condition(request)
-        return _read_condition(condition if is_request else text, context)
+        return read_recognised(condition if is_request else text, context, _read_condition)
     is_proposed = context.previous is not None and context.previous.intent is Intent.ALERT
     is_question = named_intent(bare) and not re.match(r"if|when (?!did|was|were)", bare)
     if not is_proposed or is_question or not (has_marker or _CHANGE.match(bare)):

@@ -92,7 +92,7 @@ def read_event_question(clause: Clause, context: QuestionContext) -> QuestionPla
     event = _cited_id(context)
     if plan.intent is Intent.LOOK_NOW:  # its words are a question, not a description
         plan = replace(plan, remainder=())
-    if not event and not plan.labels and not plan.remainder:
+    if not event and not (plan.labels or plan.remainder or plan.is_recognised):
         raise refusal(NOT_UNDERSTOOD)
     for pattern, route in _ROUTES:
         if re.search(pattern, clause.text):

@@ -219,6 +219,7 @@ _DESCRIPTIONS = compile_replacements(
     (r"\boff[ -](?:the |its )?(?:leash|lead)\b", "without a leash"),
     (r"\b(?:tak(?:e|es|ing)|took) (?:an? )?(?:photo|picture)s?\b", "photographing"),
     (r"\bleft (?=open\b)", ""),
+    (r"\bback(?:s|ed|ing) (?:up |in )?(?:to|into|onto|at)(?= (?:the |my |our )?~)", "come to"),
     (r"\bback(?:s|ed|ing) (?:up|in(?:to)?)\b", "reversing"),
     (r"\bknocking about(?= (?:at|in|\w+day|this|last)\b|\W*$)", "here"),
     (r"\bcr(?:y|ies|ied)\b", "crying"), (r"\bknocks\b", "knock"),

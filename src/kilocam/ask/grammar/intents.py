@@ -239,6 +239,7 @@ def _read_state(
     if plan.phrases or not (has_thing or is_board):
         return None
     has_happened = any(word in lexicon.HANDLING_VERBS for word in plan.remainder)
+    has_happened |= not {"parcel", "package"}.isdisjoint(plan.remainder)
     is_now = plan.from_us is None or plan.now
     is_archive = re.search(r"\b(?:footage|videos?|clips?|recordings?)\b", text)
     is_yes_no = text.endswith("?") or named_intent(text) is Intent.ANY

@@ -83,6 +83,9 @@ def merge_subject(plan: QuestionPlan, own: QuestionPlan, text: str) -> QuestionP
         words = [*new, *(word for word in old if word not in lexicon.BRANDS)]
     elif new:
         labels, words = plan.labels if plan.searches_text else (), new
+    is_other = labels != plan.labels or (not labels and not is_attribute and words != old)
+    if is_other or (own.labels and not narrows):
+        plan = plan.without_recognition()
     if words != old:
         plan = replace(plan, is_name=False, is_foreign=False, one=False)
     return apply_remainder(replace(plan, labels=labels), words)

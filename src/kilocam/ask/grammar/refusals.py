@@ -8,6 +8,7 @@ from kilocam.ask.plan import (
     MAX_SEARCH_WORDS,
     MAX_STAY_S,
     NO_CONDITION,
+    RECOGNISED_FIELDS,
     ImpossibleQuestion,
     Intent,
     QuestionPlan,
@@ -17,7 +18,7 @@ from kilocam.core.languages import ENGLISH, current_language, translatable, tran
 
 NOT_UNDERSTOOD = translatable("I don't understand the question.")
 TOO_MUCH = translatable("That is too much at once. Please ask in fewer words.")
-NO_STATES = translatable("I can tell how things are now, but not how they were.")
+NO_STATES = translatable("I can tell how things were only for a box that is taught under States.")
 NO_COMPARISON = translatable("I can only compare counts of two times, cameras or classes.")
 NO_NUMBER = translatable(
     "I can't check a number, only count. Ask 'how many people were there at once?'"
@@ -102,7 +103,7 @@ _UNSUPPORTED = (
 )  # fmt: skip
 _ASKABLE = frozenset(
     {"excluded_classes", "with_classes", "min_count", "rules", "direction", "absence"}
-)
+).union(RECOGNISED_FIELDS)
 """The fields of `further` for questions. They have their own way to say each of the others."""
 _TOPIC = re.compile(r"(?:(?<=\bsaid )|(?<=\bsay )|(?<=\bsays )|(?<=\bmention )).*")
 _THROUGHOUT = re.compile(

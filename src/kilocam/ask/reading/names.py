@@ -1,7 +1,7 @@
-"""Finds a person's name in a question. Nobody is identified, so such a question is about people."""
+"""Finds the names of people in a sentence: the enrolled ones, and words that look like a name."""
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from functools import cache
 from itertools import pairwise
@@ -14,13 +14,79 @@ from kilocam.ask.reading.word_lists import is_known, is_word
 from kilocam.core.languages import ENGLISH
 from kilocam.core.languages.dictionary import load_dictionary
 from kilocam.core.languages.language_file import language_paths
+from kilocam.core.types.known_names import KnownPeople, name_key
 from kilocam.events.search import lexicon
+from kilocam.events.search.vocabulary import STOP_WORDS, word_set
 
 _RELATIVES = r"grand?(?:ma|pa|d?ad)|granny|gran|nana?|m[uo]m|dad"
 _TITLE = r"(?:Mr|Mrs|Ms|Dr|[Aa]unt(?:ie)?|[Uu]ncle)\.? "
 _CAPITAL = r"(?:(?<=\s)|^(?=\w+ (?:came|was|is|arrived|left|home|last seen)\b))[A-ZÀ-Þ][a-zß-ÿ]+"
 _BEFORE_THINGS = lexicon.LINKS - {"of", "for", "by", "with", "and"}
+_OF_TEXTS = re.compile(r'"|\b(?:sa(?:id|ys?)|mention\w*|signs?(?! of)|plates?)\b')
+_WORD = re.compile(r"(?<!')\b[^\W_]+")
+_MAX_NAME_WORDS = 5
+_OWNS = re.compile(r"'s (?!(?:at|in|on|not|home|here|back|most|last|first|visits?|arrival)\b)")
+_OWNER = re.compile(
+    rf"\b(?:(?:my|our|the|meine?|unsere?|der|die|mi|nuestr[oa]|el|la) |{_TITLE})+$", re.IGNORECASE
+)
+_JOINS = re.compile(r",? (?:(?:and|or|und|oder|[yeou]) )?")
+_BEFORE_NAMES = word_set("did was has is if see seen kam war ist wenn vino llegó si")
+_ALSO_WORDS = word_set("will max")
 _NOT_OF_PEOPLE = re.compile(r'"|\d[a-z]{3}')
+
+
+def find_enrolled_names(
+    typed: str, sentence: TranslatedQuestion, people: KnownPeople, other_names: Collection[str]
+) -> list[tuple[int, int]]:
+    """Where a sentence names enrolled people, in any case; not within `other_names`."""
+    if not people.names or _OF_TEXTS.search(sentence.english.lower()):
+        return []
+    hidden = [
+        range(*found.span()) for name in other_names
+        if " " in name and name.lower() in typed.lower()
+        for found in re.finditer(re.escape(name), typed, re.IGNORECASE)
+    ]  # fmt: skip
+    words = [e for e in _WORD.finditer(typed) if not any(e.start() in each for each in hidden)]
+    spans: list[tuple[int, int]] = []
+    for at, first in enumerate(words):
+        for last in reversed(words[at : at + _MAX_NAME_WORDS]):
+            start, end = first.start(), last.end()
+            if (spans and start < spans[-1][1]) or _OWNS.match(typed, end):
+                continue
+            ids = people.by_name.get(key := name_key(typed[start:end]), ())
+            is_start = any(f"{name_key(people.names[e])} ".startswith(f"{key} ") for e in ids)
+            if ids and _is_meant(typed, start, end, sentence, is_start=is_start):
+                spans.append((start, end))
+    return spans
+
+
+def _is_meant(
+    typed: str, start: int, end: int, sentence: TranslatedQuestion, *, is_start: bool
+) -> bool:
+    """A name such as "May" or "White" also has a meaning, so it must stand where a name does."""
+    name = typed[start:end].lower()
+    path = language_paths().get(sentence.language)
+    meaning = load_dictionary(path).meaning(name) if path else name
+    words = meaning.split()
+    is_word_too = words and all(is_known(e) or e in _ALSO_WORDS or not e[1:] for e in words)
+    if not (is_word_too or name.isdigit()) or (is_start and re.fullmatch(_RELATIVES, meaning)):
+        return True
+    if not is_start or name.isdigit() or lexicon.class_of(meaning) or meaning in STOP_WORDS:
+        return False
+    following = "".join(typed[end:].lower().split()[:1])
+    if following[:1].isdigit() or lexicon.kind_of(following) or lexicon.is_thing(following):
+        return False
+    before = "".join(typed[:start].lower().split()[-1:])
+    has_capital = start > 0 and typed[start].isupper() and before not in _BEFORE_THINGS | {"since"}
+    return has_capital or before in _BEFORE_NAMES or lexicon.is_visible_kind(meaning)
+
+
+def replace_names(typed: str, spans: Sequence[tuple[int, int]], somebody: str) -> str | None:
+    """Put one word in the place of "my mum" or "Anna or Ben"; None if names stand apart."""
+    if not all(_JOINS.fullmatch(typed[one[1] : two[0]]) for one, two in pairwise(spans)):
+        return None
+    after = re.sub(r"^'s(?= (?:most|last|first|visit|clip|arriv|trip))", "", typed[spans[-1][1] :])
+    return _OWNER.sub("", typed[: spans[0][0]]) + somebody + after
 
 
 def find_person_name(
@@ -49,11 +115,17 @@ def find_person_name(
 def read_bare_word(plan: QuestionPlan, sentence: str) -> QuestionPlan:
     """No picture is asked for "a chloe": a subject without an article, or no word, is a name."""
     word, plain = plan.text, sentence.lower()
-    if plan.labels or not word.isalpha() or not (plan.is_name or has_doubtful_subject(plan)):
+    if (
+        plan.is_recognised
+        or plan.labels
+        or not word.isalpha()
+        or not (plan.is_name or has_doubtful_subject(plan))
+    ):
         return plan
     if re.search(rf"\b(?:an?|the|any|my|our) {word}", plain):
         return plan
     acts = rf"{word} (?:gets|comes|arrives|is home|shows up)|\b(?:when|if|\w+s of) {word}"
+    acts += rf"|\b(?:did|has) {word} (?:come|get|arrive|leave|been|last)|\bwhen was {word}"
     is_person = plan.is_name or (not word.endswith(("s", "ing")) and re.search(acts, plain))
     if not is_person and (not (plan.from_us or plan.cameras) or is_word(word, ENGLISH)):
         return plan

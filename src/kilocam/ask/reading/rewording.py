@@ -152,6 +152,7 @@ def check_support(
         or (_AWAITS.search(request.lower()) and not (is_alert or plan.from_us))
         or not (
             plan.labels
+            or plan.is_recognised
             or plan.cameras
             or plan.from_us
             or is_alert

@@ -1,7 +1,9 @@
 """Reads a sentence of any known language with the grammar, and insists on every word."""
 
 import asyncio
+import re
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
@@ -10,15 +12,21 @@ from kilocam.ask.grammar.alerts import is_alert_request
 from kilocam.ask.grammar.clauses import QuestionContext
 from kilocam.ask.grammar.places import find_unknown_place, unknown_camera_error
 from kilocam.ask.grammar.question_conditions import may_name_rule
-from kilocam.ask.grammar.refusals import refusal
-from kilocam.ask.grammar.remainder import apply_remainder
+from kilocam.ask.grammar.refusals import NO_COMPARISON, NO_RELATION, refusal
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plate_questions import plan_for_plates, resolve_plates
 from kilocam.ask.question_language import TranslatedQuestion, translate_question
 from kilocam.ask.question_parser import MAX_LENGTH, parse_question
-from kilocam.ask.reading.names import find_person_name, read_bare_word
+from kilocam.ask.reading.names import (
+    find_enrolled_names,
+    find_person_name,
+    read_bare_word,
+    replace_names,
+)
 from kilocam.ask.reading.spelling import correct_typos
 from kilocam.ask.reading.unread_words import find_unread_words
+from kilocam.ask.reading.word_lists import is_known
+from kilocam.ask.recognition.box_names import list_spellings, state_names
 from kilocam.ask.wording.event_text import quote_all
 from kilocam.core.ids import EventSource
 from kilocam.core.languages import ENGLISH, language_codes, translatable, translate, use_language
@@ -29,6 +37,13 @@ from kilocam.events.search.query_parser import normalise_characters
 from kilocam.events.types import EventFilter
 
 _MAX_SHOWN_WORDS = 3
+_MAX_NAME_LENGTH = 100
+_VEHICLE = re.compile(r"\b(?:car|van|truck|vehicle|motorcycle)s?\b")
+_WAS_THAT = re.compile(r"(?:was|is) (?:that(?: one)?|this|it|the|s?he) some(?:one|body)\W*")
+_NOT_SUBJECT = re.compile(
+    r"\b(?:after|before|except|but|not|than|besides|without|(?<!thing )(?<!clips )with)"
+    r" some(?:one|body)"
+)
 _MIN_FIT = 0.6
 """With a smaller share of known words, typos may have hidden the language."""
 
@@ -51,11 +66,16 @@ class SentenceParser:
             *(name for each in context.cameras for name in (each.id, each.name, *each.groups)),
             *(name for each in context.zone_names for name in spell_zone(each)),
         }
+        boxes = context.setup.boxes
+        self._box_names = {name for each in boxes for name in (each.name, *state_names(each))}
+        self._own_names = {*self._box_names, *context.setup.names.people.names.values()}
 
     def translate(self, text: str, language: str, *, detects: bool = False) -> TranslatedQuestion:
         """Translate a sentence of `language`; with `detects`, that is only the default."""
         context = self.context
         names = [*context.zone_names, *(ZoneName(e.name, e.title) for e in context.rules)]
+        # The dictionary of its language has the meaning of other names.
+        names += [e for e in self._box_names if not (list_spellings(e)[1:] or is_known(e.lower()))]
         return translate_question(text, context.cameras, language, names, detects=detects)
 
     def correct(self, text: str, default: str) -> tuple[str, str]:
@@ -63,9 +83,10 @@ class SentenceParser:
         language = self.translate(text, default, detects=True).language
         if len(text) > MAX_LENGTH:
             return text, language
-        best = correct_typos(text, language or default, self._place_names)
+        correct = partial(correct_typos, text, names=self._place_names, kept=self._own_names)
+        best = correct(language or default)
         if best.fit < _MIN_FIT * len(text.split()):
-            others = (correct_typos(text, code, self._place_names) for code in language_codes())
+            others = map(correct, language_codes())
             best = max((best, *others), key=lambda each: each.fit)
         is_clear = best.text != text and (language or best.fit > len(text.split()) / 2)
         if is_clear and (found := self.translate(best.text, default, detects=True).language):
@@ -84,22 +105,45 @@ class SentenceParser:
             await self._load_rules()
             if self.context.rules:  # their names are not translated
                 sentence = await asyncio.to_thread(self.translate, text, language)
-        name = (
-            None
-            if self._is_alert
-            else await asyncio.to_thread(find_person_name, text, sentence, self._place_names)
-        )
+        people, others = self.context.setup.names.people, {*self._place_names, *self._box_names}
+        if spans := await asyncio.to_thread(find_enrolled_names, text, sentence, people, others):
+            with suppress(InvalidEventRequest):  # "Anna in her car" asks only for the plate
+                if _VEHICLE.search(plain) and (plan := await self._parse_english(sentence)).plates:
+                    return plan
+            return await self._parse_named(text, language, spans)
+        name = None
+        if not self._is_alert or is_alert_request(plain):  # else it may be a word to search for
+            name = await asyncio.to_thread(find_person_name, text, sentence, others)
         try:
             plan = await self._parse_english(sentence)
-            if name is None or plan.plates is not None:
+            is_read = plan.is_recognised and not plan.remainder
+            if name is None or plan.plates is not None or is_read:
                 return plan
         except InvalidEventRequest:
             if name is None:
                 raise
+        return await self._parse_named(text, language, [name.span("name")])
+
+    async def _parse_named(
+        self, text: str, language: str, spans: Sequence[tuple[int, int]]
+    ) -> QuestionPlan:
         with use_language(language):
-            nameless = text[: name.start()] + translate("somebody") + text[name.end() :]
-        plan = await self._parse_english(self.translate(nameless, language))
-        return apply_remainder(replace(plan, is_name=True), name["name"].lower().split()[-1:])
+            nameless = replace_names(text, spans, translate("somebody"))
+        if nameless is None:
+            raise refusal(NO_RELATION)
+        sentence = self.translate(nameless, language)
+        if _WAS_THAT.fullmatch(sentence.english.lower()):
+            is_cited = self.context.previous and self.context.previous.cited
+            return await self.parse(f"who was {'that' if is_cited else 'the last person'}", ENGLISH)
+        plan = await self._parse_english(sentence)
+        if plan.versus and plan.versus.labels != plan.labels:
+            raise refusal(NO_COMPARISON)
+        if _NOT_SUBJECT.search(sentence.english.lower()):
+            raise refusal(NO_RELATION)
+        if plan.intent is Intent.WHEN and not plan.event:
+            plan = replace(plan, intent=Intent.FIND)  # each sighting is shown: a face, or a car
+        names = tuple(text[start:end][:_MAX_NAME_LENGTH] for start, end in spans)
+        return plan.with_further(names=names)
 
     async def _parse_english(self, sentence: TranslatedQuestion) -> QuestionPlan:
         if sentence.refusal:
@@ -108,7 +152,7 @@ class SentenceParser:
         parse = partial(
             parse_question, cameras=context.cameras, now_us=context.now_us, zone=context.zone,
             previous=context.previous, zone_names=context.zone_names, rules=context.rules,
-            is_alert=self._is_alert,
+            is_alert=self._is_alert, setup=context.setup,
         )  # fmt: skip
         plan = await plan_for_plates(text, self._data, parse) or parse(text)
         if not self._is_alert:
@@ -120,7 +164,8 @@ class SentenceParser:
         return await resolve_plates(plan, self._data)
 
     async def _check_words(self, plan: QuestionPlan, sentence: TranslatedQuestion) -> None:
-        place = "" if plan.intent is Intent.ALERT else find_unknown_place(plan)
+        is_placed = plan.intent is Intent.ALERT or plan.further.state_box
+        place = "" if is_placed else find_unknown_place(plan)
         unread = await asyncio.to_thread(find_unread_words, plan, sentence)
         if not (place or unread) or await self._has_stored_words(plan, [*unread, *place.split()]):
             return

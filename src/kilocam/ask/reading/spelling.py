@@ -56,8 +56,14 @@ class Correction:
     """The number of its words that the language has; a corrected one counts half."""
 
 
-def correct_typos(text: str, language: str, names: Collection[str]) -> Correction:
-    """Correct a sentence of a language; `names` are those of cameras, groups and zones."""
+def correct_typos(
+    text: str, language: str, names: Collection[str], kept: Collection[str] = ()
+) -> Correction:
+    """Correct a sentence of a language; `names` are those of cameras, groups and zones.
+
+    The words of `kept` are no typos, but none is corrected towards them: Hanna is not Anna.
+    """
+    own = {fold_name(word) for each in kept for word in re.findall(r"[^\W\d_]+", each)}
     name_parts = {tuple(re.findall(r"[^\W\d_]+", name.lower())) for name in names}
     speller = _Speller(language, {word for each in name_parts for word in (*each, "".join(each))})
     text = _correct_names(text, name_parts)
@@ -69,6 +75,9 @@ def correct_typos(text: str, language: str, names: Collection[str]) -> Correctio
         typed = found[0]
         is_capital = has_case and found.start() > 0 and typed[0].isupper()
         if typed[0] == '"' or (has_case and typed.isupper()):
+            return typed
+        if fold_name(typed) in own:
+            fit += 1
             return typed
         right = speller.correct(typed.lower(), may_be_name=is_capital, is_topic=is_topic)
         fit += 0 if right is None else 1 if right == typed.lower() else 0.5

@@ -38,7 +38,7 @@ _MAX_LONE_WORDS = 3
 def find_unread_words(plan: QuestionPlan, sentence: TranslatedQuestion) -> list[str]:
     """The words of a sentence, in English, that its plan has not applied as they were meant."""
     is_text = plan.searches_text or plan.is_foreign or plan.rules
-    if is_text or plan.intent in (*FOOTAGE_INTENTS, Intent.LOOK_NOW):
+    if is_text or plan.further.state_box or plan.intent in (*FOOTAGE_INTENTS, Intent.LOOK_NOW):
         return []
     words = split_words(correct_spelling(QUOTED.sub(" ", sentence.english.lower())))
     left = [each for each in plan.remainder if each in words and each not in LINKS]
@@ -56,7 +56,13 @@ def find_unread_words(plan: QuestionPlan, sentence: TranslatedQuestion) -> list[
 
 def has_doubtful_subject(plan: QuestionPlan) -> bool:
     """Whether it looks for "an account" or "the story", which may be words of the request."""
-    if plan.labels or plan.phrases or plan.is_name or plan.intent is Intent.LOOK_NOW:
+    if (
+        plan.is_recognised
+        or plan.labels
+        or plan.phrases
+        or plan.is_name
+        or plan.intent is Intent.LOOK_NOW
+    ):
         return False
     return bool(plan.description) and not any(map(is_known, plan.words))
 
@@ -64,7 +70,9 @@ def has_doubtful_subject(plan: QuestionPlan) -> bool:
 def _unapplied_patterns(plan: QuestionPlan) -> Iterator[str]:
     """Words such as "who" and "first" that the grammar knows, but this plan has no part for."""
     yield r"^how(?= (?:\w+ )?(?:do|should|can) i\b(?! (?:have|get|see)))"
-    if not (plan.labels or plan.event or SOUND_WORDS.intersection(plan.words)):
+    if not (
+        plan.labels or plan.event or plan.is_recognised or SOUND_WORDS.intersection(plan.words)
+    ):
         yield r"\bwho\b"
     if plan.intent in (Intent.FIND, Intent.ANY, Intent.SUMMARY) and not plan.related:
         yield r"\bhow (?:many|long|often)\b|\bfirst\b(?! (?:floor|aid|door|gate)\b)"

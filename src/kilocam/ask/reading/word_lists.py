@@ -29,6 +29,7 @@ CONTENT_WORDS = lexicon.ALL_WORDS.union(
         big small little large huge tiny tall short old young elderly bald blond blonde thin fat
         heavy dirty wet naked armed masked hooded gold golden tan beige cream wild electric school
         sports food ice tow security service emergency loud broken glass barefoot asleep shutter
+        known familiar barrier detector smash shatter occupied
     """),
 )  # fmt: skip
 KNOWN_WORDS = CONTENT_WORDS.union(CORE_WORDS, NUMBERS, vocabulary.STOP_WORDS, word_set("""

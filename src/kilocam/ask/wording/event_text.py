@@ -26,6 +26,13 @@ from kilocam.core.languages import (
 )
 from kilocam.core.languages.formats import quote as quote  # noqa: PLC0414
 from kilocam.core.types.analysis_results import SOUND
+from kilocam.core.types.event_attributes import (
+    DELIVERED,
+    FACE_KNOWN,
+    FACE_NOT_SEEN,
+    FACE_STRANGER,
+    TAKEN,
+)
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.core.types.zone_name import ZoneName
 from kilocam.core.units import SECOND_US
@@ -38,6 +45,12 @@ from kilocam.events.types import Event
 _MAX_PLACES = _MAX_LISTED = 10
 _NOUNS = {*CLASS_GROUPS, CYCLIST, "event", *FAULT_LABELS, *SIGNAL_LABELS} - {"doorbell"}
 """Other classes name the system that sent the event."""
+RECOGNISED_NOUNS = {
+    FACE_STRANGER: ("stranger", "strangers"), FACE_KNOWN: ("known person", "known people"),
+    FACE_NOT_SEEN: ("person without a clear face", "people without a clear face"),
+    DELIVERED: ("parcel delivery", "parcel deliveries"),
+    TAKEN: ("parcel removal", "parcel removals"),
+}  # fmt: skip
 
 
 def quote_all(words: Sequence[str], last: Literal["and", "or"] = "or") -> str:
@@ -53,11 +66,40 @@ def name_class(label: str, many: int = 1) -> NounPhrase:
 
 def describe_classes(plan: QuestionPlan, many: int = 2) -> NounPhrase:
     """Describe classes and colours: `red cars`, `people in red or blue`."""
+    if plan.is_recognised:
+        return add_colours(_name_recognised(plan, many), plan.colours, worn=True)
     nouns = [name_class(kind, many) for kind in plan.class_names or ("event",)]
     return add_colours(
         NounPhrase(join_all(nouns, either=True), nouns[0].form), plan.colours,
         worn=plan.class_names == ("person",), either=plan.any_colour,
     )  # fmt: skip
+
+
+def _name_recognised(plan: QuestionPlan, many: int) -> NounPhrase:
+    further = plan.further
+    if further.sounds:
+        noun = name_class(SOUND, many)
+        names = [translate_term("sound", each, each) for each in further.sounds]
+        return NounPhrase(f"{noun} {quote_all(names)}", noun.form)
+    if further.state_box:
+        return NounPhrase(_name_state(further.state_box, further.states, plan.changes), "")
+    if further.names:
+        return NounPhrase(join_words(further.names, "or"), "")
+    nouns = [_name_value(each, many) for each in further.faces or further.states]
+    return NounPhrase(join_all(nouns, either=True), nouns[0].form)
+
+
+def _name_state(box: str, states: Sequence[str], is_change: bool = False) -> str:
+    if not states:
+        return translate("changes of {box}", box=quote(box)) if is_change else quote(box)
+    return translate(
+        "{box} changing to {state}" if is_change else "{box} in the state {state}",
+        box=quote(box), state=quote_all(states),
+    )  # fmt: skip
+
+
+def _name_value(value: str, many: int = 1) -> NounPhrase:
+    return translate_noun(value, RECOGNISED_NOUNS[value][many != 1], many)
 
 
 def describe_subject(plan: QuestionPlan, many: int) -> NounPhrase:
@@ -140,7 +182,12 @@ def list_events(events: Sequence[Event]) -> str:
 
 def describe_object(event: Event) -> str:
     """Describe class, colours and camera, or quote the text."""
-    what: str = add_colours(name_class(event.label), event.colours, worn=event.label == "person")
+    if event.state_box:
+        return at_camera(_name_state(event.state_box, [event.state]), event.camera)
+    value = event.face or event.state
+    is_telling = value in RECOGNISED_NOUNS and value != FACE_NOT_SEEN
+    noun = _name_value(value) if is_telling else name_class(event.label)
+    what: str = event.name or add_colours(noun, event.colours, worn=event.label == "person")
     if event.plate:
         what += f" {describe_plate(event)}"
         if event.plate_match == "near":

@@ -3,6 +3,7 @@
 Each read counts as a request of the user.
 """
 
+import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
@@ -37,6 +38,7 @@ from kilocam.ask import (
     TooManyCalls,
 )
 from kilocam.ask.countable_events import countable_events
+from kilocam.ask.recognition.setup import RecognitionSetup
 from kilocam.core import KilocamError, format_time
 from kilocam.core.names import NamedCamera
 from kilocam.core.tracing import child_span
@@ -180,6 +182,7 @@ class PermittedData:
             "camera": ",".join(wanted.cameras), "class": ",".join(wanted.labels),
             "zone": ",".join(wanted.zones), "text": wanted.text, **_times(wanted),
             "limit": PAGE_SIZE,
+            **{name: ",".join(each) for name, each in wanted.attributes.by_attribute().items()},
         }  # fmt: skip
         found: list[Event] = []
         cursor: str | None = None
@@ -389,9 +392,19 @@ class PermittedData:
         with self._request(), child_span("caption action"):
             return await self._reads.caption_action(event, request)
 
-    def classifies_sounds(self) -> bool:
-        """Whether the cameras of the question are known to have the model for sounds."""
-        return self._reads.classifies_sounds()
+    async def recognition_setup(self) -> RecognitionSetup:
+        """What the cameras recognise, as far as the caller may know it."""
+        sources, caller = self._sources, self._caller
+        with self._request():
+            servers, boxes, names = await asyncio.gather(
+                self._reads.server_setups(), sources.state_boxes(caller),
+                sources.cameras.known_names(caller),
+            )  # fmt: skip
+        return RecognitionSetup(
+            boxes=boxes, names=names,
+            parcel_areas=[area for each in servers.values() for area in each.parcel_areas],
+            sound_models={name: each.has_sound_model for name, each in servers.items()},
+        )  # fmt: skip
 
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:
         """A model's answer about the newest picture, None if it is unsure, and the time."""

@@ -1,6 +1,6 @@
 """What answers read beside events, from the data of this Kilocam alone."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, replace
 
 from kilocam.alerts.saved_searches import SavedSearchStore
@@ -15,7 +15,9 @@ from kilocam.api.regions.alerts import visible_alerts
 from kilocam.api.regions.object_paths import PathLookup
 from kilocam.api.regions.questions.inquiries import Inquiry
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
+from kilocam.ask.recognition.setup import ParcelSetup
 from kilocam.core import CameraKey, GapCause, now_us
+from kilocam.core.types.state_boxes import StateBox
 from kilocam.events import (
     BackfillRequestStore,
     Event,
@@ -42,6 +44,18 @@ from kilocam.visual_search.picture_checks.types import (
 )
 
 
+async def _no_boxes(_caller: Caller) -> Sequence[StateBox]:
+    return ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ServerSetup:
+    """What one server is set up to recognise."""
+
+    has_sound_model: bool
+    parcel_areas: tuple[ParcelSetup, ...]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AnswerSources:
     """Where answers to questions come from, for all callers."""
@@ -59,6 +73,7 @@ class AnswerSources:
     searches: SavedSearchStore
     pictures: PictureChecks
     has_sound_model: Callable[[], bool] = bool
+    state_boxes: Callable[[Caller], Awaitable[Sequence[StateBox]]] = _no_boxes
 
 
 class LocalReads:
@@ -159,11 +174,19 @@ class LocalReads:
         """What the vision model says that the object of an event is doing."""
         return await self._sources.pictures.caption_action(self._caller, event, request)
 
-    def classifies_sounds(self) -> bool:
-        """Whether the cameras of the question are known to have the model for sounds."""
-        return self._sources.has_sound_model() and not any(
-            map(self.inquiry.region_of, self.cameras)
+    async def server_setup(self) -> ServerSetup:
+        """What this server is set up to recognise."""
+        _, zones = await self._sources.fleet.rules.zones(self._tenant)
+        areas = tuple(
+            ParcelSetup(camera=each.camera, since_us=each.updated_us)
+            for each in zones
+            if each.is_parcel_area and self._caller.principal.sees(each.camera)
         )
+        return ServerSetup(has_sound_model=self._sources.has_sound_model(), parcel_areas=areas)
+
+    async def server_setups(self) -> dict[str, ServerSetup]:
+        """The same by region; this server has no name."""
+        return {"": await self.server_setup()}
 
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:
         """A model's answer about the newest picture, None if it is unsure, and the time."""

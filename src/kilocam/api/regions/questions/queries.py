@@ -166,7 +166,9 @@ class _RegionalSearch(EventSearch):
     ) -> ResultPage[Event]:
         scope = MatchScope(wanted=without_names(wanted), words="", phrases=())
         request = _PageRequest(scope, is_newest_first=True, cursor=cursor, limit=limit)
-        return await self._read_page(request, access_filter or pass_all)
+        page = await self._read_page(request, access_filter or pass_all)
+        # A region of release 0.3 does not know this filter.
+        return replace(page, items=tuple(filter(wanted.accepts_attributes, page.items)))
 
     @override
     async def event(self, tenant: str, id_: str) -> Event:

@@ -8,6 +8,7 @@ import { Plan, PlanPart } from "../operations";
 import { useShared } from "../session";
 import { useZoneOptions } from "../alerts/places";
 import { CONDITION_PARTS } from "./conditionParts";
+import { RECOGNISED_PARTS } from "./recognisedParts";
 import { className } from "../ui/classes";
 import { t } from "../i18n";
 
@@ -291,7 +292,7 @@ function otherSide({ label, describe, Fields, read }: Part<PlanPart>): Part {
 }
 
 export const PARTS: Part[] = [
-  ...[INTENT, UNIT, FOR_EACH, EVENT, OBJECTS, WORDS, PLATES, CAMERAS, ZONES, PERIOD, HOURS, DURATION],
+  ...[INTENT, UNIT, FOR_EACH, EVENT, OBJECTS, ...RECOGNISED_PARTS, WORDS, PLATES, CAMERAS, ZONES, PERIOD, HOURS, DURATION],
   ...CONDITION_PARTS,
   option("fewest", t("The fewest"), ({ per }) => !per),
   option("fewest", t("Only those without any"), ({ per }) => !!per),

@@ -1,0 +1,1 @@
+"""Questions and alerts about what enrichments recognise: sounds, states, parcels and faces."""

@@ -1,0 +1,93 @@
+"""A home whose cameras hear, and know a gate, parcels and the family."""
+
+from dataclasses import replace
+
+from tests.unit.ask.test_answer_kinds import House, at
+from tests.unit.ask.test_service import NOW
+
+from kilocam.ask.countable_events import countable_events
+from kilocam.ask.recognition.setup import ParcelSetup, RecognitionSetup
+from kilocam.core import Span
+from kilocam.core.types.known_names import KnownNames, KnownPeople
+from kilocam.core.types.state_boxes import BoxState, PresentState, StateBox
+
+DOOR, DRIVE = "front-door", "driveway"
+FAMILY = {"a": "Anna Berg", "e": "Emma", "m": "Mum", "w": "Will", "j": "Jürgen", "l": "Lucía"}
+
+
+def box(name, *states, camera=DRIVE, examples=5):
+    """It is in its first state now."""
+    return StateBox(
+        id=name, camera=camera, name=name, box=(0, 0, 1, 1),
+        states=tuple(BoxState(name=each) for each in states),
+        example_counts=(examples,) * len(states),
+        reported=PresentState(state=states[0], seen_us=NOW),
+    )  # fmt: skip
+
+
+def gate(state, first, last, *, is_change=True):
+    event = at(f"{state}{first}", first, "state", DRIVE, int((last - first) * 3600))
+    return replace(
+        event, id=event.id[:-1] + str(int(is_change)), state_box="Gate", state=state, colours=(),
+        end_us=min(event.end_us, NOW - 20 * 10**6), still=True,
+    )  # fmt: skip
+
+
+def sound(name, hour):
+    return replace(at(name, hour, "sound", DOOR, 2), sound=name, text=name, colours=())
+
+
+def parcel(state, hour, by=None):
+    event = at(f"{state}{hour}", hour, "package", DOOR, 2)
+    return replace(event, state=state, person_event=by.id if by else "", colours=())
+
+
+def visitor(who, hour):
+    """`who` is a key of `FAMILY`, or else the face."""
+    event = at(f"{who}{hour}", hour, camera=DOOR)
+    if who in FAMILY:
+        return replace(event, face="known", person_id=who, name=FAMILY[who])
+    return replace(event, face=who)
+
+
+SETUP = RecognitionSetup(
+    boxes=(
+        box("Gate", "open", "shut"), box("Garagentor", "zu", "auf"),
+        box("bay 2", "free", "occupied"), box("Hühnerklappe", "offen", "geschlossen"),
+        box("pool cover", "rolled up", "on"), box("bins", "out", "in"),
+        box("porch light", "on", "off", camera=DOOR),
+    ),
+    parcel_areas=[ParcelSetup(camera=DOOR)], sound_models={"": True},
+    names=KnownNames(KnownPeople(names=FAMILY, cameras=frozenset({DOOR}))),
+)  # fmt: skip
+
+
+class Home(House):
+    hearing = (DOOR, DRIVE)
+
+    def __init__(self, *events, **setup):
+        super().__init__(*events)
+        self.names, self.setup = [DOOR, DRIVE], replace(SETUP, **setup)
+
+    async def events(self, wanted, *, newest_only=False):
+        found, _ = await super().events(wanted)
+        found = [e for e in found if wanted.attributes.accepts(e)]
+        return countable_events(found, wanted.text, wanted.labels), True
+
+    async def analysis(self, cameras, from_us):
+        live = (Span(start_us=NOW - 10**6, end_us=NOW),)
+        return [
+            replace(each, unanalysed_audio=live if each.windows.camera in self.hearing else ())
+            for each in await super().analysis(cameras, from_us)
+        ]
+
+
+THIEF = visitor("stranger", 11)
+DAYS = (
+    gate("shut", -24, -16, is_change=False), gate("open", -16, -15), gate("shut", -15, -6),
+    gate("open", -4, -3.5), gate("shut", -3.5, 8), gate("open", 8, 8.25), gate("shut", 8.25, 13),
+    gate("open", 13, 24), sound("breaking glass", 14.2), sound("fire alarm", 3),
+    sound("barking", -2), sound("doorbell", 9), visitor("not_seen", 9), parcel("delivered", 9.01),
+    THIEF, parcel("taken", 11, THIEF), visitor("a", 12), visitor("a", -5), visitor("e", -8),
+)  # fmt: skip
+"""Yesterday, and today until 14:13."""
