@@ -1,1 +1,1 @@
-"""Tells the state of a box from examples and words. Does no I/O."""
+"""The states of boxes: their classifier, and their periods as events."""

@@ -61,3 +61,24 @@ def edge_vector(grey: bytes) -> Floats:
     """The edges of a grey picture as one vector of length 1."""
     cells = edge_cells(grey)
     return np.asarray(cells.ravel() / np.sqrt(len(cells)), np.float32)
+
+
+def middle_edge_vector(grey: bytes) -> Floats:
+    """The same with less weight on the border, where neighbours reach into a box."""
+    weights = np.sin(np.linspace(0, np.pi, GREY_SIDE // _CELL + 2)[1:-1])
+    cells = (edge_cells(grey) * np.outer(weights, weights).reshape(-1, 1)).ravel()
+    return np.asarray(cells / np.linalg.norm(cells), np.float32)
+
+
+def layout_vector(grey: bytes) -> Floats:
+    """Only the directions that stand out, so the product of unrelated pictures is near 0."""
+    cells = edge_cells(grey)[:, :_DIRECTIONS]
+    apart = (cells - cells.mean(1, keepdims=True)).ravel()
+    return np.asarray(apart / max(1e-6, float(np.linalg.norm(apart))), np.float32)
+
+
+def look_vector(grey: bytes) -> Floats:
+    """Edges and brightness; if two pictures are near in these, one run of the model serves both."""
+    count = GREY_SIDE // _CELL
+    cells = np.frombuffer(grey, np.uint8).reshape(count, _CELL, count, _CELL).mean((1, 3))
+    return np.append(edge_vector(grey), np.log(cells + _BLACK) / count).astype(np.float32)
