@@ -25,20 +25,20 @@ const OBSTACLES: Record<NonNullable<NotificationRuleOut["obstacle"]>, string> = 
 };
 
 /** Why an alert cannot fire, or not everywhere; else empty. */
-export function describeObstacle({ obstacle, outdated_regions: regions = [] }: NotificationRuleOut): string {
+export function describeObstacle({ obstacle, warning = "", outdated_regions: regions = [] }: NotificationRuleOut): string {
   if (obstacle) return OBSTACLES[obstacle];
-  return regions.length ? t("This alert does not fire in {0}: upgrade Kilocam there.", regions.join(", ")) : "";
+  return regions.length ? t("This alert does not fire in {0}: upgrade Kilocam there.", regions.join(", ")) : warning;
 }
 
 /** What decides when an alert fires. Fields that this page does not know stay in it. */
 function conditionsOf(alert: Draft) {
   const { id, user, paused_until, language, other_language, turn, ...rest } = alert;
-  const { service_names, webhook_host, last_fired, obstacle, outdated_regions, ...conditions } = rest;
+  const { service_names, webhook_host, last_fired, obstacle, outdated_regions, warning, ...conditions } = rest;
   return conditions;
 }
 
 /** Store an alert as the server has listed it; its services and its webhook stay. */
-export const putAgain = ({ service_names, webhook_host, last_fired, obstacle, outdated_regions, ...rule }: NotificationRuleOut) =>
+export const putAgain = ({ service_names, webhook_host, last_fired, obstacle, outdated_regions, warning, ...rule }: NotificationRuleOut) =>
   api("put_notification_rule", rule);
 
 /** The page never gets the addresses of services and webhooks, so it cannot bring them back. */

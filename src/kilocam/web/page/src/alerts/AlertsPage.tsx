@@ -11,7 +11,7 @@ import { IconButton } from "../ui/IconButton";
 import { Inbox } from "../notifications/Inbox";
 import { isOperator, useCameraName, useShared } from "../session";
 import { Menu } from "../ui/Menu";
-import { MODES, useSentence } from "./parts";
+import { MODES, classOf, useSentence } from "./parts";
 import { describeObstacle, putAgain, removeAlert } from "./AlertForm";
 import { MutedCameras, SWITCHES_EVERY_MS } from "./MutedCameras";
 import { NotificationOut, NotificationRuleOut } from "../operations";
@@ -97,7 +97,9 @@ function PushSwitch() {
 
 type Given = { rule: NotificationRuleOut; reload: () => void };
 
-function iconOf({ paused_until, trigger, absence, rules, plates, classes: [first] = [] }: NotificationRuleOut) {
+function iconOf(rule: NotificationRuleOut) {
+  const { paused_until, trigger, absence, rules, plates } = rule;
+  const first = classOf(rule);
   if (paused_until) return icons.BellOff;
   if (trigger !== "event") return trigger === "search" ? icons.Search : icons.TriangleAlert;
   if (absence || rules?.length) return absence ? icons.Clock : icons.Spline;

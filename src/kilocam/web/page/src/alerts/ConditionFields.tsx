@@ -5,7 +5,7 @@ import { DEADLINE, Draft } from "./partFields";
 import { Field, Option } from "../ui/Form";
 import { IconButton } from "../ui/IconButton";
 import { Menu } from "../ui/Menu";
-import { PARTS, Part, Trigger, isSet, partsFor, triggerOf, without } from "./parts";
+import { PARTS, Part, Trigger, isSet, partsBeside, partsFor, triggerOf, without } from "./parts";
 import { t } from "../i18n";
 
 const TRIGGERS: Option[] = [
@@ -26,21 +26,24 @@ export function ConditionFields({ alert, setAlert }: { alert: Draft; setAlert: (
   const frame = useRef<HTMLDivElement>(null);
   const [added, setAdded] = useState(() => PARTS.filter((part) => part.label && isSet(part, alert)));
   const [newest, setNewest] = useState<{ part: Part; count: number }>();
-  const offered = partsFor(triggerOf(alert));
-  const shown = [...offered.filter(({ label }) => !label), ...added.filter((part) => offered.includes(part))];
+  const possible = partsFor(triggerOf(alert));
+  const subject = added.find((part) => part.allows && possible.includes(part));
+  const offered = partsBeside(subject, possible, alert);
+  const optional = added.filter((part) => part !== subject && offered.includes(part));
+  const shown = [...(subject ? [subject] : []), ...offered.filter(({ label }) => !label), ...optional];
   const add = (part: Part) => {
     setAlert({ ...alert, ...part.start?.(alert) });
     setAdded([...added, part]);
     setNewest({ part, count: (newest?.count ?? 0) + 1 });
   };
   const remove = (part: Part) => {
-    setAlert(without(alert, [part]));
+    setAlert({ ...without(alert, [part]), ...(part === subject && { classes: ["person"] }) });
     setAdded(added.filter((each) => each !== part));
     frame.current!.querySelector<HTMLElement>(".menu button")!.focus(); // the focused button goes
   };
   useLayoutEffect(() => {
-    const last = [...frame.current!.querySelectorAll(".optional-part")].at(-1);
-    if (newest) last!.querySelector<HTMLElement>("input, select, textarea")!.focus();
+    const part = [...frame.current!.querySelectorAll(".optional-part")].at(newest?.part === subject ? 0 : -1);
+    if (newest) part!.querySelector<HTMLElement>("input, select, textarea, button")!.focus();
   }, [newest]);
   return (
     <div ref={frame} class="form">
@@ -53,7 +56,7 @@ export function ConditionFields({ alert, setAlert }: { alert: Draft; setAlert: (
       />
       {shown.map((part) => (
         // A part that is added can change others, so all fields then start again from the alert.
-        <div key={`${part.names} ${newest?.count}`} class={part.label ? "form optional-part" : "form part"}>
+        <div key={`${part.names} ${newest?.count} ${!subject}`} class={part.label ? "form optional-part" : "form part"}>
           <part.Fields alert={alert} change={(fields) => setAlert({ ...alert, ...fields })} />
           {part.label && <IconButton icon={X} label={`${t("Remove")}: ${part.label}`} onClick={() => remove(part)} />}
         </div>

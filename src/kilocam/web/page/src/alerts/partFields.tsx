@@ -18,12 +18,11 @@ export type Draft = Condition & Partial<NotificationRuleOut>;
 export type FieldsProps = { alert: Draft; change: (fields: Draft) => void };
 
 const USUAL_CLASSES = ["person", "vehicle", "animal", "unknown"];
-const FURTHER_CLASSES = "car truck bus motorcycle bicycle dog cat bird bag speech text sound doorbell".split(" ");
+const FURTHER_CLASSES = "car truck bus motorcycle bicycle dog cat bird bag speech text sound doorbell package".split(" ");
 const ALARMS: Record<string, string> = {
   motion: t("The camera’s motion alarm"),
   line: t("The camera’s line alarm"),
   input: t("The camera’s alarm input"),
-  package: t("The camera’s package alarm"),
 };
 export const nameClass = (label: string): string => ALARMS[label] ?? className(label, 2);
 

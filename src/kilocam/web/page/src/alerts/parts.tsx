@@ -6,6 +6,8 @@ import { COLOURS } from "../events/EventCard";
 import { Choices, Field, Option, labelsOf } from "../ui/Form";
 import { Draft, FieldsProps, nameClass, problemsOf } from "./partFields";
 import { DrawnRule, useDrawnRules } from "./places";
+import { FACES, PARCEL_STATES, soundName } from "../events/recognised";
+import { NameFields, SoundFields, StateFields } from "./recognisedFields";
 import { titleOf } from "../health/problemText";
 import { cameraZone, formatSeconds, listed, zoneLabel } from "../format";
 import { ClassFamily, classFamily } from "../ui/classes";
@@ -30,6 +32,8 @@ export type Part = {
   start?: (alert: Draft) => Draft;
   /** Default: one of its fields has a value. */
   isSet?: (alert: Draft) => boolean;
+  /** It says what the alert is about, in place of objects. Beside it, the form offers only these fields. */
+  allows?: (keyof Draft)[];
   Fields: FunctionComponent<FieldsProps>;
   /** The sentence so far, with this part. A part with a label is asked only if it is set. */
   say: (sentence: string, alert: Draft, names: Names) => string;
@@ -60,7 +64,7 @@ const input = (name: keyof Draft, label: string, { read = (text) => text.trim(),
 });
 const lines = (text: string) => text.split("\n").map((line) => line.trim()).filter(Boolean);
 
-const choices = (name: "colours", label: string, options: Option[]): Plain => ({
+const choices = (name: "colours" | "faces" | "states", label: string, options: Option[]): Plain => ({
   names: [name],
   label,
   Fields: ({ alert, change }) => (
@@ -83,6 +87,67 @@ function sayRules(sentence: string, { rules = [], direction }: Draft, { drawn }:
   return areLines ? t("{0} crossing {1}", sentence, titles) : t("{0} setting off the rule {1}", sentence, titles);
 }
 
+const isForParcels = ({ state_box, states = [], classes = [] }: Draft): boolean =>
+  !state_box && !classes.includes("state") && !!states.length && states.every((each) => new Map(PARCEL_STATES).has(each));
+const isForStates = (alert: Draft): boolean =>
+  !!(alert.state_box || alert.states?.length || alert.classes?.join() === "state") && !isForParcels(alert);
+
+/** The first class that an alert names or implies. */
+export function classOf(alert: Draft): string | undefined {
+  if (alert.sounds?.length) return "sound";
+  if (isForStates(alert) || isForParcels(alert)) return isForParcels(alert) ? "package" : "state";
+  return alert.classes?.[0] ?? (alert.faces?.length || alert.names?.length ? "person" : undefined);
+}
+
+function sayState(_: string, { state_box, states = [], min_seconds, absence }: Draft): string {
+  const [box, wanted] = [state_box ? quoted([state_box]) : t("Any box"), states.join(" / ")];
+  if (!wanted) return min_seconds ? t("{0} keeps its state", box) : t("{0} changes its state", box);
+  return min_seconds || absence ? t("{0} is {1}", box, wanted) : t("{0} changes to {1}", box, wanted);
+}
+
+const only = (label: string): Draft => ({ classes: [label], any_event: false });
+const PLACE_AND_TIME: (keyof Draft)[] = ["cameras", "with_classes", "absence", "hours"];
+const RECOGNISED: Part[] = [
+  {
+    names: ["sounds"],
+    label: t("Sounds"),
+    start: () => only("sound"),
+    allows: [...PLACE_AND_TIME, "min_seconds"],
+    Fields: SoundFields,
+    say: (_, { sounds = [] }) => sounds.map(soundName).join(" / "),
+  },
+  {
+    names: ["state_box", "states", "min_seconds"],
+    label: t("State, such as an open gate"),
+    start: () => only("state"),
+    isSet: isForStates,
+    allows: PLACE_AND_TIME,
+    Fields: StateFields,
+    say: sayState,
+  },
+  {
+    ...choices("states", t("Parcels"), PARCEL_STATES),
+    start: () => ({ ...only("package"), states: ["delivered"] }),
+    isSet: isForParcels,
+    allows: [...PLACE_AND_TIME, "zones"],
+    say: (_, { states = [] }) => labelsOf(states, PARCEL_STATES).join(" / "),
+  },
+  {
+    ...choices("faces", t("Strangers and known people"), FACES),
+    start: () => ({ ...only("person"), faces: ["stranger"] }),
+    allows: [...PLACE_AND_TIME, "zones", "rules", "colours", "min_count", "description", "min_seconds"],
+    say: (_, { faces = [] }) => labelsOf(faces, FACES).join(" / "),
+  },
+  {
+    names: ["names"],
+    label: t("Names"),
+    start: () => ({ classes: ["person", "vehicle"], any_event: false }),
+    allows: [...PLACE_AND_TIME, "classes", "zones", "rules", "min_seconds"],
+    Fields: NameFields,
+    say: (_, { names = [], classes = [] }) => names.join(" / ") + (classes.length === 1 ? ` (${nameClasses(classes)})` : ""),
+  },
+];
+
 /** In the order of the sentence. */
 export const PARTS: Part[] = [
   {
@@ -91,6 +156,7 @@ export const PARTS: Part[] = [
     say: (_, { classes, any_event, words, phrases }) =>
       nameClasses(classes) || (any_event || words?.length || phrases?.length ? t("Any event") : t("Any object")),
   },
+  ...RECOGNISED,
   {
     names: ["search"],
     triggers: ["search"],
@@ -203,6 +269,14 @@ export const isSet = (part: Part, alert: Draft): boolean =>
 
 export const partsFor = (trigger: Trigger): Part[] =>
   PARTS.filter(({ triggers = ["event", "absence"] }) => triggers.includes(trigger));
+
+/** Those of some parts that can stand beside a `subject`. What has a value stays, so that it can be removed. */
+export function partsBeside(subject: Part | undefined, parts: Part[], alert: Draft): Part[] {
+  if (!subject) return parts;
+  const edited = ["classes", ...subject.names];
+  const fits = (part: Part, [name] = part.names) => subject.allows!.includes(name!) || (!edited.includes(name!) && isSet(part, alert));
+  return parts.filter((part) => part === subject || fits(part));
+}
 
 /** The alert without the fields of some parts; the server gives them their defaults. */
 export function without(alert: Draft, parts: Part[]): Draft {

@@ -11,6 +11,7 @@ import { ClosestEvents, ModelHint, UncheckedEvents } from "./PictureMatches";
 import { EMPTY_INPUT, SearchInput } from "./SearchField";
 import { EmptyState } from "../ui/EmptyState";
 import { IconButton } from "../ui/IconButton";
+import { KindFilters, NO_KIND } from "./KindFilters";
 import { SearchExamples } from "./SearchExamples";
 import { SearchFilters } from "./SearchFilters";
 import { Thumbnail } from "./ImageSearch";
@@ -24,7 +25,7 @@ import { useSilentRegions } from "../regions/silentRegions";
 import { t } from "../i18n";
 
 /** What the address holds beside the words. `open` is the best event of an incident that is shown whole. */
-const NO_CHOICE = { like: "", class: "", camera: "", open: "" };
+const NO_CHOICE = { like: "", class: "", camera: "", open: "", ...NO_KIND };
 type Choice = typeof NO_CHOICE;
 
 /** A new address brings its choices, and new words end them. */
@@ -51,7 +52,8 @@ export function SearchPage({ query, wanted, want }: Given) {
   const [choice, choose] = useChoice(query, wanted);
   const { asked, picture } = wanted;
   const words = wanted.words.trim();
-  const isEmpty = !choice.like && !picture && !words;
+  const offersKinds = !choice.like && !picture && !words;
+  const isEmpty = offersKinds && !choice.kind;
   const isFiltered = !!(choice.class || choice.camera);
   const answer = useAnswer(wanted);
   const { reply } = answer;
@@ -109,6 +111,7 @@ export function SearchPage({ query, wanted, want }: Given) {
           {!asked && <ModelHint answer={list.answer} />}
         </div>
       )}
+      {offersKinds && <KindFilters only={choice} choose={choose} />}
       <UncheckedEvents progress={list?.progress} problem={list?.problem} />
       {showsSearch && <Trouble text={trouble} />}
       {isEmpty && <SearchExamples />}

@@ -1,8 +1,9 @@
-// The results of a search by words, by an event or by a picture, with their further pages.
+// The results of a search by words, by kind, by an event or by a picture, with their further pages.
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { Answer, ApiError, Compared, FilterChoice, Progress, search, searchByPicture, similar } from "../api";
+import { Answer, ApiError, Compared, FilterChoice, Progress, api, search, searchByPicture, similar } from "../api";
 import { CHECK_PAUSE_MS, CHECK_WAIT_S, isIncomplete } from "./PictureMatches";
 import { Card, card } from "./EventCard";
+import { KindChoice } from "./KindFilters";
 import { prepareUpload } from "./ImageSearch";
 import { language, t } from "../i18n";
 
@@ -60,12 +61,22 @@ async function similarList(compare: Compare, wait = 0): Promise<List> {
   return { cards: items.map((each) => card(each.id, each, each.likeness)), progress, problem, renew };
 }
 
-type Wanted = { words: string; like: string; picture?: Blob; class: string; camera: string };
+/** The events of one kind, newest first. */
+async function kindList(only: KindChoice, cursor?: string): Promise<List> {
+  const { kind, sound, state_box, state, face } = only;
+  const filters = Object.entries({ class: kind, sound, state_box, state, face, cursor }).filter(([, value]) => value);
+  const { items, next_cursor: next } = await api("list_events", Object.fromEntries(filters));
+  const more = next ? { label: t("Show more"), load: () => kindList(only, next) } : undefined;
+  return { cards: items.map((each) => card(each.id, each)), more };
+}
+
+type Wanted = KindChoice & { words: string; like: string; picture?: Blob; class: string; camera: string };
 
 function loadList(wanted: Wanted, signal: AbortSignal): Promise<List> {
   const { words, like, picture, class: label, camera } = wanted;
   if (like) return similarList((wait) => similar(encodeURIComponent(like), signal, wait));
   if (picture) return similarList(() => prepareUpload(picture).then((file) => searchByPicture(file, signal)));
+  if (!words) return kindList(wanted);
   return searchList(words, { classes: label ? [label] : [], cameras: camera ? [camera] : [] }, signal);
 }
 
@@ -91,7 +102,7 @@ function useNewestList() {
   const forget = (keepsList: boolean) => {
     newest.current = undefined;
     setState(({ list }) => ({
-      list: keepsList && list?.answer ? { ...list, renew: undefined } : undefined,
+      list: keepsList && (list?.answer || list?.more) ? { ...list, renew: undefined } : undefined,
       trouble: "",
     }));
   };
@@ -99,20 +110,20 @@ function useNewestList() {
 }
 
 export function useResults(wanted: Wanted) {
-  const { words, like, picture } = wanted;
+  const { words, like, picture, kind, sound, state_box, state, face } = wanted;
   const { list, trouble, show, forget } = useNewestList();
   const [playing, play] = useState(""); // an event: new results must not push it away
   useLayoutEffect(() => {
     forget(!!words); // while one types, the last results stay
     play("");
-    if (!words && !like && !picture) return;
+    if (!words && !like && !picture && !kind) return;
     const controller = new AbortController();
     const timer = setTimeout(() => show(loadList(wanted, controller.signal)), words ? TYPING_MS : 0);
     return () => {
       clearTimeout(timer);
       controller.abort();
     };
-  }, [words, like, picture, wanted.class, wanted.camera]);
+  }, [words, like, picture, wanted.class, wanted.camera, kind, sound, state_box, state, face]);
 
   useEffect(() => {
     if (!list?.renew || playing) return;

@@ -6,13 +6,14 @@ import { attempt } from "../ui/Dialog";
 import { classIcon, className } from "../ui/classes";
 import { EmptyState } from "../ui/EmptyState";
 import { EventPicture } from "../events/EventPicture";
+import { FACES, describeRecognised } from "../events/recognised";
 import { KINDS, Kind } from "../rules/kinds";
 import { titleOf } from "../health/problemText";
 import { formatDay, formatMinute, formatWhen } from "../format";
 import { IconButton } from "../ui/IconButton";
 import { Loaded, useLoad } from "../ui/useLoad";
 import { NotChecked } from "../events/PictureMatches";
-import { NotificationOut } from "../operations";
+import { EventOut, NotificationOut } from "../operations";
 import { Trouble } from "../ui/Form";
 import { useCameraName } from "../session";
 import { titleZone } from "../rules/useZoneTitle";
@@ -23,13 +24,14 @@ const LEAD_MS = 4000;
 const FIRST_COUNT = 6; // on a phone the alerts come after the messages
 
 /** What happened, without the camera. `rule` is the title of the drawn rule that was hit. */
-function describe({ label, problem_kind, is_over, camera, detail = {} }: NotificationOut, rule: string): string[] {
+function describe({ label, problem_kind, is_over, camera, detail = {} }: NotificationOut, rule: string, event?: EventOut): string[] {
   if (problem_kind) return [is_over ? t("Resolved: {0}", titleOf(problem_kind)) : titleOf(problem_kind), camera ? "" : label];
   const from = Date.parse(detail.since ?? "");
   const since = detail.since && (formatDay(from) === formatDay(Date.now()) ? formatMinute(from) : formatWhen(from));
   if (detail.absence === "blind") return [t("Could not see all that happened since {0}", since)];
   if (detail.absence) return [t("Nothing of this kind happened since {0}", since)];
-  const what = label === "event" ? t("Event") : className(label); // its region is silent, or has deleted it
+  const recognised = event && (describeRecognised(event) || event.name || new Map(FACES).get(event.face ?? ""));
+  const what = recognised || (label === "event" ? t("Event") : className(label)); // its region is silent, or has deleted it
   if (detail.direction) return [what, detail.direction === "left_to_right" ? t("Went in at {0}", rule) : t("Went out at {0}", rule)];
   const kind = KINDS[detail.kind as Kind]?.name;
   return [detail.kind === "crowd" ? "" : what, kind && kind !== rule ? `${kind}: ${rule}` : rule];
@@ -84,15 +86,19 @@ export function Inbox({ inbox }: { inbox: Loaded<NotificationOut[]> }) {
 function Message({ markSeen, rule, ...message }: NotificationOut & { rule: string; markSeen: () => void }) {
   const { rule_name, problem_kind, camera, event_id, count, acknowledged, problem, not_checked, detail } = message;
   const nameOf = useCameraName();
+  const { frame, event } = useEventInSight(event_id);
+  const Icon = iconOf(message);
   const at = Date.parse(message.at);
   const moment = event_id ? `?at=${iso(at - LEAD_MS)}&event=${event_id}` : detail?.since ? `?at=${detail.since}` : "";
   const more = count - 1 + Number(detail?.other_cameras ?? 0);
   return (
     <li class="card alert-message" data-unseen={!acknowledged} data-testid="notification">
       <a href={camera ? `#/camera/${camera}${moment}` : problem_kind ? "#/health" : "#/review"} onClick={markSeen}>
-        <MessagePicture {...message} />
+        <span ref={frame} class="alert-picture">
+          {event ? <EventPicture event={event} /> : <Icon aria-hidden="true" />}
+        </span>
         <span class="alert-text">
-          <b>{[...describe(message, rule), nameOf(camera)].filter(Boolean).join(" · ")}</b>
+          <b>{[...describe(message, rule, event), nameOf(camera)].filter(Boolean).join(" · ")}</b>
           <small>
             {formatWhen(at)} {more > 0 && `· ${t("and {0} more", more)}`}
           </small>
@@ -107,9 +113,8 @@ function Message({ markSeen, rule, ...message }: NotificationOut & { rule: strin
   );
 }
 
-/** The event is fetched when its message comes into sight. Without one, an icon stays. */
-function MessagePicture(message: NotificationOut) {
-  const id = message.event_id;
+/** The event is fetched when its message comes into sight. Without one, its icon and its class stay. */
+function useEventInSight(id: string) {
   const frame = useRef<HTMLSpanElement>(null);
   const [isWanted, setWanted] = useState(false);
   useEffect(() => {
@@ -118,10 +123,5 @@ function MessagePicture(message: NotificationOut) {
     return () => observer.disconnect();
   }, []);
   const { data: event } = useLoad(async () => isWanted && api("get_event", { id }), [isWanted]);
-  const Icon = iconOf(message);
-  return (
-    <span ref={frame} class="alert-picture">
-      {event ? <EventPicture event={event} /> : <Icon aria-hidden="true" />}
-    </span>
-  );
+  return { frame, event: event || undefined };
 }

@@ -33,6 +33,7 @@ const CLASSES = new Map<string, [ClassFamily, icons.LucideIcon, one: string, sev
   ["text", ["other", icons.ScanText, t("Text"), t("Texts")]],
   ["speech", ["other", icons.Speech, t("Speech"), t("Spoken sentences")]],
   ["sound", ["other", icons.AudioLines, t("Noise"), t("Noises")]],
+  ["state", ["other", icons.DoorOpen, t("State"), t("States")]],
   ["motion", ["other", icons.Activity, t("Motion"), t("Movements")]],
   ["line", ["other", icons.Spline, t("Line crossing"), t("Line crossings")]],
   ["input", ["other", icons.Zap, t("Input signal"), t("Input signals")]],
