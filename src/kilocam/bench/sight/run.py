@@ -6,6 +6,7 @@ from pathlib import Path
 from kilocam.bench.sight.detection import score_detection
 from kilocam.bench.sight.embeddings import score_descriptions, score_same_person
 from kilocam.bench.sight.faces import score_faces
+from kilocam.bench.sight.parcels import is_parcel_set, score_parcels
 from kilocam.bench.sight.picture_sets import LABEL_FILE, Figures, PictureSet, find_sets, read_set
 from kilocam.bench.sight.plates import score_plates
 from kilocam.bench.sight.sounds import score_sounds
@@ -51,7 +52,8 @@ def _score(pictures: PictureSet, models: Path) -> Figures:
     if pictures.task not in SCORERS:
         raise ConfigError(f"its task {pictures.task!r} is not one of {', '.join(SCORERS)}")
     try:
-        figures = SCORERS[pictures.task](pictures, models)
+        has_parcels = pictures.task == "detect" and is_parcel_set(pictures)
+        figures = (score_parcels if has_parcels else SCORERS[pictures.task])(pictures, models)
     except (KeyError, TypeError, ValueError, ZeroDivisionError) as error:
         raise ConfigError(
             f"its {LABEL_FILE} does not fit the task {pictures.task!r} ({error!r}); correct it"

@@ -5,7 +5,7 @@ for them.
 """
 
 import logging
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass, replace
 from functools import partial
@@ -23,6 +23,7 @@ from kilocam.analysis.models.manifest import (
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.core import CameraKey, Clock
 from kilocam.core.settings import Settings
+from kilocam.core.types.camera_rules import ParcelArea
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.database import TenantDatabase
 from kilocam.enrichments.audio.service import AudioService
@@ -43,6 +44,7 @@ from kilocam.llm import llm_endpoint
 from kilocam.llm.client import LanguageModel
 from kilocam.roles.analyst.enrichment_switches import EnrichmentSwitches
 from kilocam.roles.analyst.faces import face_enrichment
+from kilocam.roles.analyst.parcels import parcel_enrichment
 from kilocam.roles.analyst.sounds import sound_enrichment
 
 _log = logging.getLogger(__name__)
@@ -68,6 +70,7 @@ class EnrichmentParts:
     states: DetectionStateStore
     labels: Callable[[CameraKey], frozenset[str] | None]
     corrections: Callable[[CameraKey], Awaitable[CameraCorrections]]
+    parcel_areas: Callable[[CameraKey], Sequence[ParcelArea]] = lambda _: ()
 
 
 @asynccontextmanager
@@ -78,6 +81,8 @@ async def enrichment_runner(parts: EnrichmentParts) -> AsyncIterator[EnrichmentR
         declared = [*_text(parts), _audio(parts), *embeddings, _strong_look(parts, embeddings)]
         declared.append(sound_enrichment(parts.sound, parts.database, parts.clock, _pool("sounds")))
         declared.append(_faces(parts))
+        describer = _description_pool(embeddings, stack)
+        declared.append(_parcels(parts, describer))
         declared += (_plugin(parts, name) for name in entry_points(group=ENTRY_POINT_GROUP).names)
         if parts.settings.llm.describes:
             declared.append(await _captions(parts, stack))
@@ -127,6 +132,21 @@ def _audio(parts: EnrichmentParts) -> Enrichment:
 def _faces(parts: EnrichmentParts) -> Enrichment:
     pool = _pool("faces")
     return face_enrichment(parts.footage, parts.database, parts.keyring, parts.clock, pool)
+
+
+def _description_pool(embeddings: list[Enrichment], stack: AsyncExitStack) -> WorkerPool[Any, Any]:
+    """The worker that holds SigLIP2: that of search, unless search has another model or none."""
+    for each in embeddings:
+        if each.workers is not None and each.models()[0].startswith(DESCRIPTION_MODEL):
+            return each.workers
+    return stack.push_async_exit(_pool("embed", DESCRIPTION_MODEL))
+
+
+def _parcels(parts: EnrichmentParts, embedder: WorkerPool[Any, Any]) -> Enrichment:
+    return parcel_enrichment(
+        parts.footage, parts.database, parts.clock, embedder, areas_of=parts.parcel_areas,
+        corrections_of=parts.corrections,
+    )  # fmt: skip
 
 
 def _embeddings(parts: EnrichmentParts) -> Iterator[Enrichment]:

@@ -240,6 +240,7 @@ class _AnalystProcess:
             footage=ArchiveFootage(archive), sound=ArchiveSound(archive), database=database,
             clock=self._clock, settings=self._settings, switches=switches, objects=storage,
             states=self._states, labels=by_camera.labels_of, keyring=self._installation.keyring,
+            parcel_areas=self._corrections.parcel_areas,
             corrections=self._corrections.of_camera,
         )  # fmt: skip
         enrichments = await stack.enter_async_context(enrichment_runner(parts))
