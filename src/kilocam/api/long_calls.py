@@ -13,6 +13,7 @@ from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, KilocamError, format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.state_boxes import HISTORY_KIND
 from kilocam.fleet import AuditLog, Principal, Role, TokenStore
 from kilocam.operations import (
     Finished,
@@ -35,6 +36,8 @@ KINDS = (
     "look_again", "keep_footage", "export", "fetch_footage", "apply_rule", "import_cameras",
     "add_model", "resend_dead_letters", "analyse_windows", "erase_tenant", "move_tenant",
 )  # fmt: skip
+_SHOWN_KINDS = {HISTORY_KIND: "apply_rule"}
+"""Released clients accept only `KINDS`, so a later kind is shown as the nearest of them."""
 OPERATION_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     OperationNotFound: (404, "not-found"),
     OperationRefused: (422, "invalid"),
@@ -83,7 +86,8 @@ def _central_actor(record: OperationRecord) -> _CentralActor:
 def operation_status(record: OperationRecord) -> OperationStatus:
     """An operation as clients see it."""
     return OperationStatus(
-        id=record.id, kind=record.kind, title=record.title, state=record.state,
+        id=record.id, kind=_SHOWN_KINDS.get(record.kind, record.kind),
+        title=record.title, state=record.state,
         progress=round(record.progress, 4), cameras=list(record.cameras),
         cancellable=record.is_open and not (record.is_final or record.ending),
         actor=record.actor.get("name", ""), result=dict(record.result),

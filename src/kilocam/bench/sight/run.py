@@ -10,6 +10,7 @@ from kilocam.bench.sight.parcels import is_parcel_set, score_parcels
 from kilocam.bench.sight.picture_sets import LABEL_FILE, Figures, PictureSet, find_sets, read_set
 from kilocam.bench.sight.plates import score_plates
 from kilocam.bench.sight.sounds import score_sounds
+from kilocam.bench.sight.states import score_states
 from kilocam.core import ConfigError, KilocamError
 
 Scorer = Callable[[PictureSet, Path], Figures]
@@ -21,6 +22,7 @@ SCORERS: Mapping[str, Scorer] = {
     "read": score_plates,
     "name": score_faces,
     "hear": score_sounds,
+    "state": score_states,
 }
 """By the `task` of a label file."""
 

@@ -50,6 +50,7 @@ class CoreShares:
     plates: float = 0.25
     faces: float = 0.25
     parcels: float = 0.25
+    states: float = 0.25
     speech: float = 0.5
     embeddings: float = 0.1
     strong_look: float = 0.25
@@ -156,6 +157,7 @@ def _shares(settings: AnalysisSettings, factor: float) -> CoreShares:
         ocr=choose(settings.ocr_share, small.ocr),
         plates=choose(settings.plate_share, small.plates),
         faces=small.faces * factor,
+        states=small.states * factor,
         parcels=small.parcels * factor,
         speech=choose(settings.speech_share, small.speech),
         embeddings=choose(settings.embedding_share, small.embeddings),

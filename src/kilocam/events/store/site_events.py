@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from kilocam.core import CameraKey, SystemClock, Window
 from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT, Contribution, TimedBox
+from kilocam.core.types.event_attributes import STATE
 from kilocam.core.types.reported_status import CameraFault
 from kilocam.database import NoPartition, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
@@ -33,6 +34,7 @@ _KIND_BY_CLASS = {
     TEXT: ContributionKind.OCR,
     SPEECH: ContributionKind.AUDIO,
     SOUND: ContributionKind.AUDIO,
+    STATE: ContributionKind.STATE,
 }
 """The contribution kind by class; all other classes are detections."""
 _VERSION = "site"

@@ -46,6 +46,7 @@ from kilocam.roles.analyst.enrichment_switches import EnrichmentSwitches
 from kilocam.roles.analyst.faces import face_enrichment
 from kilocam.roles.analyst.parcels import parcel_enrichment
 from kilocam.roles.analyst.sounds import sound_enrichment
+from kilocam.roles.analyst.states import state_enrichment
 
 _log = logging.getLogger(__name__)
 
@@ -82,7 +83,7 @@ async def enrichment_runner(parts: EnrichmentParts) -> AsyncIterator[EnrichmentR
         declared.append(sound_enrichment(parts.sound, parts.database, parts.clock, _pool("sounds")))
         declared.append(_faces(parts))
         describer = _description_pool(embeddings, stack)
-        declared.append(_parcels(parts, describer))
+        declared += [_parcels(parts, describer), _states(parts, describer)]
         declared += (_plugin(parts, name) for name in entry_points(group=ENTRY_POINT_GROUP).names)
         if parts.settings.llm.describes:
             declared.append(await _captions(parts, stack))
@@ -147,6 +148,10 @@ def _parcels(parts: EnrichmentParts, embedder: WorkerPool[Any, Any]) -> Enrichme
         parts.footage, parts.database, parts.clock, embedder, areas_of=parts.parcel_areas,
         corrections_of=parts.corrections,
     )  # fmt: skip
+
+
+def _states(parts: EnrichmentParts, pool: WorkerPool[Any, Any]) -> Enrichment:
+    return state_enrichment(parts.footage, parts.database, parts.clock, parts.switches.masks, pool)
 
 
 def _embeddings(parts: EnrichmentParts) -> Iterator[Enrichment]:

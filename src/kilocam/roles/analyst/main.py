@@ -42,6 +42,7 @@ from kilocam.core.types.accelerators import with_accelerator
 from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import Contribution, UnwrittenResults, WindowResult
 from kilocam.core.types.device_reports import DeviceReport, DeviceReports
+from kilocam.core.types.state_boxes import HISTORY_KIND
 from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.database import DatabaseError, TenantDatabase
 from kilocam.enrichments.runner import EnrichmentRunner
@@ -77,6 +78,8 @@ from kilocam.roles.analyst.machine_share import (
 from kilocam.roles.analyst.metrics import show_analysis_metrics
 from kilocam.roles.analyst.picture_health import picture_health_service
 from kilocam.roles.analyst.skipped_windows import SkippedWindowAnalysis
+from kilocam.roles.analyst.state_history import StateHistory
+from kilocam.roles.analyst.states import STATES
 from kilocam.roles.analyst.worker import analysis_worker_command, installation_worker_command
 from kilocam.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
@@ -199,7 +202,7 @@ class _AnalystProcess:
             await asyncio.to_thread(_save_lease_holder, lease_file, leases.name)
             analyst, loops = await self._live_analysis(leases, pool, archive, storage, enrichments)
             backfill = await stack.enter_async_context(self._backfill(analyst, enrichments))
-            loops.append(self._operations(archive, backfill).run)
+            loops.append(self._operations(archive, backfill, enrichments).run)
             show_enrichment_metrics(child, enrichments)
             models.show_metrics(child)
             show_metrics(child, backfill)
@@ -300,11 +303,15 @@ class _AnalystProcess:
             partial(save_thresholds_regularly, self._installation, self._child.name, analyst),
         ]
 
-    def _operations(self, archive: Archive, backfill: BackfillService) -> OperationWorker:
+    def _operations(
+        self, archive: Archive, backfill: BackfillService, enrichments: EnrichmentRunner
+    ) -> OperationWorker:
         database, name = self._database, f"{self._installation.machine_name}/{self._child.name}"
         late = SkippedWindowAnalysis(database, archive, backfill, self._settings.analysis.classes)
         worker = OperationWorker(OperationStore(database), name)
         worker.add(OperationKind("analyse_windows", late.step))
+        history = StateHistory(database, archive, enrichments.loops[STATES])
+        worker.add(OperationKind(HISTORY_KIND, history.step))
         return worker
 
     def _backfill(
