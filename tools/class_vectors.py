@@ -1,4 +1,4 @@
-"""Writes the embeddings of the texts with which the strong look names unknown things.
+"""Writes the embeddings of the texts with which unknown things and parcels are recognised.
 
     python -m tools.class_vectors       # after a change of the texts or of the model
 
@@ -16,19 +16,21 @@ from kilocam.core.types.analysis_results import Vector
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.enrichments.embeddings.types import TextEmbeddingTask
+from kilocam.enrichments.parcels import classifier
 from kilocam.enrichments.strong_look import crop_classifier
 from kilocam.enrichments.strong_look.crop_classifier import CLASS_TEXTS, VECTORS_FILE, class_vector
 
 
 def write_vectors(manifest: ModelManifest, embed: Callable[[str], Vector]) -> None:
-    """Write the file into the package."""
+    """Write the files into their packages."""
     assert manifest.vectors is not None
-    np.savez(
-        Path(crop_classifier.__file__).with_name(VECTORS_FILE),
-        model=manifest.reference,
-        logit_scale=manifest.vectors.logit_scale,
-        vectors=np.array([class_vector(text, embed) for _, text in CLASS_TEXTS], np.float16),
-    )
+    for module, texts in (crop_classifier, CLASS_TEXTS), (classifier, classifier.PARCEL_TEXTS):
+        np.savez(
+            Path(str(module.__file__)).with_name(VECTORS_FILE),
+            model=manifest.reference,
+            logit_scale=manifest.vectors.logit_scale,
+            vectors=np.array([class_vector(text, embed) for _, text in texts], np.float16),
+        )
 
 
 def main() -> None:

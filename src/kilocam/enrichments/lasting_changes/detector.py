@@ -37,7 +37,7 @@ SAME_PATTERN = 0.9
 """A place whose cells correlate so well shows the same thing in another light."""
 _SCENE_RATE, _NOISE_RATE = 0.2, 0.1
 """What one picture adds to the scene and to the noise."""
-_REMEMBERED_PICTURES = 64
+_REMEMBERED_PICTURES = 32
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -55,6 +55,8 @@ class LastingChange:
     before: Cells
     """The whole scene before, in the light of `after`."""
     after: Cells
+    earlier: Cells
+    """The picture at `before_us` in its own light; `before` if it is forgotten."""
 
     @property
     def is_light(self) -> bool:
@@ -93,9 +95,9 @@ class LastingChangeDetector:
         self._differs: Mask = np.zeros(scene.shape, np.bool_)
         self._moved_us = np.full(scene.shape, self.at_us)
         self._clear_us = np.full(scene.shape, self.at_us)
-        """When each cell last showed the scene ..."""
-        self._unclear = deque[tuple[int, NDArray[np.uint8]]](maxlen=_REMEMBERED_PICTURES)
-        """... and which cells did not in the last pictures, as bits."""
+        """When each cell last showed the scene."""
+        self._recent = deque[tuple[int, Grey, NDArray[np.uint8]]](maxlen=_REMEMBERED_PICTURES)
+        """The last pictures, each with a bit for the cells that did not."""
 
     def is_hidden(self, box: Box) -> bool:
         """Whether somebody, or a vehicle that moves, is in front of a box."""
@@ -125,7 +127,7 @@ class LastingChangeDetector:
             self._differs &= ~place
         unclear = self._differs | self._hidden
         self._clear_us[~unclear] = at_us
-        self._unclear.append((at_us, np.packbits(unclear)))
+        self._recent.append((at_us, grey, np.packbits(unclear)))
         return changes
 
     def _compare(self, now: Cells) -> None:
@@ -149,19 +151,20 @@ class LastingChangeDetector:
             if is_moving or not cells.any() or _share(self._hidden, around) > MAX_HIDDEN_SHARE:
                 continue
             left = left & ~place
+            before_us, earlier = self._last_clear(cells)
             change = LastingChange(
-                box=region.box, cells=cells, before_us=self._last_clear_us(cells),
+                box=region.box, cells=cells, before_us=before_us,
                 since_us=int(self._moved_us[cells].max()), at_us=self.at_us,
-                before=self._scene, after=now,
+                before=self._scene, after=now, earlier=earlier,
             )  # fmt: skip
             changes.append(change)
         return changes
 
-    def _last_clear_us(self, cells: Mask) -> int:
-        for at_us, bits in reversed(self._unclear):
+    def _last_clear(self, cells: Mask) -> tuple[int, Cells]:
+        for at_us, grey, bits in reversed(self._recent):
             if np.unpackbits(bits).reshape(cells.shape)[cells].mean() <= MAX_HIDDEN_SHARE:
-                return at_us
-        return int(self._clear_us[cells].min())
+                return at_us, grey.astype(np.float32)
+        return int(self._clear_us[cells].min()), self._scene
 
 
 def _share(cells: Mask, among: Mask) -> float:

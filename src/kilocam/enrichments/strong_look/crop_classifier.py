@@ -5,7 +5,7 @@ network. After a change of the texts, `python -m tools.class_vectors` writes the
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from importlib import resources
 from typing import Self
@@ -17,7 +17,7 @@ from kilocam.core.types.analysis_results import EmbeddingOutcome, Vector
 from kilocam.core.types.object_classes import ANIMAL, VEHICLE
 
 VECTORS_FILE = "class_vectors.npz"
-_SCENERY = ""
+SCENERY = ""
 _TEXTS: Mapping[str, tuple[str, ...]] = {
     "person": (
         "a person", "a person walking", "a man", "a woman", "a child",
@@ -33,7 +33,7 @@ _TEXTS: Mapping[str, tuple[str, ...]] = {
         "an animal", "a deer", "a fox", "a wild boar", "a raccoon", "a rabbit", "a squirrel",
         "a rat", "a wild cat",
     ),
-    _SCENERY: (
+    SCENERY: (
         "leaves", "branches of a tree", "a bush", "grass", "a shadow", "a bright light",
         "a reflection", "water", "rain", "snow", "fog", "a balloon", "a flag", "an insect",
         "a spider web", "the empty ground", "an empty road", "an empty parking space", "a wall",
@@ -60,19 +60,25 @@ def class_vector(text: str, embed: Callable[[str], Vector]) -> NDArray[np.float6
 
 @dataclass(frozen=True, slots=True)
 class CropClassifier:
-    """The embeddings of `CLASS_TEXTS` by one model."""
+    """The embeddings of some texts by one model."""
 
     model: str
     logit_scale: float
     vectors: NDArray[np.float32]
+    texts: Sequence[tuple[str, str]]
+    """Each with its label."""
 
     @classmethod
-    def load(cls) -> Self:
-        """Load those of the package."""
-        with (resources.files(__package__) / VECTORS_FILE).open("rb") as file:
+    def load(
+        cls,
+        package: str = "kilocam.enrichments.strong_look",
+        texts: Sequence[tuple[str, str]] = CLASS_TEXTS,
+    ) -> Self:
+        """Load those of a package."""
+        with (resources.files(package) / VECTORS_FILE).open("rb") as file:
             stored = np.load(file)
             vectors = stored["vectors"].astype(np.float32)
-            return cls(str(stored["model"]), float(stored["logit_scale"]), vectors)
+            return cls(str(stored["model"]), float(stored["logit_scale"]), vectors, texts)
 
     def classify(self, crop: EmbeddingOutcome) -> dict[str, float] | None:
         """The probability of each label; the rest to 1 is scenery. None: it is another model's."""
@@ -81,7 +87,7 @@ class CropClassifier:
         logits = self.logit_scale * (self.vectors @ np.array(crop.vector, np.float32))
         odds = np.exp(logits - logits.max())
         scores = defaultdict[str, float](float)
-        for (label, _), share in zip(CLASS_TEXTS, (odds / odds.sum()).tolist(), strict=True):
+        for (label, _), share in zip(self.texts, (odds / odds.sum()).tolist(), strict=True):
             scores[label] += share
-        del scores[_SCENERY]
+        del scores[SCENERY]
         return dict(scores)

@@ -9,6 +9,7 @@ where tenant = $1 and camera = $2 and start = $3 and event = $4::text::uuid;
 select box from (
   select tenant, camera, start, sense, state, first, last, box from contribution
   union all
-  select tenant, camera, start, sense, state, first, last, box from dismissed_contribution) stored
+  select d.tenant, camera, d.start, sense, state, first, last, box
+  from dismissed_contribution d, jsonb_populate_record(null::contribution, content)) stored
 where tenant = $1 and camera = $2 and sense = 'seen' and state = $3 and last > $4 and first < $5
   and start > $4::timestamptz - interval '1 day' and start <= $5;

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from kilocam.analysis import TaskWorkers
@@ -10,12 +10,12 @@ from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrect
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.core import CameraKey, Clock
 from kilocam.core.failures import task_failure
-from kilocam.core.types.camera_rules import Ignore
+from kilocam.core.types.camera_rules import Ignore, ParcelArea
 from kilocam.core.types.corrections import IgnoredArea
 from kilocam.database import DatabaseError, TenantDatabase, Transaction, UnknownTenant
 from kilocam.events.corrections.store import load_corrections_version, load_event_corrections
 from kilocam.events.rules.track_rules import rule_labels
-from kilocam.fleet.rules import load_ignore_rules, load_rules_version
+from kilocam.fleet.rules import load_ignore_rules, load_parcel_areas, load_rules_version
 
 _FRESH_US = 2_000_000
 _RETRY_US = 10_000_000
@@ -25,6 +25,7 @@ _FIRST_WAIT_S, _WAIT_S = 10.0, 2.0
 @dataclass(slots=True)
 class _TenantCorrections:
     by_camera: Mapping[str, CameraCorrections] = field(default_factory=dict)
+    parcel_areas: Mapping[str, Sequence[ParcelArea]] = field(default_factory=dict)
     version: tuple[str, str] | None = None
     due_us: int | None = None
     lock: asyncio.Lock = field(default_factory=asyncio.Lock)
@@ -49,6 +50,10 @@ class CorrectionCache:
                 await self._refresh(key.tenant, known)
         return known.by_camera.get(key.camera, NO_CORRECTIONS)
 
+    def parcel_areas(self, key: CameraKey) -> Sequence[ParcelArea]:
+        """As of the tenant's last analysis; they are rules too, and are loaded with the others."""
+        return self._tenants[key.tenant].parcel_areas.get(key.camera, ())
+
     async def _refresh(self, tenant: str, known: _TenantCorrections) -> None:
         failure = task_failure("loading corrections", "analysis", tenant=tenant)
         wait_s, pause_us = _FIRST_WAIT_S if known.due_us is None else _WAIT_S, _FRESH_US
@@ -59,9 +64,10 @@ class CorrectionCache:
                     await load_rules_version(transaction, tenant),
                 )
                 if version != known.version:
+                    known.parcel_areas = await load_parcel_areas(transaction, tenant)
                     known.by_camera, known.version = await _load(transaction, tenant), version
         except UnknownTenant:
-            known.by_camera, known.version = {}, None
+            known.by_camera, known.parcel_areas, known.version = {}, {}, None
         except (DatabaseError, TimeoutError) as error:
             failure.report(str(error) or "the database does not answer", valid_s=60)
             pause_us = _RETRY_US

@@ -1,0 +1,1 @@
+"""Finds parcels that are delivered to a chosen area, or taken from it."""

@@ -1,0 +1,199 @@
+"""Watches parcel areas, has SigLIP2 judge their lasting changes, and stores events."""
+
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
+
+from typing_extensions import override
+
+from kilocam.analysis.detection.corrections import CameraCorrections
+from kilocam.analysis.errors import FootageError
+from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
+from kilocam.core import CameraKey, Detection
+from kilocam.core.failures import TASK_FAILING, LastingFailure
+from kilocam.core.types.analysis_results import Contribution, EmbeddingOutcome
+from kilocam.core.types.camera_rules import ParcelArea, Redactions
+from kilocam.core.types.event_attributes import PACKAGE
+from kilocam.core.types.geometry import Box, overlaps
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.core.units import SECOND_US
+from kilocam.enrichments.declaration import EnrichmentService, Failure
+from kilocam.enrichments.embeddings.types import ObjectEmbeddingTask
+from kilocam.enrichments.lasting_changes.detector import LastingChange
+from kilocam.enrichments.lasting_changes.obstacles import STILL_US
+from kilocam.enrichments.lasting_changes.stored_pictures import GreyPictureOutcome, GreyPictureTask
+from kilocam.enrichments.parcels.camera_watch import CameraWatch
+from kilocam.enrichments.parcels.classifier import ParcelClassifier
+from kilocam.enrichments.parcels.events import PERSON_MARGIN_US, parcel_contribution
+from kilocam.enrichments.parcels.places import box_in_area
+from kilocam.enrichments.parcels.verdicts import ParcelVerdict, judge_place, without_moves
+
+RETRY_US, MAX_ATTEMPTS = 5 * SECOND_US, 3
+_NO_MODEL = (
+    f"the camera has a parcel area, but the model {DESCRIPTION_MODEL} is missing: add it under "
+    f"Settings, or run `kilocam models add {DESCRIPTION_MODEL}`"
+)
+
+
+@dataclass(eq=False, kw_only=True)
+class ParcelService(EnrichmentService[CameraWatch]):
+    """Cameras take turns.
+
+    Changes are `hidden` by a mask or an ignored area, `judged`, `crowded_out`, or `given_up` after
+    failures. Parcels are `delivered`, `taken`, or `known` to the store. Stored pictures are
+    `replayed`.
+    """
+
+    embedder: TaskWorkers[ObjectEmbeddingTask, EmbeddingOutcome]
+    decoder: TaskWorkers[GreyPictureTask, GreyPictureOutcome]
+    is_installed: Callable[[], bool]
+    areas_of: Callable[[CameraKey], Sequence[ParcelArea]]
+    masks_of: Callable[[CameraKey], Awaitable[Redactions]]
+    corrections_of: Callable[[CameraKey], Awaitable[CameraCorrections]]
+    load_objects: Callable[[CameraKey, int, int], Awaitable[Sequence[Contribution]]]
+    add_parcel: Callable[[CameraKey, Contribution, int], Awaitable[bool]]
+    """See `events.store.lasting_events.ParcelStore.add`."""
+
+    def __post_init__(self) -> None:
+        self._classifier = ParcelClassifier()
+        self._watches: dict[CameraKey, CameraWatch] = {}
+        self._has_model = False
+
+    @override
+    def is_available(self) -> bool:
+        self._has_model = self.is_installed()
+        return True  # without the model, `looked` tells Health
+
+    @override
+    def needs_pictures(self, key: CameraKey) -> bool:
+        return key in self._watches
+
+    @override
+    def disabled_of(self, key: CameraKey) -> frozenset[str]:
+        if not (areas := self.areas_of(key)):
+            return frozenset()
+        is_active = any(each.schedule.holds(self.clock.wall_us()) for each in areas)
+        return frozenset(() if is_active and self._has_model and not self.problem else [PACKAGE])
+
+    @override
+    def looked(self, summary: AnalysisSummary) -> None:
+        key, areas = summary.key, self.areas_of(summary.key)
+        if areas and not self._has_model:
+            _model_failure(key).report(_NO_MODEL, valid_s=60)
+        if not areas or not self._has_model:
+            self._watches.pop(key, None)
+            return
+        if (watch := self._watches.get(key)) is None:
+            watch = self._watches[key] = CameraWatch(summary, areas)
+            _model_failure(key).clear()
+        watch.areas = areas
+        self.counts["crowded_out"] += watch.add_live(summary)
+        if watch.waiting:
+            self.wake.set()
+
+    @override
+    def dropped(self, partition: int) -> None:
+        self._watches = {k: v for k, v in self._watches.items() if not k.is_in(partition)}
+
+    @override
+    def take_urgent(self) -> CameraWatch | None:
+        return self._take_turn(lambda each: each.is_due)
+
+    @override
+    async def take(self) -> CameraWatch | None:
+        return self._take_turn(lambda each: each.replay_us is not None)
+
+    def _take_turn(self, has_work: Callable[[CameraWatch], bool]) -> CameraWatch | None:
+        now_us = self.clock.monotonic_us()
+        for key, watch in self._watches.items():
+            if watch.retry_us <= now_us and has_work(watch):
+                self._watches[key] = self._watches.pop(key)
+                return watch
+        return None
+
+    @override
+    async def run(self, watch: CameraWatch) -> None:
+        if watch.is_due:
+            places = list(watch.waiting)
+            await self._judge(watch.key, await self._visible(watch, places))
+            watch.waiting = [each for each in watch.waiting if each not in places]
+        elif watch.replay_us is not None:
+            await self._replay(watch, watch.replay_us)
+            watch.advance_replay()
+        watch.failure_count = 0
+
+    @override
+    def fail(self, watch: CameraWatch, failure: Failure, /) -> None:
+        """The work stays while the database or the model is away."""
+        super().fail(watch, failure)
+        watch.retry_us = self.clock.monotonic_us() + RETRY_US
+        watch.failure_count += failure not in ("away", "unkept", "no_model")
+        if watch.failure_count >= MAX_ATTEMPTS:
+            self.counts["given_up"] += 1
+            watch.failure_count = 0
+            if watch.is_due:
+                del watch.waiting[0]
+            else:
+                watch.replay_us = None
+
+    async def _replay(self, watch: CameraWatch, at_us: int) -> None:
+        key = watch.key
+        try:
+            if not (footage := await self.read_picture(key, at_us)):
+                return
+            picture = await self.compute(self.decoder, GreyPictureTask(key=key, footage=footage))
+        except FootageError:
+            self.counts["unreadable"] += 1
+            return
+        objects = await self._objects(key, picture.at_us - STILL_US, picture.at_us + SECOND_US)
+        watch.add_stored(picture.grey, picture.at_us, objects)
+        self.counts["replayed"] += 1
+
+    async def _visible(
+        self, watch: CameraWatch, places: Sequence[LastingChange]
+    ) -> Mapping[LastingChange, Box]:
+        """The places outside masks and ignored areas, each with the box for its event."""
+        masks = await self.load("loading masks", self.masks_of(watch.key))
+        corrections = await self.corrections_of(watch.key)
+        visible = {
+            each: box
+            for each in places
+            if (box := box_in_area(each, watch.areas)) is not None
+            and not any(not isinstance(mask, str) and overlaps(mask, each.box) for mask in masks)
+            and not corrections.ignores(
+                Detection(label=PACKAGE, score=1, box=box, at_us=each.at_us)
+            )
+        }
+        self.counts["hidden"] += len(places) - len(visible)
+        return visible
+
+    async def _judge(self, key: CameraKey, places: Mapping[LastingChange, Box]) -> None:
+        embed = partial(self._embed, key)
+        verdicts = [await judge_place(each, embed, self._classifier) for each in places]
+        for each in without_moves([each for each in verdicts if each is not None]):
+            await self._store_event(key, each, places[each.place])
+        self.counts["judged"] += len(places)
+
+    async def _embed(self, key: CameraKey, at_us: int, box: Box) -> EmbeddingOutcome:
+        footage = await self.read_picture(key, at_us)
+        task = ObjectEmbeddingTask(key=key, at_us=at_us, box=box, footage=footage)
+        return await self.compute(self.embedder, task)
+
+    async def _store_event(self, key: CameraKey, verdict: ParcelVerdict, box: Box) -> None:
+        before_us, since_us = verdict.place.before_us, verdict.place.since_us
+        margin_us = 2 * PERSON_MARGIN_US  # windows begin before their boxes
+        objects = await self._objects(key, before_us - margin_us, since_us + margin_us)
+        event = parcel_contribution(key, verdict, box, objects)
+        is_new = await self.store(
+            "storing a parcel", lambda: self.add_parcel(key, event, before_us)
+        )
+        self.counts[verdict.state if is_new else "known"] += 1
+
+    async def _objects(self, key: CameraKey, from_us: int, to_us: int) -> Sequence[Contribution]:
+        return await self.load("loading objects", self.load_objects(key, from_us, to_us))
+
+
+def _model_failure(key: CameraKey) -> LastingFailure:
+    return LastingFailure(
+        TASK_FAILING, "models", "finding parcels", tenant=key.tenant, camera=key.camera, after_s=0
+    )
