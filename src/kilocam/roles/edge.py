@@ -28,9 +28,10 @@ from kilocam.events import (
     labels_of_class,
     thin_positions,
 )
-from kilocam.events.plates.disclosure import LoadPlates
+from kilocam.events.plates.disclosure import LoadPeople, LoadPlates
 from kilocam.events.public_event import site_event_body
 from kilocam.fleet import CameraRuleStore, DocumentStore
+from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.fleet.site_cameras import find_last_added_camera, load_switches
 from kilocam.installation.archives import open_archive, watch_machines
@@ -61,10 +62,14 @@ _Masks = Mapping[str, Sequence[Mapping[str, object]]]
 class SiteEventSource:
     """Events in the short format of the central server, with the positions of each object."""
 
-    def __init__(self, events: EventQueries, tenant: str, plates: LoadPlates) -> None:
+    def __init__(
+        self, events: EventQueries, tenant: str, plates: LoadPlates, people: LoadPeople
+    ) -> None:
         self._events = events
         self._tenant = tenant
-        self._source = EventChangeSource(events, tenant, plates=plates, is_complete=True)
+        self._source = EventChangeSource(
+            events, tenant, plates=plates, people=people, is_complete=True
+        )
 
     async def now_at(self) -> str:
         """See `EventChangeSource`."""
@@ -263,7 +268,9 @@ def _deliveries(
     """The delivery of events, and that of their pictures and footage."""
     tenant, queries, clock = residency.tenant, EventQueries(database), SystemClock()
     rng = random.Random()  # noqa: S311 - jitter for retries
-    changed = SiteEventSource(queries, tenant, PlateDirectory(DocumentStore(database)).load)
+    documents = DocumentStore(database)
+    plates, people = PlateDirectory(documents), PeopleDirectory(documents)
+    changed = SiteEventSource(queries, tenant, plates.load, people.load_for_central)
     finished = FinishedEventSource(EventChangeSource(queries, tenant, is_complete=True), clock)
     return (
         Delivery(

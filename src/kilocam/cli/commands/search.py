@@ -53,10 +53,16 @@ def search(
         click.echo(json.dumps(found))
         return
     for item in found:
-        title = one_line(item["title"] + _describe_plate(item))
+        title = one_line(item["title"] + _describe_plate(item) + _describe_face(item))
         click.echo(f"{item['score']:.2f}  {item['start']}  {item['camera']:24} {title}")
     if not found:
         click.echo("the search is incomplete: try again later" if silent else "nothing was found")
+
+
+def _describe_face(item: Mapping[str, Any]) -> str:
+    """`Any`: JSON."""
+    who = item.get("name") or ("stranger" if item.get("face") == "stranger" else "")
+    return f" ({who})" if who else ""
 
 
 def _describe_plate(item: Mapping[str, Any]) -> str:

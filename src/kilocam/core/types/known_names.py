@@ -14,6 +14,11 @@ PERSON_KIND = "known person"
 _SPELT_OUT = str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue", "ø": "oe", "å": "aa"})
 _WITHOUT_STROKE = str.maketrans({"ø": "o", "ł": "l", "đ": "d", "\u0131": "i", "æ": "ae"})
 """Unicode has no accent to take from these."""
+_PARTICLES = frozenset({
+    "and", "da", "de", "del", "den", "der", "die", "el", "from", "la", "le", "los", "of", "the",
+    "und", "van", "vom", "von", "y", "zu",
+})  # fmt: skip
+"""Alone, these parts of a name mean nobody."""
 
 
 def name_key(name: str) -> str:
@@ -29,6 +34,7 @@ def _spellings(name: str) -> set[str]:
         for words in (name_key(name).split(), name_key(spelt_out).split())
         for first in range(len(words))
         for end in range(first + 1, len(words) + 1)
+        if end - first == len(words) or not _PARTICLES.issuperset(words[first:end])
     }
 
 

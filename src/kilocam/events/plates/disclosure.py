@@ -38,7 +38,7 @@ def disclose_face(event: Event, known: KnownPeople) -> Event:
     """
     if not event.face:
         return event
-    if event.camera not in known.cameras:
+    if event.camera not in known.cameras or event.label != "person":  # a corrected class
         return replace(event, face="", person_id="", name="")
     if event.person_id in known.names:
         return replace(event, name=known.names[event.person_id])

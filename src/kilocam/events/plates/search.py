@@ -1,17 +1,20 @@
-"""Searches events by their plates. Exact matches come first, then near ones.
+"""Searches events by their plates and faces. Exact matches come first, then near ones.
 
 Counts and pages are made of the events that the caller may see, so they tell nothing of others.
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import tzinfo
 from typing import NamedTuple
 
+from kilocam.core.languages import translate
 from kilocam.core.types.analysis_results import TEXT
-from kilocam.core.types.plates import KnownPlates, PlateMatch, looks_like_plate
+from kilocam.core.types.known_names import KnownNames, name_key
+from kilocam.core.types.plates import PLATE_LABELS, KnownPlates, PlateMatch, looks_like_plate
 from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.plates.name_mentions import FaceMention, find_face_mentions
 from kilocam.events.search.event_search import MAX_PAGE_SIZE, EventSearch
 from kilocam.events.search.facets import Facets, facets_of_events
 from kilocam.events.search.plate_mentions import (
@@ -27,10 +30,11 @@ from kilocam.events.search.query_parser import (
     normalise_characters,
     without_fillers,
 )
-from kilocam.events.search.vocabulary import COLOURS
+from kilocam.events.search.vocabulary import COLOURS, PRESENCE_WORDS
 from kilocam.events.types import AccessFilter, Event, EventFilter, ResultPage, SearchMatch
 
 _NEAR_CURSOR = "near-"
+_NAMED_LABELS = PLATE_LABELS | {"person"}
 _NEAR_SCORE = 0.5
 _OTHER_COLOUR_FACTOR = 0.75
 
@@ -50,8 +54,10 @@ class PlateResult:
     def note(self) -> str:
         """What was left out, as sentences."""
         words = ", ".join(f'"{each}"' for each in self.unmatched_words)
+        by_face = bool(self.wanted.attributes)
         notes = (
             words and f"I searched for plates, and left out {words}.",
+            translate("People whose faces were not seen do not count.") if by_face else "",
             not self.is_whole and f"These are the newest {MAX_PAGE_SIZE}: name a shorter time.",
         )
         return " ".join(each for each in notes if each)
@@ -129,6 +135,40 @@ class PlateSearch:
                     return await self._result(each, context)
         return None
 
+    async def search_faces(
+        self, text: str, given: EventFilter, known: KnownNames, context: QueryContext,
+        to_english: Callable[[str], Awaitable[str]],
+    ) -> PlateResult | None:  # fmt: skip
+        """The events of a known person and their vehicles, or of strangers; None for all else.
+
+        Raises:
+            InvalidEventRequest: it has a time that cannot be read.
+        """
+        text = normalise_characters(text).lower()
+        for mention in find_face_mentions(text, known):
+            rest = await to_english(mention.rest)
+            query = without_fillers(await self.events.parse_query(self.tenant, rest, context))
+            query = replace(query, words=tuple(e for e in query.words if e not in PRESENCE_WORDS))
+            wanted = query.narrow(given)
+            if not wanted or not COLOURS.issuperset(query.words):
+                continue
+            if wanted.labels and _NAMED_LABELS.isdisjoint(wanted.labels):
+                continue  # "who said anna"
+            is_whole = name_key(text) in map(name_key, known.people.names.values())
+            if is_whole or mention.attributes.faces or await self._is_free(mention, text, context):
+                wanted = replace(wanted, plates=mention.plates, attributes=mention.attributes)
+                return await self._collect(query, wanted)
+        return None
+
+    async def _is_free(self, mention: FaceMention, text: str, context: QueryContext) -> bool:
+        """A "brown car" is not that of Tom Brown, and "Anna's room" may be a camera."""
+        try:
+            words = (await self.events.parse_query(self.tenant, text, context)).words
+        except InvalidEventRequest:  # the rest is in another language
+            return not has_meaning(mention.words)
+        free = {*name_key(" ".join(words)).split()} - COLOURS
+        return not free.isdisjoint(name_key(mention.words).split())
+
     async def search_texts(
         self, text: str, given: EventFilter, context: QueryContext
     ) -> PlateResult | None:
@@ -173,9 +213,15 @@ class PlateSearch:
 
     async def _result(self, choice: _Choice, context: QueryContext) -> PlateResult:
         mention, query, wanted = choice
-        pages = [await self._read(wanted, kind, None, MAX_PAGE_SIZE) for kind in ("exact", "near")]
-        events = [each for page in pages for each in page.items]
-        events += await self._find_texts(mention, wanted, context)
+        return await self._collect(query, wanted, await self._find_texts(mention, wanted, context))
+
+    async def _collect(
+        self, query: SearchQuery, wanted: EventFilter, texts: Sequence[Event] = ()
+    ) -> PlateResult:
+        pages = [await self._read(wanted, "exact", None, MAX_PAGE_SIZE)]
+        if wanted.plates:
+            pages.append(await self._read(wanted, "near", None, MAX_PAGE_SIZE))
+        events = [*(each for page in pages for each in page.items), *texts]
         colours = COLOURS.intersection(query.words)
         found = [
             SearchMatch(event=each, score=_score(each, colours), matched=frozenset())

@@ -97,8 +97,8 @@ class PeopleStore:
 
     async def put_copy(
         self, tenant: str, person_id: str, vectors: Mapping[str, Sequence[float]]
-    ) -> None:
-        """At a site: store the vectors of a person of the central server, by photo."""
+    ) -> bool:
+        """At a site: store the vectors of a central server's person; whether one is new."""
         async with tenant_transaction(self._database, tenant) as transaction:
             people = {each.id: each for each in await _hold_people(transaction, tenant)}
             person = people.get(person_id, KnownPerson(id=person_id))
@@ -109,6 +109,7 @@ class PeopleStore:
                 part = self._seal(tenant, person_id, photo_id, SealedFaceVector, _pack(vector))
                 await put_document(transaction, tenant, part, replace=False)
             await put_document(transaction, tenant, person.replace(photos=tuple(vectors)))
+        return bool(vectors.keys() - person.photos)
 
     async def rename(self, tenant: str, person_id: str, name: str) -> KnownPerson:
         """Raises `FleetNotFound`, or `FleetConflict` if another person has the name."""

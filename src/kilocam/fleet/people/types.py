@@ -24,6 +24,8 @@ class FaceSettings(Document):
     accepted_by: str = ""
     """The administrator who last accepted the notice on consent and law."""
     accepted_us: int | None = None
+    sites: frozenset[str] = frozenset()
+    """Those that have ever had a chosen camera, and so must learn of each removal."""
 
 
 class KnownPerson(Document):

@@ -115,6 +115,7 @@ async def main(child: RoleProcess) -> None:
             stores.operations.worker.run(),
             application.notifications.run(),
             application.follower.run(stores.fleet.tenant_ids),
+            application.site_people.run(stores.fleet.tenant_ids),
             application.health.run(),
             application.overview.run(),
             _choose_decoder(stores.decoders),
@@ -133,6 +134,8 @@ async def main(child: RoleProcess) -> None:
         if is_first and not installation.is_shared:
             if edge.events != "stay" or not edge.has_tunnel:
                 work.append(drop_copies(stores.searches, edge.tenant))
+            if edge.allow != "admin" or not edge.has_tunnel:
+                work.append(application.site_people.drop_copies(edge.tenant))
             if installation.settings.storage.cold:
                 work.append(copy_remaining_clips(application.clips))
             if shared:

@@ -115,7 +115,12 @@ async def test_event_is_stored_where_its_camera_is_recorded(postgres, tmp_path, 
         assert "Refund" not in str(await centre.audit())
 
         stores = south.api.stores
-        uplink = SiteEventSource(stores.events, "default", stores.cameras.plates.load)
+        uplink = SiteEventSource(
+            stores.events,
+            "default",
+            stores.cameras.plates.load,
+            stores.cameras.people.load_for_central,
+        )
         headers = {"Authorization": f"Bearer {south.settings.token}"}
         body = {"events": await changes(uplink, 1)}
         ok(await centre.client().post("/v1/site/events", json=body, headers=headers))

@@ -27,6 +27,7 @@ from kilocam.core.languages import use_language
 from kilocam.core.types.api_model import ApiModel
 from kilocam.evidence import Case
 from kilocam.fleet import AuditEntry, AuditLog, DocumentStore, Role
+from kilocam.fleet.people.types import KnownPerson
 from kilocam.fleet.types import ListPage
 from kilocam.notifications import NotificationRule
 
@@ -135,6 +136,7 @@ class AuditOperations(OperationSet):
         names = {str(e.get("id")): str(e.get("name")) for a, e in fields if a == "remove_case"}
         names |= {e.id: e.name for e in await self._documents.list(tenant, NotificationRule, ids)}
         names |= {e.id: e.name for e in await self._documents.list(tenant, Case, ids)}
+        names |= {e.id: e.name for e in await self._documents.list(tenant, KnownPerson) if e.name}
         cameras = {id_: each.name for id_, each in self._users.cameras(tenant).items()}
         return page, AuditWording(cameras, names, self._users.zone(tenant))
 

@@ -38,6 +38,9 @@ _FIELDS = {
     "dry_run": translatable("Only a trial"),
     "network": translatable("Network"),
     "plates": translatable("Number plates"),
+    "accept_notice": translatable("Notice accepted"),
+    "viewers_see_names": translatable("Viewers see names"),
+    "outputs_get_names": translatable("Outputs get names"),
     "routes": translatable("Following"),
     "timezone": translatable("Time zone"),
     "reviewed": translatable("Seen"),
@@ -67,6 +70,7 @@ _VIEWS = {
     "get_still": "cameras",
     "get_crop": "cameras",
     "get_correction_picture": "cameras",
+    "get_person_photo": "people",
     "get_kept_picture": "cases",
 }
 """One look at a view causes many of these. Those with the same value form one line."""
@@ -153,6 +157,8 @@ class AuditWording:
         fields = {} if entry.action in _VIEWS and len(line) > 1 else read_fields(entry)
         id_ = str(fields.get("id") or entry.camera)
         subject = fields.get("subject") or self.cameras.get(id_) or self.subjects.get(id_, id_)
+        if entry.action.startswith("enrol_"):  # the log has only the id of a known person
+            subject = self.subjects.get(str(subject), subject)
         name = fields.pop("name", "") if "{name}" in sentence else ""
         cameras = sorted({e.camera for e in line if SENTENCES[e.action] == sentence})
         named = ", ".join(map(self.name_camera, cameras))

@@ -11,6 +11,7 @@ from pydantic import Field
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, OperationSet, Reach, RegionalAnswer, operation
 from kilocam.api.input_checks import REPEATABLE, check_time_order
+from kilocam.api.operations.events.name_filters import narrow_to_faces, narrow_to_name
 from kilocam.api.operations.footage.footage import Moment
 from kilocam.api.problems import Problem
 from kilocam.api.regions.event_feed import MAX_WAIT_S, RegionalFeed
@@ -21,6 +22,7 @@ from kilocam.core import KilocamError, format_time
 from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected, TimedBox
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.event_attributes import STATE
+from kilocam.core.types.faces import FaceRefused
 from kilocam.core.types.plates import PlateFilter, plate_key
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.core.types.sounds import SOUNDS, expand_sounds
@@ -50,6 +52,7 @@ EVENT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     InvalidEventRequest: (422, "invalid"),
     EventsUnavailable: (503, "unavailable"),
     ResultDeferred: (503, "unavailable"),
+    FaceRefused: (422, "invalid"),
     ResultRejected: (422, "invalid"),
 }
 """HTTP status and problem type for errors of these operations."""
@@ -133,6 +136,13 @@ class ListEvents(Restricted):
     state: Annotated[
         str, Field(max_length=200, description="Its state. For parcels: `delivered` or `taken`.")
     ] = ""
+    face: Annotated[
+        str, REPEATABLE, Field(description="People by face: `known`, `stranger` or `not_seen`.")
+    ] = ""
+    name: Annotated[
+        str,
+        Field(max_length=100, description="A known name or first name: its face, or its plates."),
+    ] = ""
     limit: Limit = 100
     cursor: str | None = None
 
@@ -195,6 +205,10 @@ class EventOperations(OperationSet):
         )  # fmt: skip
         if given.plate or given.plate_list:
             wanted = replace(wanted, plates=await self._plate_filter(caller, given))
+        if faces := split_names(given.face):
+            wanted = narrow_to_faces(wanted, faces, await self._cameras.known_names(caller))
+        if name := given.name.strip():
+            wanted = narrow_to_name(wanted, name, await self._cameras.known_names(caller), caller)
         page = await self._list.page(caller, wanted, given.cursor, given.limit)
         return EventList(items=[event_out(e) for e in page.items], next_cursor=page.next_cursor)
 

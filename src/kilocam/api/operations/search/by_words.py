@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, tzinfo
+from functools import partial
 
 from kilocam.api.camera_lookup import CameraLookup, access_filter
 from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
@@ -139,10 +140,14 @@ class _SearchRun:
     async def run(self, given: Search, wanted: EventFilter, context: QueryContext) -> ResultList:
         caller, zone = self._inquiry.caller, context.zone
         names = {each.id: each.name for each in context.cameras}
-        known = await self._cameras.plates.load(caller.tenant)
+        known_names = await self._cameras.known_names(caller)
+        known, to_english = known_names.plates, partial(_to_english, context)
         visible = access_filter(caller, self._cameras.redact_events)
         plates = PlateSearch(events=self._events, tenant=caller.tenant, access_filter=visible)
-        if known and (by_plate := await plates.search(given.query, wanted, known, context)):
+        by_plate = await plates.search_faces(given.query, wanted, known_names, context, to_english)
+        if known and not by_plate:
+            by_plate = await plates.search(given.query, wanted, known, context)
+        if by_plate:
             return _plate_results(by_plate, given, names, zone or UTC, self._inquiry)
         answer, language, english = await self._find_in_any_language(caller, given, wanted, context)
         in_texts = known and answer.unmatched_words and not answer.phrases
@@ -269,6 +274,11 @@ class _SearchRun:
             access_filter=visible, wait_s=given.wait,
             picture_filter=access_filter(caller, self._cameras.redact_picture_matches),
         )  # fmt: skip
+
+
+async def _to_english(context: QueryContext, text: str) -> str:
+    query = await asyncio.to_thread(translate_question, text, context.cameras, current_language())
+    return text if query.language in ("", ENGLISH) or query.refusal else query.english
 
 
 def _describe_missing(inquiry: Inquiry, cameras: Sequence[str]) -> str:

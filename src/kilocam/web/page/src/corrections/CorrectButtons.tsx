@@ -1,7 +1,8 @@
-// The buttons that dismiss an event, or give it another class.
+// The buttons that dismiss an event, or give it another class or a name.
 import { Ban, Tag } from "lucide-preact";
 import { t } from "../i18n";
-import { operates, useShared } from "../session";
+import { NameButton } from "../people/NameButton";
+import { isOperator, operates, useShared } from "../session";
 import { classIcon, className } from "../ui/classes";
 import { attempt } from "../ui/Dialog";
 import { IconButton } from "../ui/IconButton";
@@ -39,6 +40,7 @@ export function CorrectButtons({ event }: Given) {
           />
         ))}
       </Menu>
+      {label === "person" && event.source !== "camera" && isOperator(session) && <NameButton {...event} />}
     </div>
   );
 }

@@ -2,6 +2,7 @@
 import { ComponentChildren } from "preact";
 import { EventOut } from "../operations";
 import { EventPicture } from "./EventPicture";
+import { FaceLabel } from "../people/FaceLabel";
 import { PlateLabel } from "./PlateLabel";
 import { formatWhen } from "../format";
 import { useCameraName } from "../session";
@@ -20,6 +21,7 @@ export function AskedEvent({ event, title, children }: Given) {
           {formatWhen(Date.parse(event.start))} · {useCameraName()(event.camera)}
         </p>
         <PlateLabel {...event} />
+        <FaceLabel {...event} />
         <div class="bar">{children}</div>
       </div>
     </div>

@@ -24,6 +24,9 @@ export function PrivacySettings() {
         <small class="dim">{t("Off: no plate is read, and stored plates are neither shown nor found.")}</small>
         <Check name="routes" label={t("Follow people and vehicles")} initial={present.routes} />
         <small class="dim">{t("Off: routes, similar events and search by a picture are refused.")}</small>
+        <p>
+          <a href="#/settings/names">{t("Faces are switched on for each camera, in Known names.")}</a>
+        </p>
       </Form>
     </div>
   );

@@ -11,7 +11,7 @@ import { OutputSettings } from "./programs/OutputSettings";
 import { PHONE, useMedia } from "../ui/useMedia";
 import { PeopleSettings } from "./PeopleSettings";
 import { PhoneSettings } from "./PhoneSettings";
-import { PlateSettings } from "./PlateSettings";
+import { KnownNames } from "../people/KnownNames";
 import { PrivacySettings } from "./PrivacySettings";
 import { StorageSettings } from "./StorageSettings";
 import { TimeZoneSettings } from "./TimeZoneSettings";
@@ -26,7 +26,7 @@ function partsFor(session: SessionOut) {
   const parts = [
     ["cameras", t("Cameras"), icons.Cctv, CameraSettings, operates],
     ["storage", t("Storage"), icons.HardDrive, StorageSettings, operates],
-    ["plates", t("Number plates"), icons.Car, PlateSettings, operates],
+    ["names", t("Known names"), icons.ScanFace, KnownNames, operates],
     ["models", t("Models"), icons.ScanEye, ModelSettings, isAdmin && ownsInstallation(session)],
     ["people", t("People"), icons.Users, PeopleSettings, isAdmin],
     ["privacy", t("Privacy"), icons.EyeOff, PrivacySettings, isAdmin],
@@ -48,7 +48,8 @@ export function SettingsPage({ part }: { part: string }) {
   const { session } = useShared();
   const isPhone = useMedia(PHONE);
   const parts = partsFor(session);
-  const shown = parts.find(({ id }) => id === part) ?? (isPhone ? undefined : parts[0]);
+  const wanted = part === "plates" ? "names" : part; // its address in release 0.3
+  const shown = parts.find(({ id }) => id === wanted) ?? (isPhone ? undefined : parts[0]);
   return (
     <div class="settings">
       {!shown && <h1>{t("Settings")}</h1>}

@@ -1,0 +1,214 @@
+"""Keeps ids and vectors of the known people at the sites that have a chosen camera.
+
+Sites get neither names nor photos. The central server says what a site should have; the site
+removes the rest, and answers what it lacks. So a site that was away catches up with one call.
+"""
+
+import asyncio
+import json
+import logging
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import partial
+from itertools import filterfalse
+from typing import Annotated
+
+from pydantic import Field, FiniteFloat
+
+from kilocam.api.catalogue import Caller, Nothing
+from kilocam.api.problems import Problem
+from kilocam.api.sites.links import LinkedSite
+from kilocam.api.sites.regions import Regions
+from kilocam.core import KilocamError, RetryDelay, SystemClock
+from kilocam.core.cache import Cache
+from kilocam.core.errors import skip_partial_outage
+from kilocam.core.failures import task_failure
+from kilocam.core.units import HOUR_US
+from kilocam.events.store.faces import EventFaceStore, clear_person
+from kilocam.fleet import DocumentStore, FleetNotFound, FleetUnavailable, Principal, Role
+from kilocam.fleet.people.directory import PeopleDirectory
+from kilocam.fleet.people.store import PeopleStore
+from kilocam.fleet.people.types import (
+    CENTRAL_SETTINGS,
+    MAX_PEOPLE,
+    MAX_PHOTOS,
+    FaceSettings,
+    KnownPerson,
+)
+
+_EVERY_S = 15.0
+_MAX_SITES = 10_000
+_log = logging.getLogger(__name__)
+PersonId = Annotated[str, Field(pattern="^[0-9a-z]{1,32}$")]
+FaceNumbers = Annotated[Sequence[FiniteFloat], Field(min_length=128, max_length=128)]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PeopleStores:
+    """The places that have something of a person."""
+
+    documents: DocumentStore
+    people: PeopleStore
+    events: EventFaceStore
+    directory: PeopleDirectory
+
+    async def list_people(self, tenant: str) -> list[KnownPerson]:
+        """Those who were enrolled at this server."""
+        return [each for each in await self.documents.list(tenant, KnownPerson) if each.name]
+
+    async def remove_person(self, tenant: str, id_: str) -> None:
+        """The person goes last, so a removal that was interrupted can be repeated."""
+        await self.events.clear_most(tenant, id_)
+        await self.people.remove(tenant, id_, partial(clear_person, tenant=tenant, person_id=id_))
+        self.directory.refresh(tenant)
+
+
+@dataclass(frozen=True, slots=True)
+class _Wanted:
+    cameras: tuple[str, ...]
+    viewers_see_names: bool
+    photos: Annotated[dict[PersonId, tuple[PersonId, ...]], Field(max_length=MAX_PEOPLE)]
+    """By person."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Missing:
+    people: tuple[PersonId, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class _Vectors:
+    person: PersonId
+    by_photo: Annotated[dict[PersonId, FaceNumbers], Field(max_length=MAX_PHOTOS)] = field(
+        repr=False
+    )
+
+
+class SitePeople:
+    """Both sides of the copies."""
+
+    def __init__(self, stores: PeopleStores, regions: Regions) -> None:
+        self._stores = stores
+        self._links = regions.links
+        self._choose = regions.share(
+            "choose_faces", _Wanted, _Missing, self._choose_here, needs=Role.ADMIN, longest_s=60
+        )
+        self._put = regions.share(
+            "put_face_vectors", _Vectors, Nothing, self._put_here, needs=Role.ADMIN
+        )
+        self._sent = Cache[tuple[str, str], _Wanted](_MAX_SITES, SystemClock())
+        self._locks = defaultdict[str, asyncio.Lock](asyncio.Lock)
+
+    async def find_sites(self, tenant: str, cameras: Collection[str]) -> set[str]:
+        """The sites of some cameras; raises 403 if one does not allow this."""
+        sites = [e for e in await self._links.sites(tenant) if not e.cameras.isdisjoint(cameras)]
+        for each in sites:
+            _check_allowance(each)
+        return {each.name for each in sites}
+
+    async def run(self, tenants: Callable[[], Awaitable[Collection[str]]]) -> None:
+        """Bring sites up to date that were away, until cancelled."""
+
+        async def update_all() -> None:
+            for tenant in filterfalse(self._links.directory.had_none, await tenants()):
+                with skip_partial_outage():
+                    await self.update(tenant)
+
+        retry = RetryDelay(_log, "copying known people to sites", first_s=1, longest_s=_EVERY_S)
+        await retry.repeat(update_all, every_s=_EVERY_S)
+
+    async def update(self, tenant: str) -> list[str]:
+        """Send what has changed, and return the sites that have not got it. Health names them."""
+        async with self._locks[tenant]:
+            settings = await self._stores.documents.get_or(tenant, FaceSettings())
+            sites = [e for e in await self._links.sites(tenant) if e.name in settings.sites]
+            people = await self._stores.list_people(tenant) if sites else []
+            done = await asyncio.gather(*(self._update_site(e, settings, people) for e in sites))
+        return [site.name for site, is_done in zip(sites, done, strict=True) if not is_done]
+
+    async def drop_copies(self, tenant: str, delay_s: float = 10) -> None:
+        """At the start of a server that allows no copies: nobody else could remove earlier ones."""
+        while True:
+            await asyncio.sleep(delay_s)  # the database may still be starting
+            with suppress(FleetUnavailable):
+                with suppress(FleetNotFound):
+                    await self._stores.documents.get(tenant, FaceSettings, CENTRAL_SETTINGS)
+                    await self._choose_here(
+                        _server(tenant), _Wanted((), viewers_see_names=False, photos={})
+                    )
+                return
+
+    async def _update_site(
+        self, site: LinkedSite, settings: FaceSettings, people: Sequence[KnownPerson]
+    ) -> bool:
+        cameras, key = tuple(sorted(site.cameras & settings.cameras)), (site.tenant, site.name)
+        photos = {each.id: each.photos if cameras else () for each in people}
+        wanted = _Wanted(cameras, settings.viewers_see_names, photos)
+        task = f"copying known people to site {site.name}"
+        failure = task_failure(task, "sites", tenant=site.tenant)
+        if site.allow == "admin" and self._sent.get(key) == wanted:
+            return True
+        self._sent.drop(key)
+        try:
+            if cameras or site.allow == "admin":  # otherwise it has dropped its copies itself
+                await self._send(site, wanted)
+                self._sent.put(key, wanted, lifetime_us=HOUR_US)
+        except KilocamError as error:
+            failure.report(str(error), valid_s=8 * _EVERY_S)
+            return False
+        failure.clear()
+        return True
+
+    async def _send(self, site: LinkedSite, wanted: _Wanted) -> None:
+        _check_allowance(site)
+        caller = _server(site.tenant)
+        missing = (await self._choose.at(caller, site, wanted)).people
+        vectors = await self._stores.people.load_vectors(site.tenant) if missing else ()
+        for person in wanted.photos.keys() & missing:
+            by_photo = {
+                e.photo_id: e.vector for e in vectors if e.photo_id in wanted.photos[person]
+            }
+            await self._put.at(caller, site, _Vectors(person, by_photo))
+        if missing and (await self._choose.at(caller, site, wanted)).people:
+            raise Problem(409, "changed", "the known people have changed meanwhile")
+
+    async def _choose_here(self, caller: Caller, wanted: _Wanted) -> _Missing:
+        tenant, documents = caller.tenant, self._stores.documents
+        copies = {
+            e.id: {*e.photos} for e in await documents.list(tenant, KnownPerson) if not e.name
+        }
+        missing = [id_ for id_, its in wanted.photos.items() if copies.get(id_, set()) != {*its}]
+        before = await documents.get_or(tenant, FaceSettings(id=CENTRAL_SETTINGS))
+        # A camera that began without the vectors would take everybody for a stranger.
+        cameras = before.cameras.intersection(wanted.cameras) if missing else wanted.cameras
+        after = before.replace(cameras=cameras, viewers_see_names=wanted.viewers_see_names)
+        await documents.put(tenant, after)
+        self._stores.directory.refresh(tenant)
+        if after != before:
+            caller.audit("set_face_settings", detail=f"cameras={json.dumps(sorted(cameras))}")
+        for id_ in copies.keys() - wanted.photos.keys():
+            await self._stores.remove_person(tenant, id_)
+            caller.audit("remove_person", detail=f'id="{id_}"')
+        return _Missing(tuple(missing))
+
+    async def _put_here(self, caller: Caller, given: _Vectors) -> Nothing:
+        is_new = await self._stores.people.put_copy(caller.tenant, given.person, given.by_photo)
+        action = "enrol_from_photo" if is_new else "remove_person_photo"
+        caller.audit(action, detail=f'id="{given.person}"')
+        return Nothing()
+
+
+def _check_allowance(site: LinkedSite) -> None:
+    if site.allow != "admin":
+        detail = (
+            f'site {site.name!r} does not allow faces from here: set edge.allow = "admin" there'
+        )
+        raise Problem(403, "forbidden", detail)
+
+
+def _server(tenant: str) -> Caller:
+    """It passes on what an administrator has chosen."""
+    who = Principal(tenant=tenant, role=Role.ADMIN, subject="server/people", name="Known names")
+    return Caller(tenant=tenant, principal=who)

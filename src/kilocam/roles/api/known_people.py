@@ -1,0 +1,38 @@
+"""Builds the operations on known people."""
+
+from collections.abc import Sequence
+from contextlib import AsyncExitStack
+
+from kilocam.analysis import models_directory
+from kilocam.api.catalogue import OperationSet
+from kilocam.api.operations.people.event_faces import EventFaces
+from kilocam.api.operations.people.face_settings import FaceSettingOperations
+from kilocam.api.operations.people.people import NameCopies, PeopleOperations
+from kilocam.api.operations.people.site_copies import PeopleStores, SitePeople
+from kilocam.api.regions.event_lookup import EventLookup
+from kilocam.events.store.faces import EventFaceStore
+from kilocam.fleet import Keyring
+from kilocam.fleet.people.store import PeopleStore
+from kilocam.roles.api.face_worker import face_worker
+from kilocam.roles.api.stores import ApiStores
+
+
+async def people_operations(
+    keyring: Keyring, stores: ApiStores, copies: NameCopies, stack: AsyncExitStack
+) -> tuple[Sequence[OperationSet], SitePeople]:
+    """The operations, and the service that keeps sites up to date."""
+    database, cameras, regions = stores.database, stores.cameras, stores.regions
+    worker = face_worker(models_directory(), stores.footage, database)
+    sampler = await stack.enter_async_context(worker)
+    kept = PeopleStores(
+        documents=stores.fleet.documents, people=PeopleStore(database, keyring),
+        events=EventFaceStore(database), directory=cameras.people,
+    )  # fmt: skip
+    sites, lookup = SitePeople(kept, regions), EventLookup(stores.events, cameras, regions)
+    faces = EventFaces(
+        sampler, stores.events, kept.events, cameras=cameras, masks=stores.masks, regions=regions
+    )
+    return (
+        FaceSettingOperations(stores.fleet, cameras, sites, sampler.is_installed),
+        PeopleOperations(kept, sampler, lookup=lookup, faces=faces, sites=sites, copies=copies),
+    ), sites

@@ -1,0 +1,112 @@
+"""People are enrolled at the central server; sites get ids and vectors, and lose them again."""
+
+import pytest
+from tests.fakes.known_people import (
+    SAMPLE,
+    enrol,
+    find_sample_everywhere,
+    list_who,
+    pass_by,
+    search_who,
+    switch_on,
+    tables_with,
+)
+from tests.fakes.linked_sites import linked_sites
+from tests.fakes.whole_api import GATE, YARD, ok
+
+from kilocam.api.sites import links, regions
+from kilocam.fleet.people.store import PeopleStore
+from kilocam.outputs.interfaces import BEGINNING
+from kilocam.roles.edge import SiteEventSource
+
+pytestmark = pytest.mark.asyncio
+
+
+@pytest.fixture(autouse=True)
+def _prepare(monkeypatch):
+    find_sample_everywhere(monkeypatch)
+    monkeypatch.setattr(regions, "SILENT_S", 60)  # a loaded machine is no silent region
+    monkeypatch.setattr(links, "_REDIAL_S", 0)
+
+
+async def vectors_at(api):
+    store = PeopleStore(api.stores.database, api.installation.keyring)
+    return {each.person_id: each.vector for each in await store.load_vectors("default")}
+
+
+async def test_region_knows_faces_without_names_and_catches_up(postgres, tmp_path, ten_seconds):
+    async with linked_sites(postgres, tmp_path, ten_seconds, north={"events": "stay"}) as linked:
+        admin, north = linked.centre.admin(), linked.sites["north"]
+        await switch_on(admin, "gate")
+        anna = (await enrol(admin, "Anna"))["id"]
+        assert not await vectors_at(north.api)
+        assert not (await switch_on(admin, "gate", "north-gate"))["silent_regions"]
+        assert await vectors_at(north.api) == {anna: SAMPLE.vector}
+        assert ok(await north.api.admin().get("/v1/faces"))["central_cameras"] == ["gate"]
+
+        await switch_on(north.api.admin(), "yard")
+        own = (await enrol(north.api.admin(), "Olga"))["id"]
+        await pass_by(linked.centre, 0, "known", anna)
+        await pass_by(north.api, 1, "known", anna)
+        await pass_by(north.api, 2, "known", own)
+        await pass_by(north.api, 3, "known", own, YARD)
+        given = {"name": "Bo", "event_id": await pass_by(north.api, 4, "stranger")}
+        bo = ok(await admin.post("/v1/people/from-event", json=given))["id"]
+        assert await list_who(admin) == ["Bo", "", "known", "Anna", "Anna"]
+        assert await list_who(north.api.admin()) == ["known", "Olga", "Olga", "known"]
+        assert await list_who(admin, name="anna") == await search_who(admin, "anna") == ["Anna"] * 2
+        assert not await tables_with(north.api, "Anna")
+
+        viewer = await linked.centre.user("vera", role="viewer")
+        assert not any(await list_who(viewer))
+        ok(await admin.put("/v1/faces", json={"viewers_see_names": True}))
+        assert await search_who(viewer, "bo") == ["Bo"]
+        blur = {"kind": "blur", "hides": ["heads"]}
+        ok(await north.api.admin().put("/v1/cameras/gate/rules/heads", json=blur))
+        assert await list_who(viewer, face="known") == ["Anna"]
+
+        await north.disconnect()
+        assert ok(await admin.delete(f"/v1/people/{anna}"))["silent_regions"] == ["north"]
+        await north.connect()
+        assert anna not in (await admin.get("/v1/events")).text
+        assert not await linked.centre.application.site_people.update("default")
+        assert await tables_with(north.api, anna) == {"audit_log"}
+        assert (await vectors_at(north.api)).keys() == {own, bo}
+        await switch_on(admin, "gate")
+        assert (await vectors_at(north.api)).keys() == {own}
+        assert not await north.api.stores.cameras.people.is_on(GATE)
+
+
+async def test_site_sends_faces_only_as_far_as_both_allow(postgres, tmp_path, ten_seconds):
+    async with linked_sites(postgres, tmp_path, ten_seconds, shop={}) as linked:
+        admin, shop = linked.centre.admin(), linked.sites["shop"]
+        await shop.report(allow="operate")
+        given = {"cameras": ["shop-gate"], "accept_notice": True}
+        refused = await admin.put("/v1/faces", json=given)
+        assert (refused.status_code, "edge.allow" in refused.text) == (403, True)
+        await shop.report()
+        await switch_on(admin, "shop-gate")
+        await switch_on(shop.api.admin(), "yard")
+        anna = (await enrol(admin, "Anna"))["id"]
+        await pass_by(shop.api, 0, "known", anna)
+        await pass_by(shop.api, 1, "known", anna, YARD)
+        await shop.api.see(GATE, 2)  # waits until changes can be read
+        cameras = shop.api.stores.cameras
+        source = SiteEventSource(
+            shop.api.stores.events, "default", cameras.plates.load, cameras.people.load_for_central
+        )
+        events = [each.body for each in (await source.read(BEGINNING, 9)).items]
+        assert [each.get("person_id") for each in events] == [anna, None, None]
+
+        sender = linked.centre.client()
+        sender.headers["Authorization"] = f"Bearer {shop.settings.token}"
+        ok(await sender.post("/v1/site/tagged-events", json={"events": events}))
+        assert await list_who(admin, name="anna") == ["Anna"]
+        await shop.disconnect()
+        ok(await admin.delete(f"/v1/people/{anna}"))
+        ok(await sender.post("/v1/site/tagged-events", json={"events": events}))
+        assert await tables_with(linked.centre, anna) == {"audit_log"}
+
+        await shop.api.application.site_people.drop_copies("default", 0)
+        assert await tables_with(shop.api, anna) == {"audit_log"}
+        assert not await cameras.people.is_on(GATE)
