@@ -74,6 +74,7 @@ def teach_state(browser: Browser, bay: Bay) -> TeachingRun:
         expect(user.page.locator("dialog[open]")).to_have_count(0)
         run.clicks = user.page.evaluate("clicks")
         _look_at_results(it, user, past, run)
+        _use_other_buttons(user)
     return run
 
 
@@ -147,6 +148,27 @@ def _look_at_results(it: RunningKilocam, user: Person, past: FootageSpec, run: T
     told = page.get_by_test_id("notification").filter(has_text="bay").first
     run.notification = " ".join(told.inner_text(timeout=PATIENCE_MS).split())
     user.check("notified")
+    page.goto(f"{it.url}/#/states/{box['id']}")
+
+
+def _use_other_buttons(user: Person) -> None:
+    page = user.page
+    page.emulate_media(color_scheme="dark")
+    examples = page.get_by_test_id("state-examples").locator("li")
+    examples.first.wait_for()
+    count = examples.count()
+    page.get_by_role("group", name="Right now it is").get_by_role("button").first.click()
+    expect(examples).to_have_count(count + 1)
+    user.check("now")
+    examples.first.get_by_role("button", name="Leave this picture out").click()
+    expect(examples).to_have_count(count)
+    user.click("From a certain time")
+    user.submit("Find pictures", {"About when?": "2020-01-01T12:00"})
+    user.sees("no further pictures")
+    user.click("More", "Work out the past", "Work out the past")
+    expect(page.locator(".toast")).to_contain_text("Working out")
+    user.click("More", "Remove", "Remove")
+    user.sees("Is the gate open?")
 
 
 def _check_both_sizes(user: Person, step: str) -> None:

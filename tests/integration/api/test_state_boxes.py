@@ -184,7 +184,8 @@ async def test_refusals_name_their_cause(api, manifest):
     assert (await admin.post(f"{path}/evaluate", json={})).status_code == 409
     manifest.unlink()
     assert ok(await admin.get(f"{path}/examples"))["missing_model"] == DESCRIPTION_MODEL
-    assert "models add" in (await admin.get(f"{path}/pictures", params={"to": at(60)})).text
+    answer = await admin.put(f"{path}/examples", json={"at": at(2), "state": "free"})
+    assert "models add" in answer.text
 
 
 @pytest.mark.parametrize("events", ["stay", "send"])

@@ -177,10 +177,8 @@ class EmbeddingWorkers:
         manifest = self._manifest(DESCRIPTION_MODEL)
         return manifest.reference if manifest else ""
 
-    async def view_box(
-        self, key: CameraKey, at_us: int, box: Box, *, embeds: bool = True, key_frame: bool = False
-    ) -> BoxView | None:
-        """A state box at a moment, or in the key frame before it; None if that cannot be read.
+    async def view_box(self, key: CameraKey, at_us: int, box: Box) -> BoxView | None:
+        """Embed a state box at a moment; None if its picture cannot be read.
 
         Raises:
             EventsUnavailable: The model is missing, or it or its worker does not work.
@@ -193,9 +191,7 @@ class EmbeddingWorkers:
             footage = await read_footage(self._footage, key, at_us, at_us + PICTURE_US, TIMEOUT_S)
             if not footage:
                 return None
-            task = BoxViewTask(
-                key=key, at_us=0 if key_frame else at_us, box=box, footage=footage, embeds=embeds
-            )
+            task = BoxViewTask(key=key, at_us=at_us, box=box, footage=footage)
             view: BoxView = await self._pool(_OBJECT, model).do(task)
         except FootageError:
             return None

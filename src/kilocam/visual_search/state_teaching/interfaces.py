@@ -12,14 +12,6 @@ class BoxPicture(Protocol):
     """A box in one picture of the footage."""
 
     @property
-    def at_us(self) -> int:
-        """When the picture was taken."""
-
-    @property
-    def grey(self) -> bytes:
-        """As in `BoxAppearance`."""
-
-    @property
     def jpeg(self) -> bytes:
         """The box alone, without masks."""
 
@@ -35,10 +27,8 @@ class BoxModel(Protocol):
         """Its reference; empty if it is not installed."""
         ...
 
-    async def view_box(
-        self, key: CameraKey, at_us: int, box: Box, *, embeds: bool = True, key_frame: bool = False
-    ) -> BoxPicture | None:
-        """A box at a moment, or in the key frame before it; None without footage."""
+    async def view_box(self, key: CameraKey, at_us: int, box: Box) -> BoxPicture | None:
+        """Embed a box at a moment; None without footage."""
         ...
 
     async def embed_jpeg(self, model: str, jpeg: bytes) -> Sequence[float]:

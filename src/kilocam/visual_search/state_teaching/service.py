@@ -1,12 +1,14 @@
 """Offers pictures of a box, stores those that users sort, and tests what they have taught."""
 
 import asyncio
+import io
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 
 import numpy as np
+from PIL import Image
 
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.cache import Cache
@@ -14,19 +16,21 @@ from kilocam.core.types.state_boxes import StateBox, StateDoubt, StateExample, S
 from kilocam.core.units import SECOND_US
 from kilocam.events import EventFilter, EventQueries, EventsNotFound, EventsUnavailable
 from kilocam.events.state_boxes.store import StateBoxStore
-from kilocam.playback import Playback
-from kilocam.visual_search.state_teaching.interfaces import BoxModel, BoxPicture
+from kilocam.playback import NoFootage, NoPicture, Playback
+from kilocam.visual_search.state_teaching.interfaces import BoxModel
 from kilocam.visual_search.state_teaching.varied_pictures import (
+    GreyBox,
     choose_moments,
     find_varied_pictures,
 )
-from kilocam.visual_search.states.appearance import BoxAppearance
+from kilocam.visual_search.states.appearance import GREY_SIDE, BoxAppearance
 from kilocam.visual_search.states.classifier import StateClassifier, StateVerdict
 from kilocam.visual_search.states.default_words import default_words
 
 _Tested = tuple[StateClassifier, dict[int, StateVerdict]]
 """With the verdicts on left-out examples, by their time."""
 _MAX_TESTED = 8
+_WIDTH = 320
 _MAX_EVENTS = 500
 _NOW_US = 30 * SECOND_US
 """An older picture is not the present one."""
@@ -43,7 +47,7 @@ class StateAssessment:
 
 
 class StateTeaching:
-    """Methods raise `EventsNotFound` without box or picture, and `EventsUnavailable`."""
+    """Methods raise `EventsNotFound`, `EventsUnavailable` and `PlaybackError`."""
 
     def __init__(
         self, store: StateBoxStore, model: BoxModel, events: EventQueries, playback: Playback
@@ -63,14 +67,15 @@ class StateTeaching:
         wanted = EventFilter(cameras=(key.camera,), from_us=from_us, to_us=to_us)
         events = (await self._events.events(key.tenant, wanted, limit=_MAX_EVENTS)).items
         moments = choose_moments(recorded, events, taught.box.box, round_number)
-        view = partial(self.model.view_box, key, box=taught.box.box, embeds=False, key_frame=True)
+        view = partial(self._view_key_frame, key, taught.box)
         known = {e.at_us: BoxAppearance.from_bytes(e.appearance).grey for e in taught.examples}
         return [each.at_us for each in await find_varied_pictures(view, moments, known, count)]
 
     async def picture(self, key: CameraKey, box: StateBox, at_us: int) -> bytes:
         """The JPEG of an example, or else of the footage; without masks."""
-        stored = await self.store.picture(key.tenant, box.id, at_us)
-        return stored or (await self._view(key, box, at_us, embeds=False)).jpeg
+        if stored := await self.store.picture(key.tenant, box.id, at_us):
+            return stored
+        return (await self._playback.snapshot(key, at_us, max_width=_WIDTH, part=box.box)).data
 
     async def sort(self, key: CameraKey, taught: TaughtBox, at_us: int | None, state: str) -> int:
         """Make the picture of a moment, or the present one, an example; return its time."""
@@ -79,8 +84,11 @@ class StateTeaching:
         jpeg = await self.store.picture(key.tenant, box.id, example.at_us) if example else None
         if example is None or jpeg is None:
             at_us = await self._present_moment(key) if at_us is None else at_us
-            seen = await self._view(key, box, at_us, embeds=True)
-            assert seen.appearance is not None
+            seen = await self.model.view_box(key, at_us, box.box)
+            if seen is None or seen.appearance is None:
+                raise EventsNotFound(
+                    f"camera {key.camera!r} has no picture at {format_time(at_us)}: choose another"
+                )
             jpeg = seen.jpeg
             example = StateExample(
                 at_us=at_us, state=state, model=self.model.state_model(),
@@ -130,13 +138,15 @@ class StateTeaching:
                 await self.store.put_words(key.tenant, box_id, words)
         return await self.store.taught_box(key, box_id)
 
-    async def _view(self, key: CameraKey, box: StateBox, at_us: int, *, embeds: bool) -> BoxPicture:
-        seen = await self.model.view_box(key, at_us, box.box, embeds=embeds)
-        if seen is None:
-            raise EventsNotFound(
-                f"camera {key.camera!r} has no picture at {format_time(at_us)}: choose another one"
-            )
-        return seen
+    async def _view_key_frame(self, key: CameraKey, box: StateBox, at_us: int) -> GreyBox | None:
+        try:
+            taken = await self._playback.preview(key, at_us, max_width=2 * GREY_SIDE, part=box.box)
+        except (NoFootage, NoPicture):
+            return None
+        grey = Image.open(io.BytesIO(taken.data)).convert("L")
+        return GreyBox(
+            taken.taken_us, grey.resize((GREY_SIDE, GREY_SIDE), Image.Resampling.BILINEAR).tobytes()
+        )
 
     async def _present_moment(self, key: CameraKey) -> int:
         taken_us = (await self._playback.snapshot(key, max_width=16)).taken_us

@@ -3,6 +3,7 @@
 import time
 from bisect import bisect_right
 from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass
 from itertools import accumulate, chain, zip_longest
 
 import numpy as np
@@ -11,7 +12,6 @@ from kilocam.core import Span
 from kilocam.core.types.geometry import Box, expand_box, intersection
 from kilocam.core.units import SECOND_US
 from kilocam.events import Event
-from kilocam.visual_search.state_teaching.interfaces import BoxPicture
 from kilocam.visual_search.states.appearance import Floats, edge_vector
 
 MAX_MOMENTS = 160
@@ -23,7 +23,16 @@ _GOLDEN = (5**0.5 - 1) / 2
 _NEAREST_WEIGHTS = np.array([1.0, 0.5, 0.25])
 """Three neighbours count, so a rare look is offered several times: a score needs two examples."""
 
-ViewKeyFrame = Callable[[int], Awaitable[BoxPicture | None]]
+
+@dataclass(frozen=True, slots=True)
+class GreyBox:
+    """A box in one picture; `grey` is as in `BoxAppearance`."""
+
+    at_us: int
+    grey: bytes
+
+
+ViewKeyFrame = Callable[[int], Awaitable[GreyBox | None]]
 
 
 def choose_moments(
@@ -59,7 +68,7 @@ def choose_moments(
 
 async def find_varied_pictures(
     view: ViewKeyFrame, moments: Sequence[int], examples: dict[int, bytes], count: int
-) -> list[BoxPicture]:
+) -> list[GreyBox]:
     """Up to `count` pictures, the most novel first; `examples` are grey pictures by their time.
 
     Pictures in which something moves come last: a passer-by is novel, but no state.
@@ -67,8 +76,8 @@ async def find_varied_pictures(
     found = [e for e in await _view_some(view, moments, 3 * count) if e.at_us not in examples]
     looks = [_describe(each.grey) for each in found]
     known = [_describe(each) for each in examples.values()]
-    chosen: list[BoxPicture] = []
-    moving: list[tuple[BoxPicture, Floats]] = []
+    chosen: list[GreyBox] = []
+    moving: list[tuple[GreyBox, Floats]] = []
     deadline_s = time.monotonic() + _SEARCH_S  # in rain or among leaves nothing ever settles
     while found and len(chosen) < count:
         index = _most_novel(looks, known)
@@ -85,14 +94,13 @@ async def find_varied_pictures(
     return chosen
 
 
-async def _view_some(view: ViewKeyFrame, moments: Sequence[int], least: int) -> list[BoxPicture]:
+async def _view_some(view: ViewKeyFrame, moments: Sequence[int], least: int) -> list[GreyBox]:
     """Somebody waits, so large pictures and slow machines get fewer moments."""
-    found: dict[int, BoxPicture] = {}
-    deadline_s = 0.0
+    found: dict[int, GreyBox] = {}
+    deadline_s = time.monotonic() + _SEARCH_S
     for number, at_us in enumerate(moments):
         if picture := await view(at_us):
             found[picture.at_us] = picture
-        deadline_s = deadline_s or time.monotonic() + _SEARCH_S  # the first one starts a worker
         if number >= least and time.monotonic() > deadline_s:
             break
     return list(found.values())

@@ -3,7 +3,7 @@ import { StateBoxOut } from "../operations";
 import { t } from "../i18n";
 
 export const UNKNOWN = "unknown";
-const COLOURS = ["--warn", "--accent", "--good", "--other", "--person", "--bad"];
+const COLOURS = ["--person", "--accent", "--good", "--other", "--warn", "--vehicle"];
 
 export const idsOf = ({ camera, id }: StateBoxOut) => ({ id: camera, box_id: id });
 export const stateName = (state: string): string => (state === UNKNOWN ? t("Not known") : state);
