@@ -5,9 +5,17 @@ from dataclasses import replace
 
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core import format_time
+from kilocam.core.types.known_names import NO_PEOPLE, KnownPeople
 from kilocam.core.types.object_classes import SEEN_LABELS, UNKNOWN
 from kilocam.events import ChangeCursor, Event, EventQueries, WithdrawnEvent, stored_labels
-from kilocam.events.plates.disclosure import LoadPlates, disclose_plate, load_for_events
+from kilocam.events.plates.disclosure import (
+    LoadPeople,
+    LoadPlates,
+    disclose_face,
+    disclose_plate,
+    load_for_events,
+    load_people_for,
+)
 from kilocam.events.public_event import event_out
 from kilocam.events.types import is_unknown_thing
 from kilocam.outputs.interfaces import BEGINNING, OutgoingBatch, OutgoingEvent
@@ -21,6 +29,11 @@ async def _without_plates(_tenant: str) -> None:
     """Plates are sent only by a source that can ask whether they are switched on."""
 
 
+async def _without_people(_tenant: str) -> KnownPeople:
+    """The same holds for faces."""
+    return NO_PEOPLE
+
+
 class EventChangeSource:
     """Events of one tenant in the order of their changes.
 
@@ -29,11 +42,13 @@ class EventChangeSource:
 
     def __init__(
         self, events: EventQueries, tenant: str, classes: tuple[str, ...] = (), *,
-        plates: LoadPlates = _without_plates, is_complete: bool = False,
+        plates: LoadPlates = _without_plates, people: LoadPeople = _without_people,
+        is_complete: bool = False,
     ) -> None:  # fmt: skip
         self._events = events
         self._is_complete = is_complete
         self._plates = plates
+        self._people = people
         self._tenant = tenant
         self._labels = set(stored_labels(classes))
         self._withdrawn: dict[str, tuple[str, ...]] = {}
@@ -56,7 +71,11 @@ class EventChangeSource:
             wanted = await self._wanted(found, withdrawn)
             events = [each for each in wanted if isinstance(each, Event)]
             known = await load_for_events(self._plates, self._tenant, events)
-            shown = (disclose_plate(e, known) if isinstance(e, Event) else e for e in wanted)
+            people = await load_people_for(self._people, self._tenant, events)
+            shown = (
+                disclose_plate(disclose_face(e, people), known) if isinstance(e, Event) else e
+                for e in wanted
+            )
             items += [_outgoing(self._tenant, each) for each in shown if each]
             cursor = found[-1].changed if found else cursor
             left, more = left - len(found), len(found) == asked
@@ -97,10 +116,11 @@ class AlertSource:
 
     def __init__(
         self, searches: SavedSearchStore, tenant: str, classes: tuple[str, ...] = (), *,
-        plates: LoadPlates = _without_plates,
+        plates: LoadPlates = _without_plates, people: LoadPeople = _without_people,
     ) -> None:  # fmt: skip
         self._searches = searches
         self._plates = plates
+        self._people = people
         self._tenant = tenant
         self._labels = set(stored_labels(classes))
 
@@ -114,11 +134,17 @@ class AlertSource:
             self._tenant, int(after or 0), limit=min(limit, _PAGE)
         )
         items = []
-        known = await load_for_events(self._plates, self._tenant, [each.event for each in found])
+        events = [each.event for each in found]
+        known = await load_for_events(self._plates, self._tenant, events)
+        people = await load_people_for(self._people, self._tenant, events)
+        searches = await self._searches.list_searches(self._tenant) if found else ()
+        conditions = {each.name: each.condition for each in searches}
         for each in found:
-            event = disclose_plate(each.event, known)
+            event = disclose_plate(disclose_face(each.event, people), known)
             if event is None or (self._labels and event.label not in self._labels):
                 continue
+            if each.search not in conditions or not conditions[each.search].accepts_name(event):
+                continue  # the name of the search would tell a hidden face
             sent = _outgoing(self._tenant, event)
             body = {**sent.body, "alert": each.number, "search": each.search}
             body["not_checked"] = each.not_checked
