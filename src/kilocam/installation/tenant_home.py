@@ -11,18 +11,27 @@ from kilocam.core import CameraKey, now_us
 from kilocam.core.languages import use_language
 from kilocam.core.settings import StreamSettings
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.event_attributes import DELIVERED, PACKAGE, TAKEN
 from kilocam.database import TenantDatabase
 from kilocam.events import Event, EventFilter, EventQueries, stored_labels
 from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
+from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.camera_faults import CameraFaultStore
+from kilocam.events.types import AttributeFilter
 from kilocam.fleet import AuditEntry, AuditLog, Fleet
 from kilocam.fleet.linked_sites import SiteDirectory
+from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.installation.installation import Installation
 from kilocam.notifications import Presence
 from kilocam.notifications.muted_cameras import load_muted_cameras, set_muted
 from kilocam.notifications.problems.published import PublishedProblems
 from kilocam.outputs import OutgoingEvent
-from kilocam.outputs.home_assistant.interfaces import EventMoments, HomeCamera, HomeState
+from kilocam.outputs.home_assistant.interfaces import (
+    EventMoments,
+    HomeCamera,
+    HomeState,
+    HomeStateBox,
+)
 from kilocam.outputs.home_assistant.sensor_states import is_shown
 
 if TYPE_CHECKING:
@@ -50,31 +59,11 @@ class TenantHome:
         self._events = EventQueries(database)
         self._sites = SiteDirectory(database)
         self._faults = CameraFaultStore(database)
+        self._people = PeopleDirectory(self._fleet.documents)
 
     async def load_state(self) -> HomeState:
         """Read cameras, mode and problems."""
-        tenant, rules, documents = self._tenant, self._fleet.rules, self._fleet.documents
-        zones = defaultdict[str, list[tuple[str, str]]](list)
-        faults = defaultdict[str, set[str]](set)
-        for zone in (await rules.zones(tenant))[1]:
-            zones[zone.camera].append((zone.name, zone.title))
-        for fault in await self._faults.lasting(tenant):
-            faults[fault.camera].add(fault.label)
-        muted = await load_muted_cameras(documents, tenant)
-        masks = await rules.masks_by_camera(tenant) if self._stream.pictures else {}
-        sites = await self._sites.sites(tenant)
-        in_regions = {camera for site in sites if site.events == "stay" for camera in site.cameras}
-        cameras = {
-            each.id: HomeCamera(
-                name=each.name or each.id,
-                zones=tuple(zones[each.id]),
-                faults=frozenset(faults[each.id]),
-                is_muted=each.id in muted,
-                masks=masks.get(each.id, ()),
-                is_in_region=each.id in in_regions,
-            )
-            for each in await self._fleet.camera_names(tenant)
-        }
+        tenant, documents, cameras = self._tenant, self._fleet.documents, await self._load_cameras()
         presence = await documents.get_or(tenant, Presence())
         published = await documents.get_or(tenant, PublishedProblems())
         with use_language(self._installation.settings.site.language):
@@ -83,6 +72,55 @@ class TenantHome:
             cameras=cameras, is_away=presence.mode == "away", has_problems=has_problems,
             problems=problems,
         )  # fmt: skip
+
+    async def _load_cameras(self) -> dict[str, HomeCamera]:
+        tenant, rules, documents = self._tenant, self._fleet.rules, self._fleet.documents
+        zones = defaultdict[str, list[tuple[str, str]]](list)
+        faults = defaultdict[str, set[str]](set)
+        parcels: dict[str, str] = {}
+        for zone in (await rules.zones(tenant))[1]:
+            zones[zone.camera].append((zone.name, zone.title))
+            if zone.is_parcel_area and zone.camera not in parcels:
+                parcels[zone.camera] = await self._last_parcel(zone.camera)
+        for fault in await self._faults.lasting(tenant):
+            faults[fault.camera].add(fault.label)
+        muted = await load_muted_cameras(documents, tenant)
+        masks = await rules.masks_by_camera(tenant) if self._stream.pictures else {}
+        sites = await self._sites.sites(tenant)
+        in_regions = {camera for site in sites if site.events == "stay" for camera in site.cameras}
+        at_sites = {camera for site in sites for camera in site.cameras}
+        named = await self._fleet.camera_names(tenant)
+        audio = await self._events.unanalysed_audio(tenant, [each.id for each in named])
+        boxes, people = await self._load_boxes(), await self._people.load_for_outputs(tenant)
+        return {
+            each.id: HomeCamera(
+                name=each.name or each.id,
+                zones=tuple(zones[each.id]),
+                faults=frozenset(faults[each.id]),
+                is_muted=each.id in muted,
+                masks=masks.get(each.id, ()),
+                is_in_region=each.id in in_regions,
+                is_at_site=each.id in at_sites,
+                boxes=tuple(boxes[each.id]),
+                has_audio=bool(audio[each.id]),  # its live range is never finished
+                last_parcel=parcels.get(each.id),
+                names=people.names if each.id in people.cameras else None,
+            )
+            for each in named
+        }
+
+    async def _load_boxes(self) -> defaultdict[str, list[HomeStateBox]]:
+        boxes = defaultdict[str, list[HomeStateBox]](list)
+        for box in await StateBoxStore(self._database).boxes(self._tenant):
+            states = tuple(each.name for each in box.states)
+            boxes[box.camera].append(HomeStateBox(box.name, box.present(now_us()).state, states))
+        return boxes
+
+    async def _last_parcel(self, camera: str) -> str:
+        states = AttributeFilter(states=(DELIVERED, TAKEN))
+        wanted = EventFilter(cameras=(camera,), labels=(PACKAGE,), attributes=states)
+        page = await self._events.events(self._tenant, wanted, limit=1)
+        return next((each.state for each in page.items), "")
 
     async def zone_visits(self, items: Sequence[OutgoingEvent]) -> ZoneVisits:
         """When these events were in which zones."""

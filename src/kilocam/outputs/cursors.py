@@ -13,6 +13,7 @@ from kilocam.outputs.errors import CursorConflict, OutputNotFound, OutputStatusU
 from kilocam.outputs.interfaces import OutgoingEvent
 from kilocam.outputs.stored_outputs import CURSOR_MARK, StoredOutput
 
+_FACE_FIELDS = ("face", "person_id", "name")
 _SQL = load_queries("kilocam.outputs")
 OutputState = Literal["ok", "idle", "failing", "stopped"]
 REPORT_EVERY_S = 10.0
@@ -196,8 +197,8 @@ class OutputStatusReader:
 
 
 def make_dead_letter(item: OutgoingEvent, why: str, at_us: int) -> OutputDeadLetter:
-    """Create the dead letter of a refused event."""
+    """Create the dead letter of a refused event; without its face, as the person may be removed."""
+    body = {name: "" if name in _FACE_FIELDS else value for name, value in item.body.items()}
     return OutputDeadLetter(
-        place=item.cursor, event=item.id, camera=item.camera, why=why, body=dict(item.body),
-        at_us=at_us,
-    )  # fmt: skip
+        place=item.cursor, event=item.id, camera=item.camera, why=why, body=body, at_us=at_us
+    )

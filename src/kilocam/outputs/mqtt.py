@@ -24,7 +24,7 @@ from kilocam.core.settings import StreamSettings
 from kilocam.core.units import HOUR_US
 from kilocam.outputs.errors import OutputRefused, OutputUnavailable
 from kilocam.outputs.home_assistant.bridge import HomeBridge
-from kilocam.outputs.home_assistant.entities import CONFIG_TOPICS
+from kilocam.outputs.home_assistant.entities import CONFIG_TOPICS, may_be_retained
 from kilocam.outputs.home_assistant.interfaces import Home
 from kilocam.outputs.interfaces import OpenAddress, OutgoingEvent
 from kilocam.outputs.mqtt_connection import ConnectionLost, MqttConnection
@@ -199,7 +199,7 @@ class MqttOutput:
             payload = b""
         retaining = self._retaining
         retaining.append(len(payload))
-        await self._connection.publish(topic, payload, retain=True)
+        await self._connection.publish(topic, payload, retain=may_be_retained(topic))
         retaining.remove(len(payload))
         self._sizes.note_taken(len(payload))
 

@@ -42,6 +42,7 @@ COLUMNS = pa.schema([
     pa.field("score", pa.float64()),
     pa.field("box", pa.list_(pa.float64())),
     *(pa.field(name, _TYPES[kind]) for name, kind in ATTRIBUTES.items()),
+    pa.field("name", pa.string()),
     pa.field("zones", _STRINGS),
     pa.field("text", _STRINGS),
     pa.field("description", pa.string()),

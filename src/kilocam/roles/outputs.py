@@ -19,6 +19,7 @@ from kilocam.database import ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.database.exclusive_work import run_exclusively
 from kilocam.events import EventQueries
 from kilocam.fleet import AddressCipher, AuditLog, Fleet
+from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
@@ -74,6 +75,7 @@ class OutputRunner:
         self._networks = TenantNetworks(allowed, self._fleet.camera_hosts)
         self._tasks: dict[tuple[str, StoredOutput], asyncio.Task[None]] = {}
         self._plates = PlateDirectory(self._fleet.documents).load
+        self._people = PeopleDirectory(self._fleet.documents).load_for_outputs
         store = OperationStore(database)
         self._worker = OperationWorker(store, f"{installation.machine_name}/streams")
         resend = partial(resend_dead_letters, store, self._second_output, self._plates)
@@ -170,8 +172,12 @@ class OutputRunner:
             zone = self._installation.settings.site.zone
             matcher = Matcher(self._database, zone, self._plates)
             searches = SavedSearchStore(self._database, self._events, matcher=matcher)
-            return AlertSource(searches, stream.tenant, stream.classes, plates=self._plates)
-        return EventChangeSource(self._events, stream.tenant, stream.classes, plates=self._plates)
+            return AlertSource(
+                searches, stream.tenant, stream.classes, plates=self._plates, people=self._people
+            )
+        return EventChangeSource(
+            self._events, stream.tenant, stream.classes, plates=self._plates, people=self._people
+        )
 
     async def _open_address(self, tenant: str, host: str) -> str:
         try:

@@ -35,11 +35,11 @@ main()
 """
 
 
-def _run(cache: Path, **variables: str) -> subprocess.CompletedProcess[str]:
+def _run(cache: Path, *options: str, **variables: str) -> subprocess.CompletedProcess[str]:
     """Without programs in PATH, and without the internet."""
     closed = {"PATH": "/nowhere", "https_proxy": CLOSED_PORT, "npm_config_userconfig": os.devnull}
     return subprocess.run(
-        [sys.executable, "-c", _WITHOUT_WAITS, "setup", "--cache", str(cache)],
+        [sys.executable, "-c", _WITHOUT_WAITS, "setup", "--cache", str(cache), *options],
         capture_output=True, text=True, check=False, env=os.environ | closed | variables,
         timeout=300,
     )  # fmt: skip
@@ -66,7 +66,7 @@ def test_intact_files_are_not_downloaded_again(cache: Path) -> None:
     done = _run(cache)
 
     assert done.returncode == 0
-    assert done.stderr.count("already in") == 5
+    assert done.stderr.count("already in") == 5 + (cache / "models" / "yamnet.json").exists()
     assert _messages(done)[-1] == f"footage: in {cache}/footage"
     assert [file.stat().st_mtime_ns for file in files] == before
 
@@ -79,6 +79,15 @@ def test_setup_succeeds_without_the_default_detector(cache: Path) -> None:
     assert "github.com" in line
     assert line.startswith(install_problem(YOLOX_MODEL, cache / "models"))
     assert "kilocam models add" in install_problem(YOLOX_MODEL, cache / "models")
+
+
+def test_missing_sound_model_fails_only_if_it_is_asked_for(cache: Path) -> None:
+    (cache / "models" / "yamnet.json").unlink(missing_ok=True)
+    assert _run(cache).returncode == 0
+    assert "models add yamnet" in install_problem("yamnet", cache / "models")
+    assert _run(cache, "--sounds").returncode == 1
+    (cache / "models" / "yamnet-sounds.json").touch()  # of release 0.3
+    assert _run(cache, "--sounds").returncode == 0
 
 
 def test_setup_keeps_an_export_of_the_user(cache: Path) -> None:

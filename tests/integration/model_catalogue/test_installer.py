@@ -31,9 +31,11 @@ from kilocam.analysis.models.manifest import (
     REQUIRED_MODELS,
     STRONG_MODEL,
     YOLOX_MODEL,
+    has_sound_model,
     is_installed,
     load_model,
     models_directory,
+    sound_model_name,
 )
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.model_catalogue.built_in import link_models
@@ -214,16 +216,40 @@ def test_other_export_is_accepted_only_if_it_passes_the_trial(tmp_path):
     assert listed[0]["source"] == manifest.source
 
 
-def test_carried_files_must_be_complete_and_the_makers(tmp_path):
+def test_carried_files_must_be_the_makers(tmp_path):
     installer = ModelInstaller(CATALOGUE[DESCRIPTION_MODEL], tmp_path / "models")
     folder = tmp_path / DESCRIPTION_MODEL
     folder.mkdir()
     (folder / "model.safetensors").write_bytes(b"half of it")
-    with pytest.raises(SetupError, match=r"tokenizer\.json is missing"):
+    with pytest.raises(SetupError, match="is missing"):
+        installer.add(tmp_path / "mistyped")
+    with pytest.raises(SetupError, match="SHA-256"):
         installer.add(tmp_path)
     (folder / "tokenizer.json").write_text("{}")
     with pytest.raises(SetupError, match="SHA-256"):
         installer.add(folder / "model.safetensors")
+
+
+def test_only_files_that_the_folder_lacks_are_downloaded(entry, tmp_path):
+    steps = []
+    installer = ModelInstaller(entry, tmp_path / "models", lambda each: steps.append(each.step))
+    assert installer.add(tmp_path)
+    assert "downloading" in steps
+    steps.clear()
+    (tmp_path / "another name (1).onnx").write_bytes(passing_network())
+    assert installer.add(tmp_path)
+    assert "downloading" not in steps
+
+
+def test_former_sound_model_serves_until_it_is_replaced_or_removed(entry, tmp_path):
+    (folder := tmp_path / "models").mkdir()
+    (folder / "yamnet-sounds.json").touch()
+    assert sound_model_name(folder) == "yamnet-sounds"
+    ModelInstaller(replace(entry, replaces="yamnet-sounds"), folder).add()
+    assert not has_sound_model(folder)
+    (folder / "yamnet-sounds.json").touch()
+    assert "yamnet: removed" in models("remove", "yamnet-sounds", cache=tmp_path).stdout
+    assert not has_sound_model(folder)
 
 
 def test_advice_for_a_missing_model_knows_the_whole_catalogue():

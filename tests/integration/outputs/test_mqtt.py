@@ -23,6 +23,7 @@ from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.engines.nats import find_server
 from kilocam.outputs import OutgoingEvent, OutputUnavailable
 from kilocam.outputs.home_assistant.bridge import RELOAD_US
+from kilocam.outputs.home_assistant.interfaces import HomeCamera
 from kilocam.outputs.home_assistant.sensor_states import MOVING_S, RECENT_S, STILL_S
 from kilocam.outputs.mqtt import MqttOutput
 
@@ -295,3 +296,18 @@ async def test_unavailable_broker_does_not_move_the_cursor(
     async with wrong:
         with pytest.raises(OutputUnavailable, match="ot authori"):
             await wrong.deliver([outgoing(1)], "")
+
+
+@pytest.mark.asyncio
+async def test_name_is_sent_but_not_retained(broker: Broker) -> None:
+    await broker.serves()
+    clock, home = FakeClock(), MemoryHome()
+    home.cameras["gate"] = HomeCamera(name="Gate", names={"a1": "Anna"})
+    anna = replace(at(clock, 1), body={"face": "known", "person_id": "a1"})
+    async with MqttOutput(broker.stream(), clock, home) as receiver:
+        async with subscribed(broker, "kilocam/#") as heard:
+            await receiver.deliver([anna], "")
+            await until(lambda: dict(heard).get("kilocam/default/gate/face/name") == b"Anna")
+        async with subscribed(broker, "kilocam/#", "later") as retained:
+            await until(lambda: "kilocam/default/gate/face/stranger" in dict(retained))
+    assert b"Anna" not in dict(retained).values()

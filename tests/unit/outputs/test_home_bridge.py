@@ -14,7 +14,7 @@ from kilocam.core.settings import StreamSettings
 from kilocam.outputs.home_assistant import pictures
 from kilocam.outputs.home_assistant.bridge import HomeBridge
 from kilocam.outputs.home_assistant.devices import MAX_CLASS_SENSORS, MAX_MESSAGES
-from kilocam.outputs.home_assistant.interfaces import HomeCamera
+from kilocam.outputs.home_assistant.interfaces import HomeCamera, HomeStateBox
 
 pytestmark = pytest.mark.asyncio
 STREAM = StreamSettings(name="home", kind="mqtt", url="mqtt://broker")
@@ -84,6 +84,27 @@ async def test_class_sensors_are_limited_and_outlast_a_restart():
     assert dict(await successor.update([])) == {
         topic: "OFF" if text == "ON" else text for topic, text in before.items()
     }
+
+
+async def test_boxes_with_similar_names_have_own_sensors_that_go_with_them():
+    home, names = MemoryHome(), ("Bay 1", "Bay #1", "bay-1", "ворота/+")
+    home.cameras["gate"] = HomeCamera(name="G", boxes=tuple(HomeStateBox(e, "free") for e in names))
+    before = {t: text for t, text in await bridge_of(home).update([]) if "/state" in t}
+    assert len(before) == 2 * len(names)
+    successor = bridge_of(MemoryHome("gate"))
+    for topic, text in before.items():
+        await successor.receive(topic, text.encode(), is_retained=True)
+    assert {topic for topic, text in await successor.update([]) if not text} == set(before)
+
+
+async def test_box_of_a_site_follows_live_events_and_becomes_unknown_without_them():
+    home, clock, topic = MemoryHome(), FakeClock(), "kilocam/default/gate/state/door"
+    home.cameras["gate"] = HomeCamera(name="Gate", is_at_site=True)
+    bridge = HomeBridge(STREAM, home, clock, "status")
+    live, past = (event("state", n, state_box="door", state=e) for n, e in ((1, "up"), (3, "down")))
+    assert dict(await bridge.update([live, past]))[topic] == "up"
+    clock.advance(200_000_000)
+    assert await bridge.update([]) == [(topic, "None")]
 
 
 async def test_many_cameras_are_announced_in_parts():

@@ -37,4 +37,6 @@ def test_message_has_neither_plate_nor_speech():
     car = replace(person("a", 70, 60), label="car", plate="AB 123")
     assert "AB 123" in join_clauses(tell_story(StoryFacts(events=(car,)), NOW))
     assert "AB" not in join_clauses(tell_in_message(car, ACROSS, NOW))
+    anna = replace(person("a", 70, 60), face="known", name="Anna")
+    assert "Anna" not in join_clauses(tell_in_message(anna, ACROSS, NOW))
     assert not tell_in_message(said("secret", 60), ACROSS, NOW)

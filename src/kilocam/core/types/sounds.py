@@ -9,6 +9,10 @@ SOUNDS = (
     "motorcycle noise", "music", "rain", "reversing beeps", "ringing", "sawing", "screaming",
     "shouting", "siren", "skidding", "slam", "smoke alarm", "thunder", "train noise",
 )  # fmt: skip
+ALARMING_SOUNDS = frozenset({
+    "breaking glass", "car alarm", "explosion", "fire alarm", "gunshot", "screaming", "smoke alarm",
+})  # fmt: skip
+"""Where room is short, they are named before other sounds."""
 
 INCLUDED_SOUNDS: Mapping[str, tuple[str, ...]] = {
     "alarm": ("smoke alarm", "fire alarm", "car alarm"),

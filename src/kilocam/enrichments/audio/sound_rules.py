@@ -35,7 +35,7 @@ SOUND_RULES: Mapping[str, SoundRule] = {
     "applause": SoundRule((62,)),
     "baby crying": SoundRule((20,), 0.3, 0.35),
     BANG: SoundRule((352, 420, 421, 427, 428, 430, 460), 0.8, 1.0),  # also burst and boom
-    "barking": SoundRule((70, 71, 73), 0.8, 0.8),  # bark, yip, bow-wow
+    "barking": SoundRule((70, 71, 73), 0.8, 0.9),  # bark, yip, bow-wow
     "bell": SoundRule((196,)),
     "breaking": SoundRule((464,)),
     GLASS: SoundRule(_GLASS, 0.8, 0.6),
@@ -62,10 +62,10 @@ SOUND_RULES: Mapping[str, SoundRule] = {
     "sawing": SoundRule((341, 415)),
     "screaming": SoundRule((11,)),
     "shouting": SoundRule((6, 9)),
-    "siren": SoundRule((316, 317, 318, 319, 390, 391), 1.0, 1.0),  # of vehicles and on roofs
+    "siren": SoundRule((316, 317, 318, 319, 390, 391), 0.8, 0.75),  # of vehicles and on roofs
     "skidding": SoundRule((306,)),
     "slam": SoundRule((352,)),
-    SMOKE_ALARM: SoundRule((393, 394), 0.7, 0.7),  # smoke detector, fire alarm
+    SMOKE_ALARM: SoundRule((393, 394)),  # smoke detector, fire alarm
     "thunder": SoundRule((281,)),
     "train noise": SoundRule((323,)),
 }

@@ -24,6 +24,8 @@ _BEEP_SPECTRA = 50
 _ALARM_TONES_HZ = ((470, 570), (2500, 4000))
 """Of sounders for bedrooms (520 Hz, NFPA 72), and of the usual piezo horns."""
 _MIN_BEEP_CONTRAST, _MIN_TONE_CONTRAST = 2.5, 5.0
+_MIN_STEADY_SHARE = 0.7
+"""For so much of the beeps, the pitch stays within 2 %. A baby may cry in the same rhythm."""
 
 Spectra = NDArray[np.float32]
 """One row for each frame."""
@@ -44,8 +46,8 @@ def log_mel(spectra: Spectra) -> Spectra:
 
 def is_narrow_band(spectra: Spectra) -> bool:
     """Whether sound above 4 kHz is missing. The codec does not tell: AAC may carry such sound."""
-    middle = np.median(spectra[:, _bin(2000) : _bin(3400)], axis=1)
-    high = np.median(spectra[:, _bin(5000) : _bin(7000)], axis=1)
+    middle = _median(spectra[:, _bin(2000) : _bin(3400)])
+    high = _median(spectra[:, _bin(5000) : _bin(7000)])
     # Each frame has one vote, because those that are clipped have all frequencies.
     return bool(np.sign(high - _MISSING_LEVEL * middle).sum() < 0)
 
@@ -77,17 +79,29 @@ def ends_with_three_beeps(spectra: Spectra) -> bool:
 
     The model hears one second at a time, and takes a beep with an echo for a bell.
     """
-    for end in (len(spectra), len(spectra) - _BEEP_SPECTRA // 2):
-        halves = spectra[end - len(_BEEPS) * _BEEP_SPECTRA : end : 3]
-        levels = np.array([np.median(each, 0) for each in np.array_split(halves, len(_BEEPS))])
-        beep, pause = levels[_BEEPS].min(axis=0), levels[~_BEEPS].max(axis=0)
-        tone = int((beep - pause).argmax())
-        around = np.median(beep[max(0, tone - _bin(400)) : tone + _bin(400)])
-        if beep[tone] > max(_MIN_BEEP_CONTRAST * pause[tone], _MIN_TONE_CONTRAST * around) and any(
-            _bin(low) <= tone <= _bin(high) for low, high in _ALARM_TONES_HZ
-        ):
-            return True
-    return False
+    ends, length = (len(spectra), len(spectra) - _BEEP_SPECTRA // 2), len(_BEEPS) * _BEEP_SPECTRA
+    return any(_has_three_beeps(spectra[end - length : end : 5, : _bin(4000)]) for end in ends)
+
+
+def _has_three_beeps(spectra: Spectra) -> bool:
+    halves = spectra.reshape(len(_BEEPS), -1, spectra.shape[1])
+    levels = _median(halves)
+    beep, pause = levels[_BEEPS].min(axis=0), levels[~_BEEPS].max(axis=0)
+    tone = int((beep - pause).argmax())
+    if not any(_bin(low) <= tone <= _bin(high) for low, high in _ALARM_TONES_HZ):
+        return False
+    around = slice(tone - _bin(400), tone + _bin(400))
+    pitches = halves[_BEEPS][..., around].argmax(axis=2) + around.start
+    return bool(
+        beep[tone] > _MIN_BEEP_CONTRAST * pause[tone]
+        and beep[tone] > _MIN_TONE_CONTRAST * np.median(beep[around])
+        and (np.abs(pitches - tone) <= tone // 50).mean() >= _MIN_STEADY_SHARE
+    )
+
+
+def _median(values: Spectra) -> Spectra:
+    """Along the second axis; for short rows, sorting is faster than `np.median`."""
+    return np.sort(values, axis=1)[:, values.shape[1] // 2]
 
 
 def _bin(hertz: int) -> int:

@@ -75,6 +75,8 @@ def split_incidents(
 
 
 def _span(event: Event) -> tuple[int, int]:
+    if event.state_box:  # only its change is activity
+        return event.start_us, event.start_us
     if event.end_us - event.start_us > STEP_US:
         return event.best_us, event.best_us
     return event.start_us, event.end_us

@@ -18,10 +18,11 @@ from kilocam.outputs.home_assistant.entities import (
 from kilocam.outputs.home_assistant.interfaces import Home, HomeState
 from kilocam.outputs.home_assistant.pictures import LastPictures
 from kilocam.outputs.home_assistant.sensor_states import SensorStates, is_shown
+from kilocam.outputs.home_assistant.site_boxes import SiteBoxes
 from kilocam.outputs.interfaces import OutgoingEvent
 
 RELOAD_US = 3_000_000
-"""Interval in which cameras, zones, faults and switches are read."""
+"""Interval in which cameras, zones, states, faults and switches are read."""
 _log = logging.getLogger(__name__)
 
 
@@ -41,6 +42,7 @@ class HomeBridge:
         self._clock = clock
         self._devices = HomeDevices(stream, availability_topic)
         self._sensors = SensorStates()
+        self._site_boxes = SiteBoxes()
         self._state = HomeState(cameras={})
         self._reload_us = 0
         self._away_topic = HomeDevice(stream.tenant).topic(AWAY) + COMMAND_SUFFIX
@@ -62,6 +64,7 @@ class HomeBridge:
     async def update(self, items: Sequence[OutgoingEvent]) -> list[tuple[str, str]]:
         """Apply new versions of events; returns the topics and payloads to publish and retain."""
         await self._reload()
+        state = self._site_boxes.complete(self._state, items, self._clock.wall_us())
         items = [each for each in items if is_shown(each.label, each.body.get("source"))]
         in_zones = [each for each in items if each.body.get("zones")]
         visits = await self._home.zone_visits(in_zones) if in_zones else {}
@@ -70,7 +73,7 @@ class HomeBridge:
             self._sensors.update(item, visits, now_us)
             if self.pictures:
                 self.pictures.update(item)
-        return self._devices.take_changes(self._state, self._sensors.active(now_us))
+        return self._devices.take_changes(state, self._sensors.active(now_us))
 
     async def receive(self, topic: str, payload: bytes, *, is_retained: bool) -> None:
         """Handle a message. A retained command is ignored: each connection would repeat it."""

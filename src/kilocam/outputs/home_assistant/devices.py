@@ -7,13 +7,18 @@ from dataclasses import replace
 from kilocam.core.settings import StreamSettings
 from kilocam.fleet import DEFAULT_TENANT
 from kilocam.outputs.home_assistant.entities import (
+    ALARM_SOUND_PATHS,
     ANY_FAULT,
     AWAY,
+    FACE_NAME,
+    FACE_SENSORS,
     FAULT_SENSORS,
     GROUP_SENSORS,
     NOTIFICATIONS,
     OFF,
     ON,
+    PARCEL,
+    PARCEL_SENSORS,
     PICTURE,
     PROBLEM,
     UNKNOWN,
@@ -21,6 +26,8 @@ from kilocam.outputs.home_assistant.entities import (
     HomeEntity,
     class_sensor,
     parse_config,
+    person_path,
+    state_sensor,
     zone_sensor,
 )
 from kilocam.outputs.home_assistant.interfaces import HomeCamera, HomeState
@@ -33,7 +40,9 @@ MAX_MESSAGES = 500
 """Of one turn, roughly. So events do not wait until a thousand cameras are announced."""
 MAX_TAKEN_OVER = 30_000
 """Entities of earlier runs that wait to be compared; a broker can make up any number."""
-_PAYLOADS = {True: ON, False: OFF, None: UNKNOWN}
+_MAX_STATE_LENGTH = 255
+"""Home Assistant refuses longer ones."""
+_PAYLOADS: Mapping[object, str] = {True: ON, False: OFF, None: UNKNOWN, "": UNKNOWN}
 
 
 class HomeDevices:
@@ -98,7 +107,7 @@ class HomeDevices:
     ) -> Iterator[tuple[str, str | None]]:
         tenant = self._stream.tenant
         device = HomeDevice(tenant, id_)
-        entities: Mapping[HomeEntity, bool | None]
+        entities: Mapping[HomeEntity, bool | str | None]
         if camera := state.cameras.get(id_):
             name, entities = camera.name, self._entities(id_, camera, paths)
         elif not id_:
@@ -109,18 +118,19 @@ class HomeDevices:
                 yield device.problems_topic, state.problems
         else:
             return
-        for entity, is_on in entities.items():
+        for entity, value in entities.items():
             yield device.config_topic(entity), device.config(entity, name, self._availability_topic)
-            yield device.topic(entity), None if entity is PICTURE else _PAYLOADS[is_on]
+            payload = _PAYLOADS.get(value, str(value))
+            yield device.topic(entity), None if entity is PICTURE else payload
 
     def _entities(
         self, id_: str, camera: HomeCamera, paths: Collection[str]
-    ) -> dict[HomeEntity, bool]:
-        """A camera's entities, and whether they are on."""
+    ) -> Mapping[HomeEntity, bool | str]:
+        """A camera's entities with their states."""
         found = {NOTIFICATIONS: not camera.is_muted} if self._stream.switches else {}
         if camera.is_in_region:
             return found
-        for path in paths:
+        for path in (*(ALARM_SOUND_PATHS if camera.has_audio else ()), *paths):
             self._add_class_sensor(id_, path)
         zones = (zone_sensor(*each) for each in camera.zones)
         found |= {e: e.path in paths for e in (*GROUP_SENSORS, *zones, *self._class_sensors[id_])}
@@ -128,8 +138,22 @@ class HomeDevices:
         found |= {sensor: label in camera.faults for label, sensor in FAULT_SENSORS.items()}
         if self._stream.pictures:
             found[PICTURE] = True
-        return found
+        return {**found, **dict(_recognition_sensors(camera, paths))}
 
     def _add_class_sensor(self, camera: str, path: str) -> None:
         if (sensor := class_sensor(path)) and len(self._class_sensors[camera]) < MAX_CLASS_SENSORS:
             self._class_sensors[camera].add(sensor)
+
+
+def _recognition_sensors(
+    camera: HomeCamera, paths: Collection[str]
+) -> Iterator[tuple[HomeEntity, bool | str]]:
+    """The sensors of states, parcels and faces, where these are switched on."""
+    yield from ((state_sensor(each.name, each.states), each.state) for each in camera.boxes)
+    if camera.last_parcel is not None:
+        yield PARCEL, camera.last_parcel
+        yield from ((each, each.path in paths) for each in PARCEL_SENSORS.values())
+    if camera.names is not None:
+        names = sorted(name for id_, name in camera.names.items() if person_path(id_) in paths)
+        yield FACE_NAME, ", ".join(filter(None, names))[:_MAX_STATE_LENGTH]
+        yield from ((each, each.path in paths) for each in FACE_SENSORS.values())

@@ -5,11 +5,14 @@ See https://www.home-assistant.io/integrations/mqtt/#mqtt-discovery
 
 import json
 import re
+import zlib
 from dataclasses import dataclass
 from typing import Literal
 
 from kilocam.core.types.analysis_results import SOUND
+from kilocam.core.types.event_attributes import DELIVERED, FACE_KNOWN, FACE_STRANGER, STATE, TAKEN
 from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.fleet.camera_details import id_from_name
 
 CONFIG_TOPICS = "homeassistant/+/+/+/config"
 ON, OFF, UNKNOWN = "ON", "OFF", "None"
@@ -23,7 +26,9 @@ class HomeEntity:
     path: str
     name: str
     device_class: str = ""
-    platform: Literal["binary_sensor", "switch", "image"] = "binary_sensor"
+    platform: Literal["binary_sensor", "sensor", "switch", "image"] = "binary_sensor"
+    options: tuple[str, ...] = ()
+    """The values of a sensor, if all are known; automations then offer them."""
 
 
 GROUP_SENSORS = (
@@ -43,6 +48,33 @@ PICTURE = HomeEntity("picture", "last event", platform="image")
 NOTIFICATIONS = HomeEntity("notifications", "notifications", platform="switch")
 AWAY = HomeEntity("away", "away", platform="switch")
 PROBLEM = HomeEntity("problem", "problem", "problem")
+ALARM_SOUND_PATHS = (f"{SOUND}/breaking-glass", f"{SOUND}/smoke-alarm")
+"""Their sensors come with the microphone, because automations are written before the first fire."""
+PARCEL = HomeEntity("parcel", "last parcel", platform="sensor", options=(DELIVERED, TAKEN))
+PARCEL_SENSORS = {each: HomeEntity(f"parcel/{each}", f"parcel {each}") for each in PARCEL.options}
+FACE_SENSORS = {
+    FACE_KNOWN: HomeEntity(f"face/{FACE_KNOWN}", "known person", "occupancy"),
+    FACE_STRANGER: HomeEntity(f"face/{FACE_STRANGER}", "stranger", "occupancy"),
+}
+FACE_NAME = HomeEntity("face/name", "name of person", platform="sensor")
+
+
+def may_be_retained(topic: str) -> bool:
+    """Whether the broker may store a message. A name would outlast the removal of its person."""
+    return not topic.endswith(f"/{FACE_NAME.path}")
+
+
+def person_path(person_id: str) -> str:
+    """Stands among the paths of a camera's sensors while an enrolled person is there."""
+    return f"{FACE_NAME.path}/{person_id}"
+
+
+def state_sensor(name: str, states: tuple[str, ...]) -> HomeEntity:
+    """The sensor of a state box. "Bay 1" and "Bay #1" get different ids."""
+    id_, name_key = id_from_name(name), name.casefold()
+    if id_.replace("-", " ") != name_key:
+        id_ = f"{id_[:50]}-{zlib.crc32(name_key.encode()) & 0xFFFF:04x}"
+    return HomeEntity(f"{STATE}/{id_}", name, platform="sensor", options=states)
 
 
 def zone_sensor(name: str, title: str = "") -> HomeEntity:
@@ -95,6 +127,8 @@ class HomeDevice:
         }
         if entity.platform == "image":
             config |= {"image_topic": self.topic(entity), "content_type": "image/jpeg"}
+        elif entity.platform == "sensor":
+            config["state_topic"] = self.topic(entity)
         else:
             config |= {"state_topic": self.topic(entity), "payload_on": ON, "payload_off": OFF}
         if entity.platform == "switch":
@@ -103,6 +137,8 @@ class HomeDevice:
             config["json_attributes_topic"] = self.problems_topic
         if entity.device_class:
             config["device_class"] = entity.device_class
+        if entity.options:
+            config |= {"device_class": "enum", "options": entity.options}
         if entity in FAULT_SENSORS.values():
             config["entity_category"] = "diagnostic"
         return json.dumps(config)
@@ -122,4 +158,6 @@ def parse_config(tenant: str, topic: str, payload: bytes) -> tuple[str, HomeEnti
         return None
     camera, path = found.groups()
     entity = next((e for e in (PICTURE, NOTIFICATIONS) if e.path == path), HomeEntity(path, path))
+    if topic.startswith("homeassistant/sensor/"):
+        entity = HomeEntity(path, path, platform="sensor")
     return (camera, entity) if HomeDevice(tenant, camera).config_topic(entity) == topic else None

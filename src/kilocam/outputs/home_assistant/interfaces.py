@@ -9,6 +9,14 @@ from kilocam.events.rules.stays import ZoneVisits
 from kilocam.outputs.interfaces import OutgoingEvent
 
 
+class HomeStateBox(NamedTuple):
+    """A state box; `state` is empty while it is unknown."""
+
+    name: str
+    state: str
+    states: tuple[str, ...] = ()
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HomeCamera:
     """A camera as it is now."""
@@ -21,6 +29,14 @@ class HomeCamera:
     masks: Redactions = ()
     is_in_region: bool = False
     """Its events never come here, so its sensors would always say that nobody is there."""
+    is_at_site: bool = False
+    """Its state boxes are stored there, so only its events tell of them."""
+    boxes: tuple[HomeStateBox, ...] = ()
+    has_audio: bool = False
+    last_parcel: str | None = None
+    """`DELIVERED` or `TAKEN`; empty before the first parcel, and None without a parcel area."""
+    names: Mapping[str, str] | None = None
+    """Of the enrolled people, by id; None unless outputs get this camera's faces."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -5,12 +5,20 @@ from collections.abc import Mapping
 
 from kilocam.core.ids import EventSource
 from kilocam.core.types.analysis_results import SOUND, TEXT
+from kilocam.core.types.event_attributes import STATE
 from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
+from kilocam.core.types.sounds import INCLUDED_SOUNDS
 from kilocam.core.units import SECOND_US
 from kilocam.events import stored_labels
 from kilocam.events.rules.stays import ZoneVisits
 from kilocam.fleet.camera_details import id_from_name
-from kilocam.outputs.home_assistant.entities import GROUP_SENSORS, zone_sensor
+from kilocam.outputs.home_assistant.entities import (
+    FACE_SENSORS,
+    GROUP_SENSORS,
+    PARCEL_SENSORS,
+    person_path,
+    zone_sensor,
+)
 from kilocam.outputs.interfaces import OutgoingEvent
 
 MOVING_S, STILL_S = 30, 90
@@ -22,8 +30,12 @@ _GROUP_LABELS = {each.path: frozenset(stored_labels([each.path])) for each in GR
 
 
 def is_shown(label: str, source: object) -> bool:
-    """Whether an event counts for sensors and pictures. OCR text may be a sign or a clock."""
-    return label != TEXT and source != EventSource.HEALTH
+    """Whether an event counts for sensors and pictures.
+
+    OCR text may be a sign or a clock. A state lasts all day, and has a sensor of its own.
+    """
+    is_state = label == STATE and source != EventSource.EXTERNAL
+    return label != TEXT and not is_state and source != EventSource.HEALTH
 
 
 class SensorStates:
@@ -60,7 +72,11 @@ class SensorStates:
 def _class_paths(item: OutgoingEvent) -> list[str]:
     paths = [path for path, labels in _GROUP_LABELS.items() if item.label in labels]
     if item.label == SOUND:
-        paths += [f"{SOUND}/{id_from_name(name)}" for name in item.body.get("text", ())]
+        general = (name for name, of in INCLUDED_SOUNDS.items() if item.body.get("sound") in of)
+        paths += [f"{SOUND}/{id_from_name(e)}" for e in (*item.body.get("text", ()), *general)]
     elif item.label not in paths:
         paths.append(f"class/{id_from_name(item.label)}")
-    return paths
+    state, face, person_id = (item.body.get(each, "") for each in ("state", "face", "person_id"))
+    if sensor := PARCEL_SENSORS.get(state) or FACE_SENSORS.get(face):
+        paths.append(sensor.path)
+    return [*paths, person_path(person_id)] if person_id else paths

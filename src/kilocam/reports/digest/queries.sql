@@ -9,7 +9,7 @@ select camera, class as label, array_agg(part) as parts, array_agg(events) as ev
   from event, lateral (select class = 'person' and substr(id::text, 15, 9) = '8b1c-a5e8' as of_camera) source
   where tenant = $1 and start >= $3 and start < $4 and class <> all($5::text[])
     and ($6::text[] is null or camera = any($6)) and ($7::text[] is null or class = any($7))
-    and ($8::text[] is null or zones && $8)
+    and ($8::text[] is null or zones && $8) and {{is_activity}}
   group by camera, class, part
 ) each group by camera, class order by camera, class;
 
@@ -52,7 +52,7 @@ from unnest($2::text[], $3::text[], $4::timestamptz[], $5::timestamptz[]) with o
     select {{event_columns}}
     from event
     where tenant = $1 and event.camera = asked.camera and class = asked.label
-      and start >= since and start < until
+      and start >= since and start < until and {{is_activity}}
     order by score desc, start limit 1
   ) event;
 

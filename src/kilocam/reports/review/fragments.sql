@@ -3,6 +3,8 @@
 e.tenant = $1 and e.start >= $2 and e.start < $3
   and ($4::text[] is null or case when cardinality($4) = 1 then e.class = $4[1] else e.class = any($4) end)
   and ($5::text[] is null or e.zones && $5) and e.class <> all($8::text[])
+  -- Of states only the live changes (`is_state_change`): a newly taught box has no news of its past.
+  and (e.state_box = '' or right(e.id::text, 1) = '1')
   -- In this form the planner takes it to pass nearly all rows, and so reads them in order of time.
   and width_bucket(e.arrived, array[$7::bigint, $6::bigint]) not in (0, 2)
 
@@ -30,7 +32,8 @@ unnest($9::text[], $10::timestamptz[], $11::timestamptz[]) with ordinality
     as asked (of_camera, since, until, number)
   cross join lateral (
     select e.*, {{seen_by}} as seen_by,
-      case when e.ends - e.start > $12::bigint * interval '1 microsecond' then e.start else e.ends end as over
+      case when e.ends - e.start > $12::bigint * interval '1 microsecond' then e.start
+        else {{activity_end}} end as over
     from event e
     where {{selected}} and e.camera = of_camera and e.start >= since and e.start < until offset 0
   ) e

@@ -22,8 +22,10 @@ group by camera, is_seen, date_bin('1 minute', start, 'epoch') order by camera, 
 -- For each range and class of the seen or unseen ($13) events: their number, the most at one time,
 -- and the best. A camera's own detections (see `core.ids`) may show the same objects again.
 -- What passes is better than what is parked, but of people the surest is the best, also at rest.
+-- Further rows without a rank have the last event of each sound, state and face.
 with found as materialized (
   select number, id, class, start, ends, zones, seen_by, substr(id::text, 15, 9) as source, clarity,
+    concat(sound, state_box, state, nullif(face, 'not_seen'), person_id) as recognised,
     case when (box->>2)::float8 >= 1 and (box->>3)::float8 >= 1 then 0
       else 4 * (over = ends)::int + 2 * (class = 'person')::int + (not still)::int
         + clarity end as rank
@@ -42,12 +44,17 @@ with found as materialized (
     max(rank) over of_class as rank, count(*) over of_class as events
   from found window of_class as (partition by number, class)
   order by number, class, case when class = 'person' and found.rank > 0 then clarity else found.rank end desc, id
+), chosen as (
+  select * from best union all (
+    select distinct on (number, class, recognised) number, class, id, start, seen_by, null::float8, 0
+    from found where recognised <> '' order by number, class, recognised, start desc
+  )
 )
 select number, rank, seen_by, events, at_once, coalesce(zoned.zones, '{}') as all_zones, shown.*
-from best join peaks using (number, class) left join zoned using (number)
+from chosen join peaks using (number, class) left join zoned using (number)
   cross join lateral (
     select {{event_columns}} from event
-    where tenant = $1 and event.id = best.id and event.start = best.start
+    where tenant = $1 and event.id = chosen.id and event.start = chosen.start
       and event.start >= $2 and event.start < $3 limit 1
   ) shown;
 

@@ -175,18 +175,24 @@ async def _load_cards(
 
 def _story(rows: Sequence[Row], main: Event | None) -> StoryFacts:
     """It is about `main`, or else about the best picture that is no weak detection."""
-    ranked = map(event_from_row, sorted(rows, key=lambda each: -each["rank"]))
+    ranked = map(event_from_row, _by_rank(rows))
     best = {(main.camera, main.label): main} if main else {}
     for event in sorted(ranked, key=lambda each: (not each.shows_object, is_weak(each))):
         best.setdefault((event.camera, event.label), event)
     several = sorted({row["label"] for row in rows if row["at_once"] > 1})
-    return StoryFacts(events=tuple(best.values()), several=tuple(several))
+    recognised = tuple(event_from_row(row) for row in rows if row["rank"] is None)
+    return StoryFacts(events=tuple(best.values()), several=tuple(several), recognised=recognised)
+
+
+def _by_rank(rows: Sequence[Row]) -> list[Row]:
+    """The rows of classes, the best first."""
+    return sorted((row for row in rows if row["rank"] is not None), key=lambda row: -row["rank"])
 
 
 def _card(parts: Sequence[IncidentPart], rows: Sequence[Row]) -> IncidentCard:
     by_label = defaultdict[str, list[Row]](list)
     best: dict[str, Row] = {}
-    for row in sorted(rows, key=lambda each: -each["rank"]):
+    for row in _by_rank(rows):
         by_label[row["label"]].append(row)
         best.setdefault(row["camera"], row)
     return IncidentCard(

@@ -4,7 +4,9 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
+from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_STRANGER
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.sounds import ALARMING_SOUNDS
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.search.ranking import fetch_events
@@ -16,6 +18,7 @@ from kilocam.fleet.rules import RuleTitle
 _SQL = load_queries("kilocam.reports.story")
 
 _MAX_HITS = 3
+_MAX_RECOGNISED = 5
 _NEAR_EDGE = 0.12
 """Pictures are analysed up to 2 s apart, so an object is seldom seen on the edge itself."""
 _MIN_MOVE = 0.1
@@ -54,6 +57,20 @@ class StoryFacts:
     """Of the main one."""
     several: tuple[str, ...] = ()
     """The classes of which two were in view at once. Others may be one object seen twice."""
+    recognised: tuple[Event, ...] = ()
+    """Further events with a sound, a state or a face."""
+
+    def list_recognised(self) -> list[Event]:
+        """The last event of each sound, state and face, in order of time; five at most."""
+        last = {
+            (each.label, each.sound, each.state_box, each.state, each.face, each.person_id): each
+            for each in sorted((*self.events, *self.recognised), key=lambda each: each.start_us)
+            if each.sound or each.state or each.face in (FACE_KNOWN, FACE_STRANGER)
+        }
+        by_weight = sorted(
+            last.values(), key=lambda e: (e.sound in ALARMING_SOUNDS, not e.sound, e.start_us)
+        )
+        return sorted(by_weight[-_MAX_RECOGNISED:], key=lambda each: each.start_us)
 
 
 @dataclass(frozen=True, slots=True)

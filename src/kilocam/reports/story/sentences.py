@@ -11,9 +11,11 @@ from kilocam.core.languages import (
     translatable,
     translate,
     translate_noun,
+    translate_term,
 )
 from kilocam.core.languages.formats import format_length, quote
 from kilocam.core.types.analysis_results import SPEECH
+from kilocam.core.types.event_attributes import DELIVERED, FACE_STRANGER
 from kilocam.core.units import SECOND_US
 from kilocam.events.public_event import describe_plate
 from kilocam.events.search.query_parser import class_noun
@@ -64,7 +66,8 @@ def tell_story(
         return []
     main = facts.events[0]
     others = _join(_tell_others(facts, name_camera))
-    heard = _join([*_tell_heard(facts.events)])
+    recognised = (StoryClause(_tell_recognised(e), e, e.start_us) for e in facts.list_recognised())
+    heard = _join(sorted([*_tell_heard(facts.events), *recognised], key=lambda each: each.at_us))
     if others and heard:
         others[-1] = replace(others[-1], text=f"{others[-1].text};")
     sentences = [others + heard]
@@ -75,8 +78,8 @@ def tell_story(
 
 
 def tell_in_message(event: Event, path: ObjectPath, now_us: int) -> list[StoryClause]:
-    """The story of one object for other companies' servers, which get no plate or speech by it."""
-    facts = StoryFacts(events=(replace(event, plate=""),), path=path)
+    """The story of one object for other companies' servers, without plate, face or speech."""
+    facts = StoryFacts(events=(replace(event, plate="", face=""),), path=path)
     return tell_story(facts, now_us) if event.shows_object else []
 
 
@@ -137,12 +140,26 @@ def _tell_heard(events: Sequence[Event]) -> Iterator[StoryClause]:
             yield StoryClause(translate("the doorbell rang"), each, each.start_us)
         elif each.is_foreign_speech:
             yield StoryClause(translate("somebody spoke in another language"), each, each.start_us)
-        elif each.label in (SPEECH, "sound") and each.source is EventSource.ANALYSIS:
-            text = translate(
-                "somebody said {words}" if each.label == SPEECH else "a sound was heard",
-                words=quote(each.text),
-            )
+        elif each.label == SPEECH and each.source is EventSource.ANALYSIS:
+            text = translate("somebody said {words}", words=quote(each.text))
             yield StoryClause(text, each, each.start_us)
+        elif each.label == "sound" and each.source is EventSource.ANALYSIS and not each.sound:
+            yield StoryClause(translate("a sound was heard"), each, each.start_us)
+
+
+def _tell_recognised(event: Event) -> str:
+    if event.sound:
+        sound = translate_term("sound", event.sound, event.sound)
+        return translate("a sound was heard ({sound})", sound=sound)
+    if event.state_box:
+        return translate("{box} was {state}", box=quote(event.state_box), state=quote(event.state))
+    if event.state:
+        is_delivered = event.state == DELIVERED
+        return translate("a parcel was delivered" if is_delivered else "a parcel was taken")
+    if event.name:
+        return translate("{name} was recognised", name=quote(event.name))
+    is_stranger = event.face == FACE_STRANGER
+    return translate("a stranger was there" if is_stranger else "a known person was there")
 
 
 def _noun(label: str, count: int = 1) -> NounPhrase:

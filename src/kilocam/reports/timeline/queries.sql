@@ -4,12 +4,13 @@
 -- of cameras $8 are left out.
 select camera, class as label, min(start) as start_us, max(ends) as end_us, count(*) as event_count
 from (
-  select camera, class, start, ends from event
-  where tenant = $1 and camera = any($2) and start >= $6 and start < $5 and ends >= $4
+  select camera, class, start, {{activity_end}} as ends from event
+  where tenant = $1 and camera = any($2) and start >= $6 and start < $5 and {{activity_end}} >= $4
+    and {{is_activity}}
   union all
   select camera, class, start, ends from event
   where tenant = $1 and camera = any($2) and start < $6 and ends >= $4
-    and ends - start > interval '24 hours'
+    and ends - start > interval '24 hours' and state_box = ''
 ) each
 where ($3::text[] is null or class = any($3)) and not (class = 'text' and camera = any($8))
 group by camera, class, floor(date_part('epoch', greatest(start, $4)) / $7::float8)
@@ -19,7 +20,7 @@ order by 3, 1, 2;
 -- The first event of cameras $2 and classes $3 that begins at $4 or later, without texts of $5.
 select {{event_columns}} from unnest($2::text[]) wanted (name), lateral (
   select * from event
-  where tenant = $1 and camera = wanted.name and start >= $4
+  where tenant = $1 and camera = wanted.name and start >= $4 and {{is_activity}}
     and ($3::text[] is null or class = any($3)) and not (class = 'text' and camera = any($5))
   order by start, id limit 1
 ) each
@@ -29,7 +30,7 @@ order by start limit 1;
 -- The same for the last event that begins before $4.
 select {{event_columns}} from unnest($2::text[]) wanted (name), lateral (
   select * from event
-  where tenant = $1 and camera = wanted.name and start < $4
+  where tenant = $1 and camera = wanted.name and start < $4 and {{is_activity}}
     and ($3::text[] is null or class = any($3)) and not (class = 'text' and camera = any($5))
   order by start desc, id desc limit 1
 ) each
@@ -50,7 +51,7 @@ with sight as (
     (each->2->2)::float8 as width, (each->2->3)::float8 as height
   from contribution, jsonb_array_elements(sights) each
   where tenant = $1 and camera = $2 and start >= $3::timestamptz - interval '1 minute'
-    and start < $4 and last >= $3 and label <> all($9)
+    and start < $4 and last >= $3 and label <> all($9) and state_box = ''
   offset 0
 ), step as (
   select event, at_us, corner, lag(corner) over (partition by event order by at_us) as earlier,
@@ -72,6 +73,7 @@ order by at_us desc;
 with near as (
   select event, start, sights from contribution
   where tenant = $1 and camera = $2 and start >= $3 and start < $4 and label <> all($5)
+    and state_box = ''
   order by start limit $6
 ), track as (
   select event, jsonb_agg(sights order by start) as windows from near group by event

@@ -1,109 +1,69 @@
-"""The optional sound model, which is downloaded to a folder of the test."""
-
-import os
-import shutil
-import subprocess
-import sys
-from pathlib import Path
+"""Google's YAMNet on made-up sounds; `kilocam bench sight` has real ones."""
 
 import numpy as np
 import pytest
 from bench.harness.audio_samples import encode_sound, silence
 from bench.harness.encoded_audio import T0, Scene, sounding
-from numpy.typing import NDArray
+from bench.harness.made_sounds import RATE, bang, beeps, in_room, shattering, wail
 
 from kilocam.analysis import WorkerPool
-from kilocam.analysis.models.manifest import SOUND_MODEL, cache_directory, load_model
-from kilocam.analysis.models.speech_models import SpeechModelChoice
+from kilocam.analysis.models.manifest import SOUND_MODEL, load_model, models_directory
 from kilocam.analysis.workers.worker_pool import PoolOptions
+from kilocam.bench.sight.sounds import listen_in_turns, pass_g711
 from kilocam.core import CameraKey
-from kilocam.enrichments.audio.sound_classifier import SoundClassifier
-from kilocam.enrichments.audio.speech_recognition import Transcriber
-from kilocam.enrichments.audio.types import AudioOutcome, AudioTask
+from kilocam.core.types.sounds import expand_sounds
+from kilocam.enrichments.audio.sound_recognition import SoundRecogniser
+from kilocam.enrichments.audio.types import AudioTask
 from kilocam.enrichments.worker import enrichment_command
+from kilocam.model_catalogue.trial import known_speech
 
+pytestmark = pytest.mark.needs("yamnet")
 S = 1_000_000
-RATE = 16_000
-YARD = CameraKey("default", "yard")
-Waveform = NDArray[np.float32]
 
 
 @pytest.fixture(scope="module")
-def models(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The installed models and the optional sound model."""
-    cache = tmp_path_factory.mktemp("extra")
-    shutil.copytree(cache_directory() / "models", cache / "models")
-    done = subprocess.run(
-        [sys.executable, "-m", "kilocam", "setup", "--no-footage", "--sounds",
-         "--cache", str(cache)],
-        capture_output=True, text=True, check=False, env=os.environ | {"PATH": "/nowhere"},
-        timeout=300,
-    )  # fmt: skip
-    assert done.returncode == 0, done.stderr
-    return cache / "models"
+def recogniser():
+    return SoundRecogniser(load_model(SOUND_MODEL, models_directory()))
 
 
-@pytest.fixture(scope="module")
-def listener(models: Path) -> Transcriber:
-    return Transcriber(SpeechModelChoice(models), SoundClassifier(load_model(SOUND_MODEL, models)))
+def heard(recogniser, pcm):
+    return {each.label for outcome in listen_in_turns(recogniser, pcm) for each in outcome.sounds}
 
 
-def _smoke_alarm(seconds: float) -> Waveform:
-    """Three beeps of half a second and a pause (ISO 8201)."""
-    at = np.arange(round(seconds * RATE)) / RATE
-    beeps = (at % 4 < 3) & (at % 1 < 0.5)
-    return (0.5 * np.sin(2 * np.pi * 3100 * at) * beeps).astype(np.float32)
+@pytest.mark.parametrize("hertz", [520, 2800, 3100, 3400])
+@pytest.mark.parametrize("peak", [0.5, 0.02])
+def test_smoke_alarm_with_an_echo_is_heard_through_g711(recogniser, hertz, peak):
+    found = heard(recogniser, pass_g711(in_room(beeps(hertz, 4), peak)))
+    assert "smoke alarm" in found
+    assert "breaking glass" not in found
 
 
-def _siren(seconds: float) -> Waveform:
-    at = np.arange(round(seconds * RATE)) / RATE
-    phase = 2 * np.pi * np.cumsum(1050 + 450 * np.sin(2 * np.pi * at / 4)) / RATE
-    wail = np.sin(phase) + 0.5 * np.sin(2 * phase) + 0.3 * np.sin(3 * phase)
-    return (0.4 * wail).astype(np.float32)
+@pytest.mark.parametrize("transmit", [pass_g711, np.copy])
+@pytest.mark.parametrize(("name", "make"), [
+    ("siren", lambda: wail(4, 1050)), ("car alarm", lambda: in_room(wail(0.25, 1500))),
+    ("bang", bang), ("breaking glass", shattering),
+])  # fmt: skip
+def test_sound_is_named_with_both_bandwidths(recogniser, name, make, transmit):
+    assert heard(recogniser, transmit(np.pad(make(), 2 * RATE))) & {*expand_sounds([name])}
 
 
-def _task(*parts: Waveform, session: int) -> AudioTask:
-    pcm = np.concatenate(parts)
-    scene = Scene(
-        sound=encode_sound(pcm, "mpeg4-generic", RATE), seconds=len(pcm) / RATE, session=session
-    )
-    to_us = T0 + len(pcm) * S // RATE
-    return AudioTask(
-        key=YARD, from_us=T0, to_us=to_us, last=True, floor_db=-60.0, footage=sounding(scene)
-    )
-
-
-def _labels(outcome: AudioOutcome) -> set[str]:
-    return {each.label for each in outcome.sounds}
-
-
-def test_smoke_alarm_and_siren_are_detected(listener: Transcriber) -> None:
-    outcome = listener.process(
-        _task(silence(3), _smoke_alarm(8), silence(4), _siren(6), session=901)
-    )
-    assert {"smoke alarm", "siren"} <= _labels(outcome)
-    alarm = next(each for each in outcome.sounds if each.label == "smoke alarm")
-    siren = next(each for each in outcome.sounds if each.label == "siren")
-    assert alarm.from_us == pytest.approx(T0 + 3 * S, abs=S)
-    assert siren.from_us == pytest.approx(T0 + 15 * S, abs=S)
-    assert outcome.spent_us["sounds"] > 0
-
-
-def test_noise_and_silence_are_not_detected(listener: Transcriber) -> None:
+def test_noise_speech_and_a_reversing_truck_raise_no_alarm(recogniser):
     hiss = np.random.default_rng(3).normal(0, 0.1, 5 * RATE).astype(np.float32)
-    assert _labels(listener.process(_task(silence(2), hiss, session=902))) == set()
-    quiet = listener.process(_task(silence(4), session=903))
-    assert "sounds" not in quiet.spent_us
+    assert heard(recogniser, np.pad(hiss, (2 * RATE, 0))) == set()
+    assert heard(recogniser, pass_g711(in_room(known_speech().pcm))) == set()
+    assert "smoke alarm" not in heard(recogniser, pass_g711(in_room(beeps(1100, in_threes=False))))
 
 
 @pytest.mark.asyncio
-async def test_worker_classifies_sounds_only_with_the_optional_model(
-    models: Path,
-) -> None:
-    async def heard(folder: Path) -> set[str]:
-        async with WorkerPool(enrichment_command(folder, "listen"), PoolOptions(workers=1)) as pool:
-            return _labels(await pool.do(_task(silence(2), _smoke_alarm(8), session=904)))
-
-    assert "smoke alarm" in await heard(models)
-    (models / f"{SOUND_MODEL}.json").rename(models / "elsewhere.txt")
-    assert await heard(models) == set()
+async def test_worker_finds_sounds_and_their_times_in_footage():
+    pcm = np.concatenate([silence(3), beeps(3100), silence(4), wail(4, 1050)])
+    footage = sounding(Scene(sound=encode_sound(pcm, "mpeg4-generic", RATE), seconds=21))
+    task = AudioTask(
+        key=CameraKey("default", "yard"), from_us=T0, to_us=T0 + 21 * S, last=True, floor_db=-60.0,
+        footage=footage,
+    )  # fmt: skip
+    command = enrichment_command(models_directory(), "sounds")
+    async with WorkerPool(command, PoolOptions(workers=1)) as pool:
+        starts = {each.label: each.from_us for each in reversed((await pool.do(task)).sounds)}
+    assert starts["smoke alarm"] == pytest.approx(T0 + 3 * S, abs=S)
+    assert starts["siren"] == pytest.approx(T0 + 15 * S, abs=S)

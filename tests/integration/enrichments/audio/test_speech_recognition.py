@@ -4,8 +4,7 @@ import subprocess
 from dataclasses import replace
 from itertools import count
 from pathlib import Path
-from types import SimpleNamespace
-from typing import Literal, cast
+from typing import Literal
 
 import numpy as np
 import pytest
@@ -121,16 +120,6 @@ def test_unfinished_speech_is_left_for_the_next_task(
     assert T0 + 1.5 * S <= first.until_us <= T0 + 2.3 * S
     rest = _listen(listener, scene, (first.until_us - T0) / S, 4 + len(sentence) / 16_000)
     assert "fire brigade" in rest.transcripts[0].text.lower()
-
-
-def test_task_for_sounds_alone_has_no_transcript(listener: Transcriber, sentence: Waveform) -> None:
-    sounds_only = SimpleNamespace(
-        process=lambda task: listener.process(replace(task, transcribes=False))
-    )
-    outcome = _listen(
-        cast("Transcriber", sounds_only), _scene(silence(2), sentence), 0, 5, last=True
-    )
-    assert (outcome.loud, outcome.transcripts) == (True, ())
 
 
 def test_lost_packet_does_not_cut_speech(listener: Transcriber, sentence: Waveform) -> None:

@@ -384,14 +384,12 @@ async def test_dropped_partition_is_not_analysed() -> None:
 
 
 @pytest.mark.asyncio
-@pytest.mark.parametrize("finds_sounds", [False, True])
-async def test_speech_that_is_switched_off_is_not_transcribed(finds_sounds: bool) -> None:
+async def test_speech_that_is_switched_off_is_not_transcribed() -> None:
     async def never(_key: CameraKey) -> bool:
         return False
 
     async with _running() as scenario:
-        scenario.service.transcribes, scenario.service.finds_sounds = never, lambda: finds_sounds
+        scenario.service.is_wanted = never
         scenario.looked()
         await scenario.until(lambda: any(r.until_us > r.start_us for r in scenario.storage.rows))
-        asked = {task.transcribes for task in scenario.workers.tasks}
-        assert asked == ({False} if finds_sounds else set())
+        assert not scenario.workers.tasks

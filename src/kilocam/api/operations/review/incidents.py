@@ -324,6 +324,7 @@ class IncidentOperations(OperationSet):
             seen_by=name_actor(self._users, caller.tenant, card.seen_by),
             unusual=unusual,
             story=story_out(story),
+            recognised=tuple(map(event_out, facts.list_recognised())),
         )
 
 

@@ -257,7 +257,9 @@ async def redact_card(cameras: CameraLookup, caller: Caller, card: IncidentCard)
     """The card with its events as the caller may see them."""
     story = card.story
     if story is not None:
-        story = replace(story, events=await cameras.redact_events(caller, story.events))
+        events = await cameras.redact_events(caller, story.events)
+        recognised = await cameras.redact_events(caller, story.recognised)
+        story = replace(story, events=events, recognised=recognised)
     return replace(card, pictures=await cameras.redact_events(caller, card.pictures), story=story)
 
 

@@ -123,6 +123,10 @@ class IncidentCardOut(ApiModel):
     seen_by: Annotated[str, Field(description="A name; empty for tokens and removed users.")]
     unusual: Annotated[str, Field(description="Why it is unusual; only in `get_review_notes`.")]
     story: StoryOut = ()
+    recognised: Annotated[
+        tuple[EventOut, ...],
+        Field(description="The last event of each sound, state, parcel and face; five at most."),
+    ] = ()
 
 
 class IncidentList(RegionalAnswer):

@@ -18,7 +18,7 @@ import { useExternalClasses } from "../events/useExternalClasses";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 
-const CLASSES = "person vehicle car truck bus motorcycle bicycle animal dog cat bag unknown".split(" ");
+const CLASSES = "person vehicle car truck bus motorcycle bicycle animal dog cat bag unknown sound package state".split(" ");
 
 export function ChartsPage({ query }: { query: URLSearchParams }) {
   const cameras = useRegionCameras();

@@ -15,7 +15,7 @@ import { titleZone } from "../rules/useZoneTitle";
 import { useExternalClasses } from "../events/useExternalClasses";
 import { useLoad } from "../ui/useLoad";
 
-const CLASSES = ["person", "vehicle", "animal", "bicycle", "unknown", "speech"];
+const CLASSES = ["person", "vehicle", "animal", "bicycle", "unknown", "speech", "sound", "package", "state"];
 
 type Given = { filters: Filters; change: (changed: Partial<Filters>) => void; classes: string[] };
 

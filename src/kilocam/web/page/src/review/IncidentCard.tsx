@@ -10,6 +10,7 @@ import { PlateLabel } from "../events/PlateLabel";
 import { Scope } from "./filters";
 import { Story } from "./Story";
 import { classFamily, classIcon, className, countClass } from "../ui/classes";
+import { FACES, describeRecognised } from "../events/recognised";
 import { formatDate, formatMinute } from "../format";
 import { iso } from "../api";
 import { markOf } from "./useMarks";
@@ -23,6 +24,17 @@ const CLIP_MARGIN_MS = 3000;
 /** One person can make several events, so there is a number only if all were in the picture together. */
 function describeClass({ class: label, events, at_once }: ClassTallyOut): string {
   return at_once > 1 && events === at_once ? countClass(label, events) : className(label, at_once);
+}
+
+/** Sounds, states and parcels stand in place of their class. Faces do not, as others may have gone unseen. */
+function describeContent({ classes, recognised = [] }: IncidentCardOut): string {
+  const parts = classes.flatMap((tally) => {
+    const events = recognised.filter((each) => each.class === tally.class);
+    if (!events.length) return describeClass(tally);
+    if (tally.class !== "person") return events.map(describeRecognised);
+    return `${describeClass(tally)} (${events.map(({ name, face = "" }) => name || new Map(FACES).get(face)).join(", ")})`;
+  });
+  return parts.join(", ");
 }
 
 function describeTime({ start, end }: IncidentCardOut): string {
@@ -46,7 +58,7 @@ export function IncidentCard(given: Given) {
   const titleOf = useZoneTitle();
   const zones = card.zones.map((zone) => titleOf(zone, card.cameras));
   const place = [card.cameras.map(useCameraName()).join(" → "), ...zones].join(" · ");
-  const what = card.classes.map(describeClass).join(", ");
+  const what = describeContent(card);
   return (
     <article
       class={`card incident ${seen ? "seen" : ""} ${card.unusual ? "unusual" : ""}`}
@@ -75,7 +87,7 @@ export function IncidentCard(given: Given) {
             </span>
           </span>{" "}
           <span class="dim">{place}</span>
-          <PlateLabel {...best!} />
+          {best!.plate && <PlateLabel {...best!} />}
           <FaceLabels events={card.pictures} />
           {card.unusual && (
             <small class="reason">

@@ -18,7 +18,7 @@ export const KINDS: Record<string, { title: string; example?: string }> = {
   kafka: { title: "Kafka", example: "kafka://broker:9092/topic" },
   parquet: { title: "Parquet" },
 };
-const CLASSES = ["person", "vehicle", "animal", "unknown"];
+const CLASSES = ["person", "vehicle", "animal", "unknown", "sound", "package", "state"];
 const SASL_MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"].map((each): Option => [each === "PLAIN" ? "" : each, each]);
 
 const valuesOf = ({ text, all }: Values) => ({
