@@ -8,6 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from PIL import Image
+from pillow_heif import from_pillow
 from tests.fakes.image_files import (
     TEXT,
     animated_image,
@@ -49,6 +50,33 @@ def test_exif_rotation_is_applied() -> None:
 @pytest.mark.parametrize("form", ["png", "webp"])
 def test_first_picture_of_an_animation_is_decoded(form: str) -> None:
     assert _off(animated_image(form)) < 6
+
+
+@pytest.fixture(scope="module")
+def heic() -> bytes:
+    """As a phone saves it: in tiles, and lying on its side."""
+    file, exif = io.BytesIO(), Image.Exif()
+    exif[0x0112] = 6
+    large = np.rot90(three_colour_picture()).repeat(4, 0).repeat(4, 1)
+    from_pillow(Image.fromarray(large)).save(file, exif=exif.tobytes(), tile_size=64)
+    assert b"grid" in file.getvalue()
+    return file.getvalue()
+
+
+def test_tiled_heic_is_decoded_upright(heic: bytes) -> None:
+    seen = decode_image(heic, max_pixels=MOST).rgb()[::4, ::4].astype(int)
+    assert np.abs(seen - three_colour_picture()).mean() < 6
+    with pytest.raises(DecodeError, match="pixels"):
+        decode_image(heic, max_pixels=100)
+    with pytest.raises(DecodeError):
+        decode_image(heic[: len(heic) // 2], max_pixels=MOST)
+
+
+@given(at=st.integers(0), put=st.binary(min_size=1, max_size=9))
+def test_damaged_heic_gives_a_picture_or_a_decode_error(heic: bytes, at: int, put: bytes) -> None:
+    at %= len(heic)
+    with suppress(DecodeError):
+        assert decode_image(heic[:at] + put + heic[at + len(put) :], max_pixels=MOST).rgb().size
 
 
 @pytest.mark.parametrize("side", [1001, 12_000, 30_000])

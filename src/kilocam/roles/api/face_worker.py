@@ -16,6 +16,7 @@ from kilocam.analysis import (
 from kilocam.analysis.models.manifest import is_installed
 from kilocam.analysis.retry import read_footage
 from kilocam.core import CameraKey
+from kilocam.core.languages import translatable, translate
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.faces import (
@@ -46,19 +47,35 @@ _MAX_TASKS, _MAX_BOXES = 6, 36
 _REACH_US = 60 * SECOND_US
 """Of a long event, the pictures so near to its best one are searched."""
 _PHOTO_PROBLEMS: Mapping[FaceProblem, str] = {
-    "no_face": "no face was found in the photo; choose one that shows the face from the front",
-    "several": "the photo shows several faces; crop it to one person",
-    "too_small": "the face is too small; choose a picture from closer up",
-    "turned_away": "the face is turned away or partly hidden; choose a picture from the front",
-    "blurred": "the face is blurred or too dark; choose a sharp picture in good light",
-    "unreadable": "the file is damaged or no photo; send a JPEG, HEIC, PNG or WebP file",
-    "too_large": "the photo is too large; send one of at most 30 MB and 65 million pixels",
+    "no_face": translatable(
+        "no face was found in the photo; choose one that shows the face from the front"
+    ),
+    "several": translatable("the photo shows several faces; crop it to one person"),
+    "too_small": translatable("the face is too small; choose a picture from closer up"),
+    "turned_away": translatable(
+        "the face is turned away or partly hidden; choose a picture from the front"
+    ),
+    "blurred": translatable(
+        "the face is blurred or too dark; choose a sharp picture in good light"
+    ),
+    "unreadable": translatable(
+        "the file is damaged or no photo; send a JPEG, HEIC, PNG or WebP file"
+    ),
+    "too_large": translatable(
+        "the photo is too large; send one of at most 30 MB and 65 million pixels"
+    ),
 }
 _EVENT_PROBLEMS: Mapping[FaceProblem, str] = {
     **_PHOTO_PROBLEMS,
-    "no_face": "no face can be seen in this event; choose one in which the person faces the camera",
-    "several": "several people are too close together; choose an event of this person alone",
-    "unreadable": "the footage of this event cannot be read; choose another event or a photo",
+    "no_face": translatable(
+        "no face can be seen in this event; choose one in which the person faces the camera"
+    ),
+    "several": translatable(
+        "several people are too close together; choose an event of this person alone"
+    ),
+    "unreadable": translatable(
+        "the footage of this event cannot be read; choose another event or a photo"
+    ),
 }
 
 
@@ -79,7 +96,7 @@ class FaceWorker:
     async def from_photo(self, data: bytes) -> FaceSample:
         """The one face in the file of a photo."""
         if len(data) > MAX_PHOTO_BYTES:
-            raise FaceRefused("too_large", _PHOTO_PROBLEMS["too_large"])
+            raise FaceRefused("too_large", translate(_PHOTO_PROBLEMS["too_large"]))
         return _best_sample([await self._do(FacePhotoTask(data=data))], _PHOTO_PROBLEMS)
 
     async def from_event(self, tenant: str, event: Event, masks: Redactions) -> FaceSample:
@@ -126,7 +143,7 @@ class FaceWorker:
 def _best_sample(outcomes: Sequence[FaceOutcome], texts: Mapping[FaceProblem, str]) -> FaceSample:
     best = max(outcomes, key=lambda each: each.rank)
     if best.sample is None:
-        raise FaceRefused(best.problem, texts[best.problem])
+        raise FaceRefused(best.problem, translate(texts[best.problem]))
     return best.sample
 
 

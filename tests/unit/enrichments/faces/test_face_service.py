@@ -1,0 +1,136 @@
+"""Matching, the vote and the service, with vectors in a plane."""
+
+import math
+from dataclasses import replace
+from unittest.mock import AsyncMock
+
+import pytest
+from bench.harness.clock import FakeClock
+from bench.harness.sample_windows import GATE, make_contribution, window_at
+
+from kilocam.analysis.errors import FootageError, ModelError
+from kilocam.core.types.stored_analysis import StoredAnalysis, StoredEvent
+from kilocam.enrichments.faces.matching import NOT_SEEN, STRANGER, FaceGallery, FaceVerdict
+from kilocam.enrichments.faces.person_pictures import with_neighbours
+from kilocam.enrichments.faces.service import FaceService
+from kilocam.enrichments.faces.types import FaceOutcome, FaceReading
+from kilocam.enrichments.faces.vote import FaceVote
+
+S = 1_000_000
+ANNA, BEN = FaceVerdict("known", "anna"), FaceVerdict("known", "ben")
+VERDICTS = {"a": ANNA, "b": BEN, "s": STRANGER, "?": NOT_SEEN, "-": None}
+
+
+def reading(angle: float, at_us: int = 0, *, is_clear: bool = True) -> FaceReading:
+    return FaceReading(at_us=at_us, vector=(math.cos(angle), math.sin(angle)), is_clear=is_clear)
+
+
+GALLERY = FaceGallery({"anna": [reading(0).vector], "ben": [reading(-0.5).vector], "none": []})
+
+
+def test_only_a_clear_face_far_from_everybody_is_a_stranger():
+    verdicts = [GALLERY.judge(reading(angle)) for angle in (0.3, -0.4, -0.25, 0.36, 0.5)]
+    assert verdicts == [ANNA, BEN, NOT_SEEN, NOT_SEEN, STRANGER]
+    assert GALLERY.judge(reading(0.5, is_clear=False)) is None
+    assert FaceGallery({}).judge(reading(0)) == STRANGER
+
+
+@pytest.mark.parametrize(
+    ("pictures", "result"),
+    [("a", "-"), ("a?-a", "a"), ("abab", "-"), ("ss--", "-"), ("sss", "s"), ("asssss", "-"),
+     ("??sss", "-"), ("sssaaaa", "a")],
+)  # fmt: skip
+def test_verdict_needs_agreement(pictures, result):
+    vote = FaceVote(key=GATE, event_id="e", opened_us=0)
+    for number, each in enumerate(pictures):
+        vote.add(number * S, VERDICTS[each])
+        vote.add(number * S + 100_000, VERDICTS[each])  # too close to count
+    assert vote.news(0) == VERDICTS[result]
+
+
+def test_neighbours_include_those_who_stand_but_not_those_who_left():
+    own, left = make_contribution(5, 5), make_contribution(0, 0)
+    standing = replace(make_contribution(0, 0, ordinal=1), still=True)
+    car = make_contribution(5, 5, ordinal=1, label="car")
+    picture = with_neighbours(own.event_id, own.boxes[0], [own, left, standing, car])
+    assert picture.neighbours == [standing.boxes[-1].box]
+
+
+class Scene:
+    """One person, whose face has an `angle` or is hidden."""
+
+    def __init__(self, angle=None, size=(1920, 1080)):
+        self.angle, self.size, self.clock, self.parts = angle, size, FakeClock(), AsyncMock()
+        self.parts.load_face.return_value = ""
+        self.parts.load_gallery.return_value = GALLERY
+        self.parts.do.side_effect = self.do
+        self.service = FaceService(self.parts, self.clock, self.parts, self.parts)
+        self._window = 0
+
+    def do(self, task):
+        pictures = task.pictures if self.angle is not None else ()
+        readings = [reading(self.angle, each.at_us) for each in pictures]
+        return FaceOutcome(readings=readings, picture_size=self.size)
+
+    async def play(self, seconds, *, is_present=True):
+        """Returns all that was stored."""
+        for _ in range(seconds // 2):
+            self._window += 1
+            self.clock.advance(2 * S)
+            objects = [make_contribution(1, self._window)] * is_present
+            self.service.add_objects(window_at(self._window), objects)
+            while request := await self.service.take():
+                try:
+                    await self.service.run(request)
+                except (FootageError, ModelError):
+                    self.service.fail(request, "failed")
+        return [FaceVerdict(*each.args[2:]) for each in self.parts.save_face.await_args_list]
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(("angle", "verdict"), [(0, ANNA), (1, STRANGER)])
+async def test_person_who_turns_round_late_is_first_not_seen(angle, verdict):
+    scene = Scene()
+    assert await scene.play(18) == []
+    assert await scene.play(280) == [NOT_SEEN]
+    assert scene.parts.do.await_count < 30
+    scene.angle = angle
+    assert await scene.play(60) == [NOT_SEEN, verdict]
+
+
+@pytest.mark.asyncio
+async def test_small_person_is_not_decoded_once_the_size_is_known():
+    scene = Scene(size=(160, 120))
+    await scene.play(6)
+    assert await scene.play(12, is_present=False) == [NOT_SEEN]
+    assert (scene.parts.do.await_count, len(scene.service.queues[0])) == (1, 0)
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(("error", "verdict"), [(ModelError, ANNA), (FootageError, NOT_SEEN)])
+async def test_pictures_wait_for_the_model_but_not_if_they_are_damaged(error, verdict):
+    scene = Scene(0)
+    scene.parts.do.side_effect = error
+    await scene.play(2)
+    await scene.play(60, is_present=False)
+    scene.parts.do.side_effect = scene.do
+    assert await scene.play(6, is_present=False) == [verdict]
+
+
+@pytest.mark.asyncio
+async def test_name_of_a_removed_person_is_not_offered_again():
+    scene = Scene(0)
+    scene.parts.save_face.side_effect = lambda *values: not values[-1]
+    await scene.play(2)
+    assert await scene.play(60, is_present=False) == [ANNA, NOT_SEEN]
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(("face", "stored"), [("", [ANNA]), ("known", []), (None, [])])
+async def test_missed_event_is_made_up(face, stored):
+    scene = Scene(0)
+    scene.parts.load_face.return_value = face
+    event = StoredEvent(window=window_at(0), looked_us=0, contribution=make_contribution(0, 0))
+    assert len(list(scene.service.make_up(StoredAnalysis(GATE, events=[event])))) == 1
+    assert await scene.play(2, is_present=False) == stored
+    assert not scene.service.queues[0]
