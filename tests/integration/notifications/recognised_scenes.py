@@ -3,17 +3,16 @@
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import make_contribution, window_at
+from bench.harness.sample_windows import make_contribution
 from tests.fakes.known_people import know_people
 from tests.fakes.whole_api import GATE
 from tests.integration.notifications.scenes import HALL, draw, film
 from tests.integration.notifications.test_alerts_in_words import see
 
-from kilocam.core.types.state_boxes import BoxState
+from kilocam.core.types.state_boxes import BoxState, StateExample
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.events.store.lasting_events import put_lasting_contributions
-from kilocam.visual_search.states.periods import StatePeriod, StateSpan, follow_period
 
 ANNA, BOB = "a" * 16, "b" * 16
 PEOPLE = {ANNA: "Anna Berg", BOB: "Bob"}
@@ -29,11 +28,14 @@ def missing_models(monkeypatch):
 
 
 async def set_up_gate(api, names=PEOPLE, **settings):
-    """Return the box."""
     await know_people(api.stores.fleet.documents, "default", ["gate"], names, **settings)
     await draw(api.admin(), porch={**HALL, "classes": ["package"]})
     states = [BoxState(name="Open"), BoxState(name="closed")]
-    return await StateBoxStore(api.stores.database).add(GATE, "Garage", (0, 0, 0.3, 0.3), states)
+    boxes = StateBoxStore(api.stores.database)
+    box = await boxes.add(GATE, "Garage", (0, 0, 0.3, 0.3), states)
+    for at_us, state in enumerate(states):
+        example = StateExample(at_us=at_us, state=state.name, model="test", appearance=b"")
+        await boxes.put_example("default", box.id, example, b"")
 
 
 async def hear(api, window, sound):
@@ -51,15 +53,10 @@ async def show_face(api, event, face, person=""):
 
 async def hold_state(api, state, first, last=None, *, is_change=True, is_history=False):
     """The garage has a state from one window to another."""
-    start_us = window_at(first).start_us
-    before = StatePeriod(id="0", state="other", start_us=0, end_us=start_us - 1, score=1)
-    span = StateSpan(state=state, start_us=start_us, end_us=start_us, score=1)
-    period = follow_period(
-        GATE, "Garage", before if is_change else None, span, is_history=is_history
-    )
+    id_ = f"{make_contribution(first, first).event_id[:-1]}{is_change + 2 * is_history}"
     contributions = [
         replace(
-            make_contribution(first, window, label="state"), event_id=period.id, state=state,
+            make_contribution(first, window, label="state"), event_id=id_, state=state,
             state_box="Garage", still=window > first or is_history or not is_change,
         )
         for window in {first, last or first}

@@ -243,7 +243,7 @@ async def test_drawn_rule_must_be_on_a_camera_of_the_alert(api):
 
 async def test_condition_of_a_later_release_is_refused_and_reported(api):
     ann = await api.user("Ann", role="admin")
-    later = {"faces": '{"faces": ["Eve"]}', "empty": '{"faces": []}', "version": '{"version": 2}'}
+    later = {"moods": '{"moods": ["Eve"]}', "empty": '{"moods": []}', "version": '{"version": 2}'}
     for name, fields in later.items():
         ok(await put_rule(ann, f"rule-{name}"))
         await sql(api, f"update document set data = data || '{fields}' where id = 'rule-{name}'")

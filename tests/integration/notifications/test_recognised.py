@@ -28,6 +28,7 @@ from tests.integration.notifications.test_service import inbox, put_rule
 
 from kilocam.core import format_time
 from kilocam.events.state_boxes.store import StateBoxStore
+from kilocam.outputs.sources import AlertSource
 
 __all__ = ["missing_models"]
 pytestmark = pytest.mark.asyncio
@@ -188,10 +189,15 @@ async def test_faces_and_names_need_the_permission_and_obey_masks(api, ida):
     await show_face(api, await see(api, 3), "known", BOB)
     assert (await told(api, vic), await found(vic)) == ({"own": 1, "search": 1}, {})
     assert await found(ida) == {"bob": 4, "known": 4}
+    for is_allowed, count in ((False, 0), (True, 8)):
+        await know_people(documents, "default", ["gate"], PEOPLE, outputs_get_names=is_allowed)
+        output = AlertSource(
+            api.stores.searches, "default", people=api.stores.cameras.people.load_for_outputs
+        )
+        assert len((await output.read("0", 100)).items) == count
 
 
 async def test_alerts_follow_a_renamed_person_and_forget_a_removed_one(api, ida):
-    rules = api.application.notifications.rules
     for id_, names in (("one", ["Bob"]), ("two", ["Anna Berg", "bob"])):
         title = " or ".join(names)
         given = {"name": title, "paused_until": format_time(window_at(0).start_us)}
@@ -199,12 +205,11 @@ async def test_alerts_follow_a_renamed_person_and_forget_a_removed_one(api, ida)
         ok(await ida.put(f"/v1/notification-rules/{id_}", json=given | {"names": names}))
         by_search = given | {"trigger": "search", "search": title}
         ok(await ida.put(f"/v1/notification-rules/{id_}-search", json=by_search))
-    await know_people(api.stores.fleet.documents, "default", ["gate"], {ANNA: "Anne"})
-    await rules.rename_person("default", "Anna Berg", "Anne")
+    ok(await ida.patch(f"/v1/people/{ANNA}", json={"name": "Anne"}))
     await show_face(api, await see(api, 0), "known", ANNA)
     await show_face(api, await see(api, 1), "known", BOB)
     assert await told(api, ida) == {"Bob": 2, "Anne or bob": 4}
-    await rules.forget_person("default", "Bob")
+    ok(await ida.delete(f"/v1/people/{BOB}"))
     await show_face(api, await see(api, 200), "known", ANNA)
     assert await told(api, ida) == {"": 2, "Anne or …": 6}
     for table in (
@@ -227,6 +232,9 @@ async def test_what_cannot_fire_is_refused_or_warned_of(api, ida, missing_models
         assert refused_field(await save(ida, "new", **condition)) == field
     assert "Anna Berg" in (await put_rule(ida, "new", names=["Anna"])).json()["detail"]
     assert ok(await put_rule(ida, "new", states=["delivered"]))["warning"] == ""
+    boxes = StateBoxStore(api.stores.database)
+    [box] = await boxes.boxes("default")
+    await boxes.remove_example("default", box.id, 0)
     missing_models["package"] = "siglip2-base"
     for word, condition in {
         "models add siglip2-base": {"states": ["delivered"]}, "not analysed": {"sounds": ["siren"]},
@@ -236,6 +244,5 @@ async def test_what_cannot_fire_is_refused_or_warned_of(api, ida, missing_models
     }.items():  # fmt: skip
         assert word in ok(await put_rule(ida, "new", **condition))["warning"]
         assert word in ok(await save(ida, word, **condition))["note"]
-    boxes = StateBoxStore(api.stores.database)
-    await boxes.remove("default", (await boxes.boxes("default"))[0].id)
+    await boxes.remove("default", box.id)
     assert "no longer" in ok(await put_rule(ida, "new", state_box="garage"))["warning"]

@@ -15,11 +15,12 @@ import { Loaded, useLoad } from "../ui/useLoad";
 import { NotChecked } from "../events/PictureMatches";
 import { EventOut, NotificationOut } from "../operations";
 import { Trouble } from "../ui/Form";
-import { useCameraName } from "../session";
+import { useCameraName, useShared } from "../session";
 import { titleZone } from "../rules/useZoneTitle";
 import { useDrawnRules } from "../alerts/places";
 import { t } from "../i18n";
 
+const NEWEST_MS = 1000;
 const LEAD_MS = 4000;
 const FIRST_COUNT = 6; // on a phone the alerts come after the messages
 
@@ -44,7 +45,11 @@ function iconOf({ label, problem_kind, is_over, detail }: NotificationOut) {
 
 export function Inbox({ inbox }: { inbox: Loaded<NotificationOut[]> }) {
   const [showsAll, setShowsAll] = useState(false);
+  const isPerson = !!useShared().session.user;
   const messages = inbox.data ?? [];
+  // The whole list loads too seldom for somebody who is watching it.
+  const newest = useLoad(async () => isPerson && (await api("list_notifications", { limit: 1 })).items[0]?.id, [], NEWEST_MS).data;
+  useEffect(() => void (newest && newest !== messages[0]?.id && inbox.reload()), [newest]);
   const markSeen = (ids: number[]) =>
     attempt(() => api("acknowledge_notifications", { ids }).then(inbox.reload));
   const unseen = messages.filter((each) => !each.acknowledged).map(({ id }) => id);
