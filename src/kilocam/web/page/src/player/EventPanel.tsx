@@ -125,7 +125,7 @@ function EventItem({ event, player: { playback, jumps, several } }: { event: Lis
   const at = Date.parse(event.at);
   const isCurrent = !playback.isLive && at - 1500 <= playback.now && playback.now <= Date.parse(event.end);
   const label = event.class;
-  const hasRoute = label !== "text" && (event.box[2]! < 1 || event.box[3]! < 1);
+  const hasRoute = !["text", "state"].includes(label) && (event.box[2]! < 1 || event.box[3]! < 1);
   // The player's clock draws the page five times a second.
   return useMemo(
     () => (
@@ -135,7 +135,7 @@ function EventItem({ event, player: { playback, jumps, several } }: { event: Lis
             <EventPicture event={event} />
           </QueuedPicture>
           <span class="caption">
-            <i style={{ color: `var(--${colourOf(label)})` }} /> <b>{formatClock(at)}</b> {nameOfClass(label)}
+            <i style={{ color: `var(--${colourOf(label)})` }} /> <b>{formatClock(at)}</b> {label === "state" ? event.title : nameOfClass(label)}
           </span>
           {formatDay(at) !== formatDay(Date.now()) && <small class="caption">{formatDate(at)}</small>}
           {several && <small class="caption">{nameOf(event.camera)}</small>}
