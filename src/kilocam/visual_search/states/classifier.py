@@ -10,10 +10,9 @@ from itertools import combinations
 from typing import NamedTuple, Self
 
 import numpy as np
-from numpy.typing import NDArray
 
 from kilocam.core.types.analysis_results import Vector
-from kilocam.core.types.state_boxes import MIN_TAUGHT_STATES, TaughtBox
+from kilocam.core.types.state_boxes import TaughtBox
 from kilocam.visual_search.states.appearance import (
     BoxAppearance,
     Floats,
@@ -35,7 +34,7 @@ _RIDGE = 0.3
 _TRUST = (1, 2, 4)
 """Of embedding, edges and words, by how well they hold beyond the examples. The embedding also
 learns their light, and the edges their cars."""
-_LEAST_ERROR = 0.25
+_LEAST_ERROR = 0.5
 """Added to each vote's mean squared error, because a few examples prove little."""
 _SAME_LOOK, _SAME_LOOK_SHARE = 0.25, 1 / 3
 
@@ -66,79 +65,94 @@ class _Features(NamedTuple):
 
 
 class _Vote:
-    """A ridge regression from features to states, in which all states count alike."""
+    """A ridge regression that gives about 1 for one state and -1 for another; both count alike."""
 
-    def __init__(self, features: Floats, members: NDArray[np.bool_]) -> None:
-        shares = members @ (1 / members.sum(0)) / members.shape[1]
-        self._centre = shares @ features
-        rows = features - self._centre
+    def __init__(self, one: Floats, other: Floats) -> None:
+        counts = len(one), len(other)
+        shares = np.repeat(0.5 / np.array(counts), counts)
+        self._centre = (one.mean(0) + other.mean(0)) / 2
+        rows = np.concatenate([one, other]) - self._centre
         products = rows @ rows.T
         ridge = _RIDGE * shares @ products.diagonal() + 1e-9
         inverse = np.linalg.inv(products + np.diag(ridge / (shares * len(shares))))
-        duals = inverse @ (members - 1 / members.shape[1])
-        self._slopes = rows.T @ duals
-        # The errors of leaving one out have a closed form (Rifkin and Lippert 2007, section 5).
-        errors = ((duals / inverse.diagonal()[:, np.newaxis]) ** 2).sum(1)
-        self.weight = 1 / float(shares @ errors + _LEAST_ERROR)
+        duals = inverse @ np.repeat([1, -1], counts)
+        self._slopes = duals @ rows
+        # The errors of leaving one out have a closed form (Rifkin and Lippert 2007).
+        self.weight = 1 / float(shares @ (duals / inverse.diagonal()) ** 2 + _LEAST_ERROR)
 
-    def scores(self, features: Floats) -> NDArray[np.float64]:
+    def lead(self, features: Floats) -> float:
         """Limited, so that no vote outweighs the others on a picture unlike all examples."""
-        scores = np.asarray((features - self._centre) @ self._slopes, np.float64)
-        return scores / max(1.0, float(np.ptp(scores)))
+        return float(np.clip((features - self._centre) @ self._slopes, -1, 1))
+
+
+class _StatePair:
+    """Tells two states apart. One regression for all would overlook a state between two others."""
+
+    def __init__(self, one: _Features, other: _Features, words: Floats) -> None:
+        self._words = words[:, np.newaxis]
+        gap = (one.embedding.mean(0) - other.embedding.mean(0)) @ words
+        self.uses_words = bool(gap >= MIN_WORD_GAP)
+        self._votes = list(map(_Vote, self._voters(one), self._voters(other)))
+        self._weights = [e.weight * trust for e, trust in zip(self._votes, _TRUST, strict=False)]
+        # New pictures of a varied state, such as other cars, lie further from its examples.
+        self._head_start = one.edges.var(0).sum() - other.edges.var(0).sum()
+
+    def _voters(self, seen: _Features) -> list[Floats]:
+        by_words = [seen.embedding @ self._words] if self.uses_words else []
+        return [seen.embedding, seen.edges, *by_words]
+
+    def lead(self, seen: _Features) -> float:
+        leads = list(map(_Vote.lead, self._votes, self._voters(seen)))
+        return float(np.average(leads, weights=self._weights) + self._head_start)
 
 
 class _Fit:
-    """What is learnt from the examples of at least two states."""
+    """What is learnt from the examples of each state; `pairs` are known already."""
 
     def __init__(
-        self, examples: Sequence[tuple[str, _Features]], words: Mapping[str, Vector]
+        self,
+        states: Mapping[str, _Features],
+        words: Mapping[str, Vector],
+        pairs: Mapping[tuple[str, str], _StatePair],
     ) -> None:
-        self._states = sorted({state for state, _ in examples})
-        self._members = np.array([[own == each for each in self._states] for own, _ in examples])
-        self._all = _Features(*map(np.stack, zip(*(each for _, each in examples), strict=True)))
-        self.words = self._confirm(words)
-        self._votes = [_Vote(each, self._members) for each in self._voters(self._all)]
-        # New pictures of a varied state, such as other cars, lie further from its examples.
-        self._spreads = np.array([self._all.edges[own].var(0).sum() for own in self._members.T])
+        self._states = {name: each for name, each in states.items() if len(each.embedding)}
+        self._words, self.pairs = words, dict(pairs)
+        for one, other in set(combinations(sorted(self._states), 2)) - set(pairs):
+            none = np.zeros(states[one].embedding.shape[1])
+            apart = np.subtract(words.get(one, none), words.get(other, none)).astype(np.float32)
+            self.pairs[one, other] = _StatePair(states[one], states[other], apart)
 
-    def _confirm(self, words: Mapping[str, Vector]) -> Floats | None:
-        """A row for each state, if the words set the examples apart in the way that they claim."""
-        none = np.zeros(self._all.embedding.shape[1])
-        texts = np.array([words.get(each, none) for each in self._states], np.float32)
-        means = [self._all.embedding[own].mean(0) for own in self._members.T]
-        gaps = [
-            (means[a] - means[b]) @ (texts[a] - texts[b])
-            for a, b in combinations(range(len(texts)), 2)
-            if texts[a].any() or texts[b].any()
-        ]
-        return texts - texts.mean(0) if min(gaps, default=0) >= MIN_WORD_GAP else None
-
-    def _voters(self, seen: _Features) -> list[Floats]:
-        by_words = [] if self.words is None else [seen.embedding @ self.words.T]
-        return [seen.embedding, seen.edges, *by_words]
+    def without(self, state: str, number: int) -> "_Fit":
+        rest = _Features(*(np.delete(each, number, 0) for each in self._states[state]))
+        pairs = {names: each for names, each in self.pairs.items() if state not in names}
+        return _Fit({**self._states, state: rest}, self._words, pairs)
 
     def classify(self, seen: _Features) -> StateVerdict:
-        votes = [v.scores(each) for v, each in zip(self._votes, self._voters(seen), strict=True)]
-        weights = [v.weight * trust for v, trust in zip(self._votes, _TRUST, strict=False)]
-        scores = np.average(votes, axis=0, weights=weights) + self._spreads
-        *_, second, first = np.argsort(scores)
-        lead = float(scores[first] - scores[second]) * self._is_familiar(seen, first)
+        if not self.pairs:
+            return StateVerdict(state=None, likeliest="", score=0.0, is_doubtful=True)
+        leads = dict.fromkeys(self._states, 1.0)
+        for (one, other), pair in self.pairs.items():
+            lead = pair.lead(seen)
+            leads[one], leads[other] = min(leads[one], lead), min(leads[other], -lead)
+        best = max(leads, key=leads.__getitem__)
+        lead = leads[best] if self._is_familiar(seen, best) else 0.0
         return StateVerdict(
-            state=self._states[first] if lead >= MIN_LEAD else None,
-            likeliest=self._states[first],
-            score=min(1.0, (1 + lead) / 2),
+            state=best if lead >= MIN_LEAD else None,
+            likeliest=best,
+            score=(1 + max(0.0, lead)) / 2,
             is_doubtful=lead < SURE_LEAD,
         )
 
-    def _is_familiar(self, seen: _Features, state: int) -> bool:
+    def _is_familiar(self, seen: _Features, state: str) -> bool:
         """A state whose examples vary, or that has words, may have a layout of its own."""
-        nearest = float((self._all.embedding @ seen.embedding).max())
+        nearest = max(float((e.embedding @ seen.embedding).max()) for e in self._states.values())
         if not UNRELATED_EMBEDDING < nearest < SAME_EMBEDDING:
             return nearest >= SAME_EMBEDDING
-        own = self._all.layout[self._members[:, state]]
-        usual = float((own @ own.T).min()) if self.words is None else 0.0
+        own = self._states[state].layout
+        has_words = any(each.uses_words for names, each in self.pairs.items() if state in names)
+        usual = 0.0 if has_words else float((own @ own.T).min())
         needed = np.clip(_USUAL_LAYOUT_SHARE * usual, UNRELATED_LAYOUT, SAME_LAYOUT)
-        return bool((self._all.layout @ seen.layout).max() >= needed)
+        return any((each.layout @ seen.layout).max() >= needed for each in self._states.values())
 
 
 class StateClassifier:
@@ -149,9 +163,11 @@ class StateClassifier:
         examples: Sequence[tuple[str, BoxAppearance]],
         words: Mapping[str, Vector] | None = None,
     ) -> None:
-        self.examples, self._words = examples, words or {}
-        self._features = [(state, _Features.of(seen)) for state, seen in examples]
-        self._fit = self._learn(self._features)
+        self.examples, rows = examples, dict[str, list[_Features]]()
+        for state, seen in examples:
+            rows.setdefault(state, []).append(_Features.of(seen))
+        states = {s: _Features(*map(np.stack, zip(*e, strict=True))) for s, e in rows.items()}
+        self._fit = _Fit(states, words or {}, {})
 
     @classmethod
     def of_box(cls, taught: TaughtBox, model: str) -> Self:
@@ -164,23 +180,24 @@ class StateClassifier:
 
     @property
     def is_ready(self) -> bool:
-        """Whether enough states have examples; if not, all is unknown."""
-        return self._fit is not None
+        """Whether two states have examples; if not, all is unknown."""
+        return bool(self._fit.pairs)
 
     @property
     def uses_words(self) -> bool:
         """Whether the examples confirm the words."""
-        return self._fit is not None and self._fit.words is not None
+        return any(each.uses_words for each in self._fit.pairs.values())
 
     def classify(self, seen: BoxAppearance) -> StateVerdict:
         """The state of a picture; unknown if it is between two states, or unlike all examples."""
-        return _classify(self._fit, _Features.of(seen))
+        return self._fit.classify(_Features.of(seen))
 
     def leave_one_out(self) -> list[StateVerdict]:
         """The verdict on each example, learnt from the others."""
+        states = [state for state, _ in self.examples]
         return [
-            _classify(self._learn(self._features[:n] + self._features[n + 1 :]), seen)
-            for n, (_, seen) in enumerate(self._features)
+            self._fit.without(state, states[:n].count(state)).classify(_Features.of(seen))
+            for n, (state, seen) in enumerate(self.examples)
         ]
 
     def same_look_distance(self) -> float:
@@ -192,13 +209,3 @@ class StateClassifier:
             for state, look in zip(states, looks, strict=True)
         )
         return min(_SAME_LOOK, _SAME_LOOK_SHARE * min(apart, default=0.0))
-
-    def _learn(self, examples: Sequence[tuple[str, _Features]]) -> _Fit | None:
-        is_enough = len({state for state, _ in examples}) >= MIN_TAUGHT_STATES
-        return _Fit(examples, self._words) if is_enough else None
-
-
-def _classify(fit: _Fit | None, seen: _Features) -> StateVerdict:
-    if fit is None:
-        return StateVerdict(state=None, likeliest="", score=0.0, is_doubtful=True)
-    return fit.classify(seen)
