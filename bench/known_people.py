@@ -61,8 +61,8 @@ def _walker_boxes(number: int) -> Iterator[list[int]]:
             yield [round(each * _ZOOM) for each in (x - _LEFT, y - _TOP, w, h)]
 
 
-def _draw(turns: Sequence[Sequence[np.ndarray]]) -> Iterator[np.ndarray]:
-    film = islice(decode_pictures(cache_directory() / "footage" / "vtest.avi"), 120)
+def _draw(campus: Path, turns: Sequence[Sequence[np.ndarray]]) -> Iterator[np.ndarray]:
+    film = islice(decode_pictures(campus), 120)
     parts = [each[_TOP : _TOP + _SIZE[1] // _ZOOM, _LEFT:].copy() for each in film]
     empty = cv2.resize(np.median(parts, axis=0).astype(np.uint8), _SIZE)
     wide, high = _HEAD
@@ -147,10 +147,12 @@ def main() -> int:
     encoding = VideoEncoding(
         width=_SIZE[0], height=_SIZE[1], fps=Fraction(_FPS), bitrate_kbps=2000, key_interval_s=2.0
     )
+    campus = cache_directory() / "footage" / "vtest.avi"
     with added_models(FACE_MODEL), tempfile.TemporaryDirectory() as folder:
         files = _save_photos([*photos.values()][:2], Path(folder))
         anna, ben, stranger = (_cut_head(probes[person]) for person in islice(photos, 3))
-        film = encode_media("door", _draw([(anna, ben), (), (anna, stranger)]), encoding=encoding)
+        frames = _draw(campus, [(anna, ben), (), (anna, stranger)])
+        film = encode_media("door", frames, encoding=encoding)
         with running_kilocam(
             groups=[CameraGroup(source=film, phase_s=0)], names=["door"],
             each_camera="health = false\n",  # the empty scene would count as frozen

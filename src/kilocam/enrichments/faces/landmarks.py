@@ -49,7 +49,7 @@ class LandmarkModel:
 def cut_chip(pixels: NDArray[np.uint8], points: Points) -> NDArray[np.uint8]:
     """The upright face as the ResNet expects it."""
     wanted = (np.array(_MEAN_FACE) + _PADDING * (1 + 1j)) * CHIP_SIDE / (1 + 2 * _PADDING)
-    turn = _fit(wanted, points)
+    turn = _fit(wanted.astype(np.complex64), points)
     shift = points.mean() - turn * wanted.mean()
     matrix = np.array([[turn.real, -turn.imag, shift.real], [turn.imag, turn.real, shift.imag]])
     flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
