@@ -1,12 +1,42 @@
-"""A state is taught in the page of a Kilocam of its own, with the real model."""
+"""State boxes in the page."""
 
 import pytest
+from bench.harness.accessibility import find_serious_faults
 from bench.harness.state_scenes import drawn_bay
 from bench.teach_state import teach_state
+from playwright.sync_api import expect
+from tests.acceptance.page.screen import WIDER, open_camera
 
-pytestmark = [pytest.mark.full, pytest.mark.needs("models", "siglip2-base")]
+CAMERA = "cam-0"
 
 
+def test_box_is_drawn_by_keyboard_from_its_camera_and_asks_for_the_model(phone, system):
+    open_camera(phone, system, CAMERA)
+    phone.get_by_role("button", name="Add a rule").click()
+    phone.get_by_role("link", name="State, such as").click()
+    expect(phone.get_by_label("Camera", exact=True)).to_have_value(CAMERA)
+    for key in ("ArrowLeft", "Enter"):
+        phone.get_by_test_id("area").press(key)
+    phone.keyboard.type("<b>gate</b>")
+    states = phone.get_by_label("States", exact=True)
+    states.fill("open")
+    states.press("Enter")
+    expect(phone.get_by_role("alert")).to_contain_text("two or more")
+    states.fill("open / half open; closed,")
+    states.press("Enter")
+    card = phone.get_by_test_id("state-box")
+    for text in ("<b>gate</b>", "half open", "Not known"):
+        expect(card).to_contain_text(text)
+    expect(phone.get_by_test_id("missing-model")).to_contain_text("siglip2-base")
+    assert phone.evaluate(WIDER) == find_serious_faults(phone) == []
+    for name in ("More", "Remove", "Remove"):
+        phone.get_by_role("button", name=name, exact=True).click()
+    expect(phone.get_by_role("link", name="Teach a state")).to_be_visible()
+    expect(card).to_have_count(0)
+
+
+@pytest.mark.full
+@pytest.mark.needs("models", "siglip2-base")
 @pytest.mark.timeout(900)
 def test_state_is_taught_in_15_clicks_and_then_alerts(chromium):
     run = teach_state(chromium, drawn_bay())

@@ -132,7 +132,12 @@ async def test_present_state_history_and_doubts(api):
     known = (await store.taught_box(GATE, box_id)).examples[0]
     seen = BoxAppearance.from_bytes(known.appearance)
     strange = replace(seen, vector=seen.vector * 0).to_bytes()
-    for seconds, appearance in ((4, known.appearance), (34, strange), (900, strange)):
+    for seconds, appearance in (
+        (4, known.appearance),
+        (33, strange),
+        (34, strange),
+        (900, strange),
+    ):
         doubt = StateDoubt(
             at_us=T0 + seconds * S, guess="", model=known.model, appearance=appearance
         )

@@ -23,7 +23,7 @@ from kilocam.visual_search.state_teaching.varied_pictures import (
     choose_moments,
     find_varied_pictures,
 )
-from kilocam.visual_search.states.appearance import GREY_SIDE, BoxAppearance
+from kilocam.visual_search.states.appearance import GREY_SIDE, BoxAppearance, Floats, look_vector
 from kilocam.visual_search.states.classifier import StateClassifier, StateVerdict
 from kilocam.visual_search.states.default_words import default_words
 
@@ -105,11 +105,9 @@ class StateTeaching:
         classifier, verdicts = self._tested.get(version) or self._tested.put(
             version, await asyncio.to_thread(_test_examples, taught, model)
         )
-        stored, doubts = await self.store.doubts(key.tenant, box_id), []
-        for each in (e for e in stored if e.model == model):
-            verdict = classifier.classify(BoxAppearance.from_bytes(each.appearance))
-            if verdict.is_doubtful and await self._has_footage(key, each.at_us):
-                doubts.append(replace(each, guess=verdict.likeliest))
+        stored = await self.store.doubts(key.tenant, box_id)
+        shown = [e for e in stored if e.model == model and await self._has_footage(key, e.at_us)]
+        doubts = await asyncio.to_thread(_open_doubts, classifier, shown) if shown else []
         if gone := {each.at_us for each in stored} - {each.at_us for each in doubts}:
             await self.store.remove_doubts(key.tenant, box_id, sorted(gone))
         examples = [(each, verdicts.get(each.at_us)) for each in taught.examples]
@@ -173,3 +171,15 @@ def _test_examples(taught: TaughtBox, model: str) -> _Tested:
         for each, verdict in zip(used, classifier.leave_one_out(), strict=True)
         if classifier.is_ready and states.count(each.state) > 1
     }
+
+
+def _open_doubts(classifier: StateClassifier, doubts: Sequence[StateDoubt]) -> list[StateDoubt]:
+    """Those that the present examples leave open, and of several with one look the first."""
+    kept: list[tuple[StateDoubt, Floats]] = []
+    same = classifier.same_look_distance()
+    for each in doubts:
+        seen = BoxAppearance.from_bytes(each.appearance)
+        verdict, look = classifier.classify(seen), look_vector(seen.grey)
+        if verdict.is_doubtful and all(np.linalg.norm(look - other) > same for _, other in kept):
+            kept.append((replace(each, guess=verdict.likeliest), look))
+    return [each for each, _ in kept]
