@@ -3,7 +3,7 @@ import { Scissors, Check, Layers, Route, Sparkles } from "lucide-preact";
 import { ClassTallyOut, IncidentCardOut } from "../operations";
 import { CorrectButtons } from "../corrections/CorrectButtons";
 import { EventPicture } from "../events/EventPicture";
-import { FaceLabels } from "../people/FaceLabel";
+import { FaceLabel } from "../people/FaceLabel";
 import { IconButton } from "../ui/IconButton";
 import { IncidentEvents, canFollow, incidentLink, playerLink } from "./IncidentEvents";
 import { PlateLabel } from "../events/PlateLabel";
@@ -88,7 +88,7 @@ export function IncidentCard(given: Given) {
           </span>{" "}
           <span class="dim">{place}</span>
           {best!.plate && <PlateLabel {...best!} />}
-          <FaceLabels events={card.pictures} />
+          {best!.face === "not_seen" && <FaceLabel {...best!} />}
           {card.unusual && (
             <small class="reason">
               <Sparkles aria-hidden="true" /> {card.unusual}

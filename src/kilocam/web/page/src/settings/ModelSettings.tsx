@@ -44,8 +44,9 @@ export const PURPOSES: Record<string, string> = {
   "whisper-tiny-en": t("Transcribes only English; whisper-base replaces it."),
 };
 /** The first run does not offer models that come with Kilocam, or replace each other.
- * The language model is larger than all others together, so it is chosen by itself. */
-export const isOffered = (name: string): boolean => !/^(ssdlite|likeness|ppocr|whisper|yamnet|smollm2)\b/.test(name);
+ * The language model is larger than all others together, so it is chosen by itself.
+ * That of faces is offered once they are switched on. */
+export const isOffered = (name: string): boolean => !/^(ssdlite|likeness|ppocr|whisper|yamnet|smollm2|faces)\b/.test(name);
 
 export function ModelSettings() {
   const { data, trouble, reload } = useLoad(() => api("list_model_catalogue", {}), [], RENEW_MS);
