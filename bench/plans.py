@@ -72,6 +72,7 @@ _CONDITIONS: Mapping[str, Callable[[QuestionPlan, str], object]] = {
         each[:4] in " ".join(plan.further.sounds) for each in value.replace("loud", "bang").split()
     ),
     "name": lambda plan, value: value in " ".join(plan.further.names + plan.further.faces).lower(),
+    "parcel": lambda plan, value: plan.is_about_parcels and plan.further.states == (value,),
     "absent_until": lambda plan, value: plan.further.absence and plan.further.absence.by == value,
 }  # fmt: skip
 """Whether a plan keeps a condition."""

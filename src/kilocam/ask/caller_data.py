@@ -10,7 +10,7 @@ from typing import Protocol
 
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.types import Alert
-from kilocam.ask.recognition.setup import RecognitionSetup
+from kilocam.ask.recognition_setup import RecognitionSetup
 from kilocam.ask.types import Citation, ReportStep
 from kilocam.core import Gap, Span
 from kilocam.core.names import NamedCamera

@@ -23,6 +23,8 @@ from kilocam.ask.answers.pictures import (
     judge_pictures,
     look_now,
 )
+from kilocam.ask.answers.recognition.dispatch import answer_recognised, answer_recognised_event
+from kilocam.ask.answers.recognition.people import add_who
 from kilocam.ask.answers.single_events import answer_about_event, with_neighbour
 from kilocam.ask.answers.summaries import summarise
 from kilocam.ask.answers.unknown_things import add_unknown_things
@@ -36,8 +38,6 @@ from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.ask.plate_questions import describe_plates
-from kilocam.ask.recognition.answers import answer_recognised, answer_recognised_event
-from kilocam.ask.recognition.people_answers import add_who
 from kilocam.ask.text_format import (
     format_camera,
     format_range_with_zone,

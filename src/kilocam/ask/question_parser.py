@@ -18,12 +18,12 @@ from kilocam.ask.grammar.comparisons import read_comparison
 from kilocam.ask.grammar.idioms import remove_politeness, remove_request
 from kilocam.ask.grammar.quantities import read_asked_quantities
 from kilocam.ask.grammar.question_conditions import read_absence, read_hits
+from kilocam.ask.grammar.recognition.sentences import read_recognised
 from kilocam.ask.grammar.refusals import NO_COMPARISON, TOO_MUCH, check_plan, refusal
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.grammar.sequences import read_sequence
 from kilocam.ask.plan import Intent, QuestionPlan
-from kilocam.ask.recognition.grammar import read_recognised
-from kilocam.ask.recognition.setup import NO_SETUP, RecognitionSetup
+from kilocam.ask.recognition_setup import NO_SETUP, RecognitionSetup
 from kilocam.core.names import NamedCamera
 from kilocam.events.search.named_cameras import as_named
 from kilocam.events.search.query_parser import normalise_characters

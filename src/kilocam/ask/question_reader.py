@@ -10,6 +10,8 @@ from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.grammar.absences import without_negation
 from kilocam.ask.grammar.alerts import is_alert_request
 from kilocam.ask.grammar.clauses import QuestionContext
+from kilocam.ask.grammar.recognition.plans import settle_plan
+from kilocam.ask.grammar.recognition.sounds import with_sound_words
 from kilocam.ask.grammar.refusals import refusal
 from kilocam.ask.plan import (
     EXAMPLES,
@@ -28,8 +30,6 @@ from kilocam.ask.reading.sentence_parser import SentenceParser
 from kilocam.ask.reading.small_talk import Message, complete_request, split_message
 from kilocam.ask.reading.suggestions import describe_reading, list_choices, list_near_questions
 from kilocam.ask.reading.unread_words import has_doubtful_subject
-from kilocam.ask.recognition.plans import settle_plan
-from kilocam.ask.recognition.sound_grammar import with_sound_words
 from kilocam.ask.text_format import join_parts
 from kilocam.ask.types import Question, Step, Suggestion
 from kilocam.ask.wording.event_text import quote

@@ -6,7 +6,7 @@ from tests.unit.ask.test_answer_kinds import House, at
 from tests.unit.ask.test_service import NOW
 
 from kilocam.ask.countable_events import countable_events
-from kilocam.ask.recognition.setup import ParcelSetup, RecognitionSetup
+from kilocam.ask.recognition_setup import ParcelSetup, RecognitionSetup
 from kilocam.core import Span
 from kilocam.core.types.known_names import KnownNames, KnownPeople
 from kilocam.core.types.state_boxes import BoxState, PresentState, StateBox

@@ -22,7 +22,7 @@ from kilocam.ask import (
     RewordingModel,
     Step,
 )
-from kilocam.ask.recognition.setup import RecognitionSetup
+from kilocam.ask.recognition_setup import RecognitionSetup
 from kilocam.core import Gap, GapCause, Span
 from kilocam.events import (
     Event,

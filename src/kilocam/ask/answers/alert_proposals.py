@@ -7,10 +7,10 @@ from kilocam.alerts.condition import Condition
 from kilocam.ask.alert_conditions import AlertReading, MissingModel, condition_of_plan
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.pictures import describe_check, judge_pictures
+from kilocam.ask.answers.recognition.alerts import prepare_alert
 from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import NO_CONDITION, QuestionPlan
 from kilocam.ask.plan_result import PlanResult
-from kilocam.ask.recognition.alerts import prepare_alert
 from kilocam.ask.text_format import join_parts
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.alert_text import describe_proposal

@@ -22,11 +22,11 @@ from kilocam.ask.coverage import (
     wait_for_audio_analysis,
 )
 from kilocam.ask.coverage_text import describe_coverage
+from kilocam.ask.grammar.recognition.plans import list_filters
 from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import STILL_EXTRA_US, Intent, QuestionPlan
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
-from kilocam.ask.recognition.plans import list_filters
-from kilocam.ask.recognition.setup import NO_SETUP, RecognitionSetup
+from kilocam.ask.recognition_setup import NO_SETUP, RecognitionSetup
 from kilocam.ask.text_format import format_period
 from kilocam.ask.types import CameraCoverage, Reply, ReportStep, Step
 from kilocam.ask.wording.event_text import describe_place

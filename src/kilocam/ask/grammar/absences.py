@@ -27,6 +27,7 @@ _NEGATIONS = compile_replacements(
     (r"(some(?:one|body)) (?:\w+ )?not (?:(?:home|back|here|arrive[sd]?|c[ao]mes?|is) )?"
      rf"(?:until|at|before) (?={_CLOCK})", r"\1 by "),
     (r"\b(?:has|have|does|do|is|are) (?:still )?not (?:yet )?(?=(?:been )?(?:t?here|back|home|at|in"
+     r"|g[eo]t(?:ten)? (?:home|back|in)"
      r"|seen|come|arrived?|shown?|turn(?:ed)?|return(?:ed)?|appear(?:ed)?|pass(?:ed)?|cross(?:ed)?)"
      r"\b(?! an? ))", ""),
     (r"^(.+?) (?:is|are|stays|has been) (?:left )?(?:unattended|unmanned|unstaffed|deserted)\b",

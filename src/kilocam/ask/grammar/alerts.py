@@ -19,10 +19,10 @@ from kilocam.ask.grammar.merging import merge_parts, merge_subject
 from kilocam.ask.grammar.places import unknown_camera_error
 from kilocam.ask.grammar.problems import find_problems
 from kilocam.ask.grammar.quantities import read_quantities
+from kilocam.ask.grammar.recognition.sentences import read_recognised
 from kilocam.ask.grammar.refusals import NO_LIST, NO_SEQUENCE, ONE_AT_A_TIME, refusal
 from kilocam.ask.grammar.remainder import QUOTED, apply_remainder
 from kilocam.ask.plan import FOOTAGE_INTENTS, NO_CONDITION, Intent, QuestionPlan, UnusableAlert
-from kilocam.ask.recognition.grammar import read_recognised
 from kilocam.core.languages import translatable, translate
 from kilocam.core.types.analysis_results import TEXT
 from kilocam.events.search.lexicon import DELIVERED_THINGS, WILD_ANIMALS, labels_of, singular
@@ -65,6 +65,8 @@ _REQUESTS = compile_replacements(
     (rf"^((?:at|after|between|on|from|during|tonight|overnight|week\w+)\b.{{0,40}}?),? ({_TELL}.+)",
      r"\2 \1"),
     (r"^(?:make|turn|save) (?:that|this|it) (?:into |as )?an alert\b", "alert me about that"),
+    (rf"^({_TELL}(?: know)? (?:if|when) (?:the|my|our|it) .{{0,40}}?)(?:has|is) been "
+     r"(?=(?:left )?\w+ (?:for|more than|longer than|over) )", r"\1is "),
     (rf"^({_TELL}(?: know)?) only\b", r"\1"),
     (r"^(?:i|we)(?: want| need|'d like| would like) (?=(?:an? )?(?:alert|notification|ping))",
      "send "),

@@ -156,5 +156,6 @@ def _is_name(word: str, before: Collection[str], sentence: TranslatedQuestion) -
     if sentence.language == ENGLISH:
         return _BEFORE_THINGS.isdisjoint(before)
     is_noun = sentence.language == "de" and is_word(word, "de")  # these have a capital, too
+    is_noun &= {"did", "was", "is", "when"}.isdisjoint(before)  # a subject without an article
     is_bare = (_BEFORE_THINGS - {"at"}).isdisjoint(before)  # Spanish has "a" before a person
     return is_bare and word in sentence.unknown_words and not is_noun

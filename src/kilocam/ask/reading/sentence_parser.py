@@ -12,6 +12,7 @@ from kilocam.ask.grammar.alerts import is_alert_request
 from kilocam.ask.grammar.clauses import QuestionContext
 from kilocam.ask.grammar.places import find_unknown_place, unknown_camera_error
 from kilocam.ask.grammar.question_conditions import may_name_rule
+from kilocam.ask.grammar.recognition.box_names import list_spellings, state_names
 from kilocam.ask.grammar.refusals import NO_COMPARISON, NO_RELATION, refusal
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plate_questions import plan_for_plates, resolve_plates
@@ -26,7 +27,6 @@ from kilocam.ask.reading.names import (
 from kilocam.ask.reading.spelling import correct_typos
 from kilocam.ask.reading.unread_words import find_unread_words
 from kilocam.ask.reading.word_lists import is_known
-from kilocam.ask.recognition.box_names import list_spellings, state_names
 from kilocam.ask.wording.event_text import quote_all
 from kilocam.core.ids import EventSource
 from kilocam.core.languages import ENGLISH, language_codes, translatable, translate, use_language
@@ -140,8 +140,6 @@ class SentenceParser:
             raise refusal(NO_COMPARISON)
         if _NOT_SUBJECT.search(sentence.english.lower()):
             raise refusal(NO_RELATION)
-        if plan.intent is Intent.WHEN and not plan.event:
-            plan = replace(plan, intent=Intent.FIND)  # each sighting is shown: a face, or a car
         names = tuple(text[start:end][:_MAX_NAME_LENGTH] for start, end in spans)
         return plan.with_further(names=names)
 

@@ -69,6 +69,10 @@ _TOPIC = re.compile(
 _EXCLUSION = re.compile(
     r"(?<!\S)(?:not?|without|except|excluding|but|besides|apart|other than)(?!\S)"
 )
+_SOUND_MAKER = re.compile(
+    r"\b(?:dogs? (?=bark)|cats? (?=meow)|cars? (?=horn))|(?<=barking) dogs?\b"
+)
+"""The event of a sound has no class of its maker."""
 _ANY_TEXT = frozenset({"something", "anything", "word", "words"})
 _NOUNS = {
     "person": ("person", "people"), "bus": ("bus", "buses"), "sheep": ("sheep", "sheep"),
@@ -264,6 +268,7 @@ def parse_query(
     places = find_cameras(unquoted, named, has_meaning)
     places = add_place_words(places, named, is_common, is_search=True)
     rest, from_us, to_us = parse_time_expression(correct_spelling(places.text), now_us, zone)
+    rest = _SOUND_MAKER.sub("", rest)
     words = _words(name_unknown_things(rest))
     labels: dict[str, None] = {}
     class_words: dict[str, None] = {}

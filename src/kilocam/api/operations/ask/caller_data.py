@@ -38,7 +38,7 @@ from kilocam.ask import (
     TooManyCalls,
 )
 from kilocam.ask.countable_events import countable_events
-from kilocam.ask.recognition.setup import RecognitionSetup
+from kilocam.ask.recognition_setup import RecognitionSetup
 from kilocam.core import KilocamError, format_time
 from kilocam.core.names import NamedCamera
 from kilocam.core.tracing import child_span

@@ -15,7 +15,7 @@ from kilocam.api.regions.alerts import visible_alerts
 from kilocam.api.regions.object_paths import PathLookup
 from kilocam.api.regions.questions.inquiries import Inquiry
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
-from kilocam.ask.recognition.setup import ParcelSetup
+from kilocam.ask.recognition_setup import ParcelSetup
 from kilocam.core import CameraKey, GapCause, now_us
 from kilocam.core.types.state_boxes import StateBox
 from kilocam.events import (

@@ -73,7 +73,7 @@ const STATE: Part = {
 };
 
 export const RECOGNISED_PARTS: Part[] = [
-  choice("sounds", t("Sound"), () => soundOptions(useChoices()?.sounds), (sounds) => sounds.map(soundName)),
+  choice("sounds", t("Kind of sound"), () => soundOptions(useChoices()?.sounds), (sounds) => sounds.map(soundName)),
   STATE,
   choice("states", t("Parcel"), () => PARCEL_STATES, (states) => labelsOf(states, PARCEL_STATES)),
   choice("faces", t("Face"), () => FACES, (faces) => labelsOf(faces, FACES)),

@@ -1,1 +1,0 @@
-"""Questions and alerts about what enrichments recognise: sounds, states, parcels and faces."""
