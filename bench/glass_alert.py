@@ -49,7 +49,7 @@ def _watch(it: RunningKilocam, user: Person, times: int) -> list[tuple[int, int]
     assert page.request.put(f"{it.url}/v1/session/invitation", data=login).ok
     page.goto(f"{it.url}/#/notifications")
     wait_until(lambda: it.get_json("/v1/events?class=sound")["items"], 120, "the first sound")
-    rule = {"name": "Glass", "sounds": ["breaking glass"], "quiet_seconds": 0}
+    rule = {"name": "Glass", "sounds": ["breaking glass"], "quiet_s": 0}
     answer = page.request.put(f"{it.url}/v1/notification-rules/glass", data=rule)
     assert answer.ok, answer.text()
     page.reload()

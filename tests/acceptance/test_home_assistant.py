@@ -118,6 +118,26 @@ def test_switches_work_from_both_sides(home, api):
     expect(home, NOTIFICATIONS, "on")
 
 
+def test_state_box_and_parcel_area_get_sensors_that_begin_as_unknown(home, api):
+    box = {
+        "name": "Garage",
+        "box": [0.6, 0, 0.3, 0.3],
+        "states": [{"name": "up"}, {"name": "down"}],
+    }
+    made = ok(api.post("/v1/cameras/gate/state-boxes", json=box))
+    area = {"kind": "zone", "polygon": [[0.6, 0], [1, 0], [1, 1]], "classes": ["package"]}
+    ok(api.put("/v1/cameras/gate/rules/step", json=area))
+    expect(home, "sensor.gate_state_garage", "unknown")
+    expect(home, "sensor.gate_parcel", "unknown")
+    expect(home, "binary_sensor.gate_parcel_delivered", "off")
+    shown = ok(home.request("states/sensor.gate_state_garage"))["attributes"]
+    assert shown["options"] == ["up", "down"]
+    ok(api.delete(f"/v1/cameras/gate/state-boxes/{made['id']}"))
+    ok(api.delete("/v1/cameras/gate/rules/step"))
+    for entity in ("sensor.gate_state_garage", "sensor.gate_parcel"):
+        expect(home, entity, None)
+
+
 def test_event_from_outside_gets_a_sensor(home, api):
     ok(api.post("/v1/events", json={"camera": "gate", "class": "doorbell"}))
     expect(home, "binary_sensor.gate_class_doorbell", "on")

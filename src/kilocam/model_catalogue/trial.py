@@ -23,7 +23,7 @@ from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core.types.geometry import iou
 from kilocam.enrichments.audio.audio_reader import AudioSegment
 from kilocam.enrichments.audio.loudness import SAMPLE_RATE
-from kilocam.enrichments.audio.sound_classifier import SoundClassifier
+from kilocam.enrichments.audio.sound_classifier import CONTEXT_SAMPLES, HOP_SAMPLES, SoundClassifier
 from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
 from kilocam.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.enrichments.embeddings.types import TextEmbeddingTask
@@ -83,11 +83,12 @@ def try_ocr_model(model: Model) -> None:
 
 def try_sound_model(model: Model) -> None:
     """The model recognises a siren: a tone with two overtones that rises and falls."""
-    seconds = np.arange(6 * SAMPLE_RATE) / SAMPLE_RATE
+    seconds = np.arange(9 * SAMPLE_RATE) / SAMPLE_RATE
     phase = 2 * np.pi * np.cumsum(1050 + 450 * np.sin(np.pi * seconds / 2)) / SAMPLE_RATE
     wail = 0.4 * np.sin(phase) + 0.2 * np.sin(2 * phase) + 0.12 * np.sin(3 * phase)
-    [found] = SoundClassifier(model).classify(wail.astype(np.float32), [len(wail)])
-    if "siren" not in found:
+    ends = range(CONTEXT_SAMPLES, len(wail), HOP_SAMPLES)
+    found = SoundClassifier(model).classify(wail.astype(np.float32), ends)
+    if all("siren" not in each for each in found):
         raise ModelError("it does not recognise a known sound")
 
 

@@ -30,9 +30,10 @@ from kilocam.enrichments.audio.spectrogram import (
     compute_spectra,
     ends_with_three_beeps,
     extend_bandwidth,
+    is_bright,
+    is_impact,
     is_narrow_band,
     log_mel,
-    measure_impact,
 )
 
 HOP_SAMPLES = SAMPLE_RATE // 2
@@ -41,7 +42,6 @@ CONTEXT_SAMPLES = 5 * SAMPLE_RATE
 _PATCH, _HOP = 96, HOP_SAMPLES // STEP
 """In spectra."""
 _INPUT = (1, 1, _PATCH, BANDS)
-_MIN_RISE_DB, _MIN_HIGH_SHARE = 15.0, 0.1
 _RHYTHM_SCORE = 0.9
 
 
@@ -86,12 +86,12 @@ def _name_sounds(
         return (score_patch(end - _HOP, is_extended) + score_patch(end, is_extended)) / 2
 
     recent = spectra[-_PATCH - 2 * _HOP :]
-    is_narrow, (rise_db, high_share) = is_narrow_band(recent), measure_impact(recent)
+    is_narrow = is_narrow_band(recent)
     scores = mean_scores(is_extended=False)
     found = {name: rule.score(scores, is_narrow=is_narrow) for name, rule in SOUND_RULES.items()}
-    if rise_db < _MIN_RISE_DB:
+    if not is_impact(recent):
         found[BANG] = 0.0
-    elif high_share >= _MIN_HIGH_SHARE and not GLASS_RIVALS.score(scores, is_narrow=is_narrow):
+    elif is_bright(recent) and not GLASS_RIVALS.score(scores, is_narrow=is_narrow):
         if is_narrow:  # the model knows glass by tones that such a microphone lacks
             scores = (scores + mean_scores(is_extended=True)) / 2
         found[GLASS] = SUDDEN_GLASS.score(scores, is_narrow=is_narrow)

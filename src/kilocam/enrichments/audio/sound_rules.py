@@ -10,7 +10,7 @@ BANG, GLASS, SMOKE_ALARM = "bang", "breaking glass", "smoke alarm"
 GENERAL_SOUNDS = ("alarm", BANG, "breaking", "crying")
 """They are reported only without a sound that they include."""
 
-ClassScores = NDArray[np.float32]
+ClassScores = NDArray[np.floating]
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ SOUND_RULES: Mapping[str, SoundRule] = {
     "bell": SoundRule((196,)),
     "breaking": SoundRule((464,)),
     GLASS: SoundRule(_GLASS, 0.8, 0.6),
-    "car alarm": SoundRule((304,), 0.4, 0.3),
+    "car alarm": SoundRule((304,), 0.3, 0.15),
     "crash": SoundRule((463,)),
     "crying": SoundRule((19,)),
     "doorbell": SoundRule((349,)),
@@ -69,7 +69,7 @@ SOUND_RULES: Mapping[str, SoundRule] = {
     "thunder": SoundRule((281,)),
     "train noise": SoundRule((323,)),
 }
-SUDDEN_GLASS = SoundRule(_GLASS, 0.25, 0.12)
+SUDDEN_GLASS = SoundRule(_GLASS, 0.2, 0.1)
 """For a sudden noise with high tones. Few other sounds are like that, so less is needed."""
 GLASS_RIVALS = SoundRule((106, 438), 0.3, 0.3)  # bird, liquid
 """`SUDDEN_GLASS` does not count beside these."""

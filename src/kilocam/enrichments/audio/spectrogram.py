@@ -18,6 +18,9 @@ _OCTAVE_LEVEL = 0.4
 _BRIGHT_HZ = 1500
 _TONE_BINS = 3
 _CALM_SPECTRA, _RISE_SPECTRA = 25, 10
+_MIN_RISE, _MIN_FALL = 30.0, 2.0
+"""Of the power: 15 dB and 3 dB."""
+_MIN_HIGH_SHARE = 0.1
 _BEEPS = np.array([0, 0, 1, 0, 1, 0, 1, 0, 0], bool)
 """The evacuation signal of ISO 8201 ("T3") with the pauses around it, in half seconds."""
 _BEEP_SPECTRA = 50
@@ -60,18 +63,21 @@ def extend_bandwidth(spectra: Spectra) -> Spectra:
     return extended
 
 
-def measure_impact(spectra: Spectra) -> tuple[float, float]:
-    """Return the steepest rise in dB, and the share of the power that high noise has.
-
-    A rise takes up to 0.1 s, and is measured from the loudest moment of the 0.25 s before it.
-    """
-    power = np.square(spectra)
-    high = power[:, _bin(_BRIGHT_HZ) :]
-    levels = high.sum(axis=1) + 1e-6
-    runs = np.lib.stride_tricks.sliding_window_view(levels, _CALM_SPECTRA + _RISE_SPECTRA)
+def is_impact(spectra: Spectra) -> bool:
+    """Whether a sound rises within 0.1 s above the 0.25 s before it, and fades by the end."""
+    power = np.square(spectra[:, _bin(_BRIGHT_HZ) :]).sum(axis=1) + 1e-6
+    runs = np.lib.stride_tricks.sliding_window_view(power, _CALM_SPECTRA + _RISE_SPECTRA)
     rise = (runs[:, -1] / runs[:, :_CALM_SPECTRA].max(axis=1)).max()
-    noise = np.sort(high.sum(axis=0))[:-_TONE_BINS].sum()  # without the tone of a beep
-    return float(10 * np.log10(rise)), float(noise / (power[:, _bin(200) :].sum() + 1e-6))
+    smooth = np.convolve(power, np.ones(_RISE_SPECTRA), "valid")
+    fall = smooth.max() / smooth[_RISE_SPECTRA - _CALM_SPECTRA :].max()
+    return bool(rise >= _MIN_RISE and fall >= _MIN_FALL)
+
+
+def is_bright(spectra: Spectra) -> bool:
+    """Whether high tones have much of the power. The strongest is left out: it may be a beep."""
+    power = np.square(spectra).sum(axis=0)
+    high = np.sort(power[_bin(_BRIGHT_HZ) :])[:-_TONE_BINS].sum()
+    return bool(high > _MIN_HIGH_SHARE * power[_bin(200) :].sum())
 
 
 def ends_with_three_beeps(spectra: Spectra) -> bool:

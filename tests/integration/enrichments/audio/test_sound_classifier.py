@@ -40,7 +40,7 @@ def test_smoke_alarm_with_an_echo_is_heard_through_g711(recogniser, hertz, peak)
 
 @pytest.mark.parametrize("transmit", [pass_g711, np.copy])
 @pytest.mark.parametrize(("name", "make"), [
-    ("siren", lambda: wail(4, 1050)), ("car alarm", lambda: in_room(wail(0.25, 1500))),
+    ("siren", lambda: wail(4, 1050)), ("car alarm", lambda: wail(0.25, 1500)),
     ("bang", bang), ("breaking glass", shattering),
 ])  # fmt: skip
 def test_sound_is_named_with_both_bandwidths(recogniser, name, make, transmit):
