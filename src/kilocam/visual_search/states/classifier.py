@@ -94,8 +94,7 @@ class _StatePair:
         self.uses_words = bool(gap >= MIN_WORD_GAP)
         self._votes = list(map(_Vote, self._voters(one), self._voters(other)))
         self._weights = [e.weight * trust for e, trust in zip(self._votes, _TRUST, strict=False)]
-        # New pictures of a varied state, such as other cars, lie further from its examples.
-        self._head_start = one.edges.var(0).sum() - other.edges.var(0).sum()
+        self._layouts = one.layout, other.layout
 
     def _voters(self, seen: _Features) -> list[Floats]:
         by_words = [seen.embedding @ self._words] if self.uses_words else []
@@ -103,7 +102,9 @@ class _StatePair:
 
     def lead(self, seen: _Features) -> float:
         leads = list(map(_Vote.lead, self._votes, self._voters(seen)))
-        return float(np.average(leads, weights=self._weights) + self._head_start)
+        # A regression takes a faint car for an empty bay, but the bay's own lines are then gone.
+        one, other = ((each @ seen.layout).max() for each in self._layouts)
+        return float(np.average(leads, weights=self._weights) + one - other)
 
 
 class _Fit:
