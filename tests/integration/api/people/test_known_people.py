@@ -58,6 +58,7 @@ async def test_each_new_camera_needs_the_notice_and_enrolment_needs_a_camera(api
     more = await admin.put("/v1/faces", json={"cameras": ["gate", "yard"]})
     assert refused_field(more) == "accept_notice"
     assert (await is_on(GATE), await is_on(YARD)) == (True, False)
+    assert ok(await admin.get("/v1/privacy"))["face_cameras"] == ["gate"]
     assert "Notice accepted: yes" in (await api.audit("set_face_settings"))[0]["facts"]
     events = {409: await api.see(YARD), 422: await api.see(GATE, 1, "car")}
     for status, event in {**events, 200: await pass_by(api, 2, "stranger")}.items():

@@ -7,7 +7,8 @@ from pydantic import Field
 from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Fleet, Role
-from kilocam.fleet.privacy import PrivacySwitches, load_privacy_switches
+from kilocam.fleet.people.types import FaceSettings
+from kilocam.fleet.privacy import load_privacy_switches
 
 _PLATES = Field(description="Number plates are read, shown and searched.")
 _ROUTES = Field(
@@ -27,6 +28,10 @@ class PrivacyOut(ApiModel):
 
     plates: Annotated[bool, _PLATES]
     routes: Annotated[bool, _ROUTES]
+    face_cameras: Annotated[
+        tuple[str, ...],
+        Field(description="Those of your cameras that recognise faces; see PUT /v1/faces."),
+    ] = ()
 
 
 class PrivacyOperations(OperationSet):
@@ -41,7 +46,12 @@ class PrivacyOperations(OperationSet):
     )  # fmt: skip
     async def get(self, caller: Caller, _given: Nothing) -> PrivacyOut:
         """The switches."""
-        return _out(await load_privacy_switches(self._fleet.documents, caller.tenant))
+        switches = await load_privacy_switches(self._fleet.documents, caller.tenant)
+        faces = await self._fleet.documents.list(caller.tenant, FaceSettings)
+        cameras = {id_ for each in faces for id_ in each.cameras if caller.principal.sees(id_)}
+        return PrivacyOut(
+            plates=switches.plates, routes=switches.routes, face_cameras=tuple(sorted(cameras))
+        )
 
     @operation(
         name="set_privacy", summary="Switch number plates or routes on or off.",
@@ -53,8 +63,4 @@ class PrivacyOperations(OperationSet):
         before = await load_privacy_switches(self._fleet.documents, caller.tenant)
         switches = before.model_copy(update=given.model_dump(exclude_none=True))
         await self._fleet.documents.put(caller.tenant, switches)
-        return _out(switches)
-
-
-def _out(switches: PrivacySwitches) -> PrivacyOut:
-    return PrivacyOut(plates=switches.plates, routes=switches.routes)
+        return await self.get(caller, Nothing())

@@ -17,15 +17,3 @@ export function FaceLabel({ id, face = "", name }: FaceFields) {
     </span>
   );
 }
-
-/** Each name once, so that a stranger shows beside a known person. */
-export function FaceLabels({ events }: { events: FaceFields[] }) {
-  const different = new Map(events.map((each) => [`${each.face} ${each.name}`, each]));
-  return (
-    <span class="face-labels">
-      {[...different.values()].map((each) => (
-        <FaceLabel key={each.id} {...each} />
-      ))}
-    </span>
-  );
-}
