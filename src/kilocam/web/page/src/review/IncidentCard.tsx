@@ -88,7 +88,7 @@ export function IncidentCard(given: Given) {
           </span>{" "}
           <span class="dim">{place}</span>
           {best!.plate && <PlateLabel {...best!} />}
-          {best!.face === "not_seen" && <FaceLabel {...best!} />}
+          {best!.face === "not_seen" && card.classes.every(({ events }) => events === 1) && <FaceLabel {...best!} />}
           {card.unusual && (
             <small class="reason">
               <Sparkles aria-hidden="true" /> {card.unusual}
