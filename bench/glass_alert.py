@@ -37,8 +37,8 @@ def _cameras(clip: Path, talkers: int, folder: Path) -> list[CameraGroup]:
     night = np.random.default_rng(0).normal(0, 1e-3, _LOOP_S * RATE).astype(np.float32)
     night[_BREAK_S * RATE :][: len(glass)] += glass
     talk = np.resize(np.pad(known_speech().pcm, (0, RATE)), len(night))
-    shop = CameraGroup(source=write_g711_film(folder / "shop.mkv", picture, night))
-    talker = CameraGroup(source=write_g711_film(folder / "talk.mkv", picture, talk))
+    shop = CameraGroup(source=write_g711_film(folder / "shop.mov", picture, night))
+    talker = CameraGroup(source=write_g711_film(folder / "talk.mov", picture, talk))
     return [shop, *[talker] * talkers]
 
 
