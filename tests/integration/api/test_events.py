@@ -830,7 +830,7 @@ async def test_route_has_likely_sightings_until_it_is_switched_off(gateway: Gate
     assert [(each["id"], each["reason"]) for each in route["items"]] == [
         (before, "appearance"), (start, "start"), (after, "appearance")
     ]  # fmt: skip
-    assert changed == {"plates": True, "routes": False}
+    assert changed == {"plates": True, "routes": False, "face_cameras": []}
     assert [(e.status_code, "switched off" in e.text) for e in refused] == [(403, True)] * 3
 
 

@@ -41,7 +41,7 @@ from kilocam.fleet.people.types import (
 _EVERY_S = 15.0
 _MAX_SITES = 10_000
 _log = logging.getLogger(__name__)
-PersonId = Annotated[str, Field(pattern="^[0-9a-z]{1,32}$")]
+PersonId = Annotated[str, Field(pattern="^[0-9a-z-]{1,63}$")]
 FaceNumbers = Annotated[Sequence[FiniteFloat], Field(min_length=128, max_length=128)]
 
 
