@@ -199,7 +199,9 @@ async def test_embeddings_are_disabled_without_a_model(
         installation.database() as database,
         analyst_enrichments(footage, database, settings=nobody) as (beside, _),
     ):
-        assert beside.loops.keys() == {"ocr", "plates", "audio", "strong_look"}
+        assert beside.loops.keys() == {
+            "ocr", "plates", "audio", "strong_look", "sounds", "faces", "parcels", "states",
+        }  # fmt: skip
         result = _result(street.key, 40)
         beside.add_objects(result.window, result.objects)
         assert beside.problem == ""
