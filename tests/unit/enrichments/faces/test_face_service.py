@@ -1,5 +1,6 @@
 """Matching, the vote and the service, with vectors in a plane."""
 
+import asyncio
 import math
 from dataclasses import replace
 from unittest.mock import AsyncMock
@@ -7,14 +8,18 @@ from unittest.mock import AsyncMock
 import pytest
 from bench.harness.clock import FakeClock
 from bench.harness.sample_windows import GATE, make_contribution, window_at
+from tests.fakes.enrichments import runner_of
 
+from kilocam.analysis import PoolOptions, WorkerPool
 from kilocam.analysis.errors import FootageError, ModelError
+from kilocam.core.background import in_background
 from kilocam.core.types.stored_analysis import StoredAnalysis, StoredEvent
 from kilocam.enrichments.faces.matching import NOT_SEEN, STRANGER, FaceGallery, FaceVerdict
 from kilocam.enrichments.faces.person_pictures import with_neighbours
 from kilocam.enrichments.faces.service import FaceService
 from kilocam.enrichments.faces.types import FaceOutcome, FaceReading
 from kilocam.enrichments.faces.vote import FaceVote
+from kilocam.enrichments.worker import enrichment_command
 
 S = 1_000_000
 ANNA, BEN = FaceVerdict("known", "anna"), FaceVerdict("known", "ben")
@@ -134,3 +139,18 @@ async def test_missed_event_is_made_up(face, stored):
     assert len(list(scene.service.make_up(StoredAnalysis(GATE, events=[event])))) == 1
     assert await scene.play(2, is_present=False) == stored
     assert not scene.service.queues[0]
+
+
+@pytest.mark.asyncio
+async def test_missing_model_is_reported_and_gives_no_verdict(tmp_path):
+    scene, pool = Scene(), WorkerPool(enrichment_command(tmp_path, "faces"), PoolOptions(workers=1))
+    scene.service.workers = pool
+    scene.parts.read.return_value = scene.parts.load_masks.return_value = ()
+    runner = runner_of(scene.service)
+    async with in_background(runner.run()), asyncio.timeout(60):
+        runner.add_objects(window_at(0), [make_contribution(0, 0)])
+        while not runner.problem:
+            await asyncio.sleep(0.02)
+    await pool.__aexit__()
+    assert "kilocam models add faces" in runner.problem
+    scene.parts.save_face.assert_not_awaited()
