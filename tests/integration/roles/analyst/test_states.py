@@ -50,6 +50,8 @@ pytestmark = [pytest.mark.asyncio, pytest.mark.needs("siglip2-base")]
 S, KEY, SIZE = 1_000_000, CameraKey("default", "yard"), (480, 272)
 BOX = (140 / SIZE[0], 100 / SIZE[1], WIDTH / SIZE[0], HEIGHT / SIZE[1])
 SCENES = (("closed", 30), ("open", 60), ("closed", 30), ("lorry", 30), ("closed", 10))
+AGAIN_S = 600
+"""After a gap, the first 20 s come again."""
 
 
 @cache
@@ -86,6 +88,7 @@ def window_at(second):
 
 
 def footage_at(second):
+    second %= AGAIN_S
     return recording().between(T0 + second * S, T0 + (second + 1) * S)
 
 
@@ -180,6 +183,10 @@ async def yard(postgres, tmp_path, workers):
     writer.open_session(replace(recording().session, epoch=writer.epoch))
     for piece in recording().pieces:
         writer.append(piece)
+    writer.open_session(replace(recording().session, epoch=writer.epoch, session=2))
+    for piece in recording().pieces[:40]:
+        wall_us, key_us = (each and each + AGAIN_S * S for each in (piece.wall_us, piece.key_us))
+        writer.append(piece._replace(session=2, wall_us=wall_us, key_us=key_us))
     writer.close()
     installation = Installation(postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS))
     await installation.prepare()
@@ -225,6 +232,13 @@ async def test_a_new_analyst_neither_loses_nor_doubles_a_change(yard):
     assert await yard.story() == STORY
     assert not any(is_state_history(each.id) for each in await yard.events())
     assert await yard.present() == "closed"
+
+
+async def test_no_event_covers_a_long_gap(yard):
+    await yard.play(150, 160)
+    await yard.play(AGAIN_S, AGAIN_S + 10)
+    assert await yard.story() == [("closed", 156, False), ("closed", AGAIN_S + 4, False)]
+    assert (await yard.events())[0].end_us <= T0 + 161 * S
 
 
 async def test_no_state_without_a_model_or_with_a_mask_or_a_fault(yard):
