@@ -233,6 +233,13 @@ async def test_events_have_the_documented_shape(gateway: GatewayFixture) -> None
         "plate": "",
         "known_plates": [],
         "plate_match": "",
+        "sound": "",
+        "state_box": "",
+        "state": "",
+        "person_event": "",
+        "face": "",
+        "person_id": "",
+        "name": "",
         "title": "person in red at gate",
         "score": 0.9,
         "start": format_time(T0),
@@ -315,6 +322,7 @@ async def test_search_results_link_to_footage(gateway: GatewayFixture) -> None:
         "described_by", "box", "event_id", "source", "snapshot_url", "clip_url", "by_picture",
         "near_match",
         "plate", "known_plates", "plate_match", "class", "colours", "tags",
+        "sound", "state_box", "state", "person_event", "face", "person_id", "name",
     }  # fmt: skip
     assert answer.json()["unmatched"] == ["wooden"]
     assert found["box"] == [0.1, 0.2, 0.25, 0.5]
