@@ -1,13 +1,19 @@
 """Pastes photos of parcels into the pictures of a fixed camera."""
 
 import random
+from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import islice
 from pathlib import Path
 
+import av
 import numpy as np
 from PIL import Image
 
 from kilocam.bench.sight.picture_sets import read_set
+from kilocam.bench.visits.labels import LabelledFilm
+from kilocam.client import AsyncClient
+from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.geometry import Box
 from kilocam.media import PictureArray
 
@@ -56,3 +62,18 @@ def place_parcel(photo: Image.Image, scene: PictureArray, dice: random.Random) -
     light = np.clip(scene.mean() / _DAY_LEVEL, _MIN_LIGHT, 1)
     pixels = (np.asarray(photo.resize((w, h), Image.Resampling.LANCZOS)) * light).astype(np.uint8)
     return PastedParcel(pixels, dice.randrange(width - w), dice.randrange(height // 2, height - h))
+
+
+async def draw_parcel_areas(client: AsyncClient) -> None:
+    """Give each camera the area `LOWER_HALF`."""
+    for camera in (await client.list_cameras())["items"]:
+        await client.put_rule(
+            id=camera["id"], name="parcels", kind="zone", polygon=LOWER_HALF, classes=[PACKAGE]
+        )
+
+
+def empty_pictures(folder: Path, film: LabelledFilm) -> Iterator[PictureArray]:
+    """The pictures of a film's empty scene."""
+    with av.open(folder / film.file) as container:
+        for frame in islice(container.decode(video=0), *(film.empty or (0, 1))):
+            yield frame.to_ndarray(format="rgb24")

@@ -1,4 +1,4 @@
-/* What each key frame needs: `compare_cells` and `_fit_light` of motion_detection.py,
+/* What each key frame needs: `compare_cells` and `fit_light` of motion_detection.py,
  * `measure_blocks` of pixel_blocks.py and `count_colours` of colours.py. On arrays this small, numpy
  * spends most of its time between the operations.
  *

@@ -100,8 +100,8 @@ def cut_film(folder: Path, film: LabelledFilm) -> CutFilm:
     cut = CutFilm(
         labels=film,
         track=track,
-        empty=tuple(_cut_clip(track, *gop) for gop in pairwise(borders)),
-        takes=tuple(_cut_clip(track, *pictures) for pictures in ranges),
+        empty=tuple(cut_clip(track, *gop) for gop in pairwise(borders)),
+        takes=tuple(cut_clip(track, *pictures) for pictures in ranges),
     )
     _check_times(cut)
     return cut
@@ -141,7 +141,8 @@ def _read_video(path: Path, film: LabelledFilm) -> FileTrack:
     return video
 
 
-def _cut_clip(track: FileTrack, first: int, end: int) -> Clip:
+def cut_clip(track: FileTrack, first: int, end: int) -> Clip:
+    """The pictures [first, end) of a track; the first is a key frame."""
     start = track.samples[first].pts
     until = min((sample.pts for sample in track.samples[end : end + 1]), default=track.duration)
     return Clip(tuple(_shift(track.samples[first:end], -start)), until - start)

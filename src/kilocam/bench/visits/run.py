@@ -6,7 +6,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -42,6 +42,43 @@ class _Server:
     detector: str
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FilmRun:
+    """What was played, and what Kilocam made of it."""
+
+    played: Sequence[PlayedFilm]
+    log: EventLog
+    since_s: float
+    """The end of the lead."""
+    usage: ProcessUsage
+    detector: str
+
+    def report(self, labels: str) -> VisitReport:
+        """Score the visits; `labels` says who made theirs."""
+        names = {camera_id(n): film.labels.name for n, film in enumerate(self.played)}
+        return VisitReport(
+            score=score_visits(self.played, self.log.events(names), since_s=self.since_s),
+            labels=labels,
+            detector=self.detector,
+            film_count=len(self.played),
+            seconds=self.usage.wall_s,
+            cpu_s=self.usage.cpu_s,
+        )
+
+
+async def _do_nothing(_client: AsyncClient) -> None:
+    return None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RunSteps:
+    """Further calls of the API, whose CPU time is not measured."""
+
+    before_cameras: Callable[[AsyncClient], Awaitable[None]] = _do_nothing
+    with_cameras: Callable[[AsyncClient], Awaitable[None]] = _do_nothing
+    at_end: Callable[[AsyncClient], Awaitable[None]] = _do_nothing
+
+
 def measure_visits(
     folder: Path, only: Sequence[str], pace: Pace, progress: Callable[[str], None]
 ) -> VisitReport:
@@ -53,13 +90,25 @@ def measure_visits(
     """
     film_set = read_film_set(folder)
     films = [cut_film(folder, film) for film in film_set.select(only)]
+    return play_films(films, pace, progress, RunSteps()).report(film_set.labels)
+
+
+def play_films(
+    films: Sequence[CutFilm], pace: Pace, progress: Callable[[str], None], steps: RunSteps
+) -> FilmRun:
+    """Play each film as the camera with its number.
+
+    Raises:
+        KilocamError: Kilocam does not start, or stops answering.
+    """
     fleet, starts_s = _compose_fleet(films, pace)
     length_s = _last_end_s(films, starts_s) + pace.tail_s
     progress("Starting Kilocam.")
     log = EventLog()
     with _running_server() as server:
+        asyncio.run(_run_step(server, steps.before_cameras))
         progress(f"Playing the films for {length_s:.0f} s.")
-        epochs_s, usage = asyncio.run(_play(server, fleet, log, pace.lead_s, length_s))
+        epochs_s, usage = asyncio.run(_play(server, fleet, log, pace.lead_s, length_s, steps=steps))
     played = [
         PlayedFilm(
             labels=film.labels,
@@ -70,15 +119,8 @@ def measure_visits(
         )
         for film, starts, epoch_s in zip(films, starts_s, epochs_s, strict=True)
     ]
-    events = log.events({camera_id(n): film.labels.name for n, film in enumerate(films)})
-    return VisitReport(
-        score=score_visits(played, events, since_s=min(epochs_s) + pace.lead_s),
-        labels=film_set.labels,
-        detector=server.detector,
-        film_count=len(films),
-        seconds=usage.wall_s,
-        cpu_s=usage.cpu_s,
-    )
+    since_s = min(epochs_s) + pace.lead_s
+    return FilmRun(played=played, log=log, since_s=since_s, usage=usage, detector=server.detector)
 
 
 def _compose_fleet(
@@ -100,8 +142,19 @@ def _last_end_s(films: Sequence[CutFilm], starts_s: Sequence[Sequence[float]]) -
     return max(starts[-1] + film.take_lengths_s[-1] for film, starts in pairs)
 
 
+async def _run_step(server: _Server, step: Callable[[AsyncClient], Awaitable[None]]) -> None:
+    async with AsyncClient(server.url, server.token) as client:
+        await step(client)
+
+
 async def _play(
-    server: _Server, fleet: SimulatedFleet, log: EventLog, lead_s: float, length_s: float
+    server: _Server,
+    fleet: SimulatedFleet,
+    log: EventLog,
+    lead_s: float,
+    length_s: float,
+    *,
+    steps: RunSteps,
 ) -> tuple[list[float], ProcessUsage]:
     """Returns when each camera's footage began, and Kilocam's CPU time after the lead."""
     async with AsyncClient(server.url, server.token) as client, Simulator(fleet) as simulator:
@@ -109,10 +162,13 @@ async def _play(
         cursor = (await client.poll_events(wait=0))["after"]
         for number in range(len(epochs_s)):
             await client.add_camera(id=camera_id(number), url=simulator.url(number))
+        await steps.with_cameras(client)
         cursor = await _follow(client, cursor, log, until_s=min(epochs_s) + lead_s)
         meter = UsageMeter([server.pid])
         await _follow(client, cursor, log, until_s=max(epochs_s) + length_s)
-        return epochs_s, meter.stop()
+        usage = meter.stop()
+        await steps.at_end(client)
+        return epochs_s, usage
 
 
 async def _follow(client: AsyncClient, cursor: str, log: EventLog, until_s: float) -> str:

@@ -93,6 +93,8 @@ class LastingChangeDetector:
         self._scene = self._previous = scene
         self._noise: Cells = np.zeros_like(scene)
         self._differs: Mask = np.zeros(scene.shape, np.bool_)
+        self._unseen = self._hidden
+        """Hidden ever since the first picture; what appears there is no change."""
         self._moved_us = np.full(scene.shape, self.at_us)
         self._clear_us = np.full(scene.shape, self.at_us)
         """When each cell last showed the scene."""
@@ -134,6 +136,7 @@ class LastingChangeDetector:
         limit = np.maximum(MIN_STEP, NOISE_FACTOR * self._noise)
         step, scene = np.abs(now - fit_light(self._previous, now)), fit_light(self._scene, now)
         self._moved_us[(step > limit) | self._hidden] = self.at_us
+        scene, self._unseen = np.where(self._unseen, now, scene), self._unseen & self._hidden
         self._differs = np.abs(now - scene) > limit
         learnt = scene + _SCENE_RATE * (now - scene)
         self._scene = np.where(self._differs | self._hidden, scene, learnt).astype(np.float32)

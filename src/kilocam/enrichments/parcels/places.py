@@ -2,21 +2,29 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import islice
 
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
-from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Mask
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Cells, Mask
 from kilocam.analysis.detection.motion.motion_regions import find_regions
 from kilocam.analysis.detection.motion.recent_motion import widen
 from kilocam.core.types.camera_rules import ParcelArea
 from kilocam.core.types.geometry import Box, contains, enclosing_box, overlaps
-from kilocam.enrichments.lasting_changes.detector import MIN_STEP, LastingChange, cells_of
+from kilocam.enrichments.lasting_changes.detector import (
+    MIN_STEP,
+    LastingChange,
+    cells_of,
+    correlation,
+)
 
 MIN_CELLS, MAX_PICTURE_SHARE = 8, 0.25
 MIN_FILLED_SHARE, MAX_SIDE_RATIO = 0.4, 4.0
 MIN_CONTRAST = 20.0
 """Grey levels by which a tenth of a parcel differs from the ground."""
+SAME_EDGES = 0.8
+"""Edges that correlate so well are those of one thing, even if infrared makes it pale."""
 MAX_PLACES = 4
 """Of one picture; the largest ones."""
 CLEAR_GAIN, SURE_CELLS = 1.25, 16
@@ -55,8 +63,7 @@ def outline_gain(place: LastingChange) -> float:
     """By what factor the edges along a place's outline have grown. Above 1, a thing has come."""
     outline = widen(place.cells) & widen(~place.cells)
     before, after = (
-        1 + float(np.hypot(*np.gradient(each))[outline].mean())
-        for each in (place.before, place.after)
+        1 + float(_edges(each)[outline].mean()) for each in (place.before, place.after)
     )
     return after / before
 
@@ -71,12 +78,16 @@ def _things_in(change: LastingChange) -> Iterator[LastingChange]:
     if _is_thing(change) and (not is_large or _is_compact(change)):
         yield change
     elif is_large:
-        yield from (e for e in _without_lamp(change) if _is_thing(e) and _has_same_ground(e))
+        parts = (e for e in _without_lamp(change) if _is_thing(e) and _has_same_ground(e))
+        yield from islice(parts, 1)  # the largest, because a lamp also casts many shadows
 
 
 def _is_thing(change: LastingChange) -> bool:
     contrast = np.quantile(np.abs(change.after - change.before)[change.cells], 0.9)
-    return bool(contrast >= MIN_CONTRAST) and not change.is_light
+    if contrast < MIN_CONTRAST or change.is_light:
+        return False
+    place = widen(change.cells)
+    return correlation(_edges(change.before)[place], _edges(change.after)[place]) < SAME_EDGES
 
 
 def _is_worth_a_look(place: LastingChange) -> bool:
@@ -89,8 +100,12 @@ def _is_worth_a_look(place: LastingChange) -> bool:
 
 
 def _has_same_ground(change: LastingChange) -> bool:
-    difference = np.abs(change.after - change.before)[_ring_around(change.box)]
-    return bool(difference.mean() <= MIN_STEP)
+    difference = (change.after - change.before)[_ring_around(change.box)]
+    return bool(np.abs(difference - np.median(difference)).mean() <= MIN_STEP)
+
+
+def _edges(picture: Cells) -> Cells:
+    return np.asarray(np.hypot(*np.gradient(picture)), np.float32)
 
 
 def _ring_around(box: Box) -> Mask:

@@ -29,6 +29,8 @@ from kilocam.enrichments.parcels.places import box_in_area
 from kilocam.enrichments.parcels.verdicts import ParcelVerdict, judge_place, without_moves
 
 RETRY_US, MAX_ATTEMPTS = 5 * SECOND_US, 3
+MAX_BACKLOG_WAIT_US = 60 * SECOND_US
+"""After an outage, analysis first gets time to find the people of its backlog."""
 _NO_MODEL = (
     f"the camera has a parcel area, but the model {DESCRIPTION_MODEL} is missing: add it under "
     f"Settings, or run `kilocam models add {DESCRIPTION_MODEL}`"
@@ -85,6 +87,8 @@ class ParcelService(EnrichmentService[CameraWatch]):
             return
         if (watch := self._watches.get(key)) is None:
             watch = self._watches[key] = CameraWatch(summary, areas)
+            backlog_us = summary.window.start_us - (summary.since_us or summary.window.start_us)
+            watch.retry_us = self.clock.monotonic_us() + min(backlog_us // 2, MAX_BACKLOG_WAIT_US)
             _model_failure(key).clear()
         watch.areas = areas
         self.counts["crowded_out"] += watch.add_live(summary)

@@ -48,6 +48,7 @@ class ParcelStore:
         """Store the event of a change since `before_us`; False if that change has one already.
 
         Another analyst sees the same change in other pictures, so place and time are compared.
+        Changes are judged in order, so any later event of that state and place counts.
 
         Raises:
             ResultRejected: it can never be stored.
@@ -55,7 +56,7 @@ class ParcelStore:
         """
         async with storage_transaction(self._database, key.tenant) as transaction:
             await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
-            at = (*key, parcel.state, before_us, parcel.last_us)
+            at = (*key, parcel.state, before_us)
             rows = await transaction.fetch(_OWN_SQL["parcel_boxes"], *at)
             if any(covered_share(row["box"], parcel.best.box) >= _SAME_PLACE for row in rows):
                 return False

@@ -4,12 +4,12 @@ delete from contribution
 where tenant = $1 and camera = $2 and start = $3 and event = $4::text::uuid;
 
 -- name: parcel_boxes
--- The places of a camera's parcel events of one state ($3) that overlap a time range, also of those
+-- The places of a camera's parcel events of one state ($3) that end after a time, also of those
 -- that a user has corrected or dismissed. None lasts a day.
 select box from (
-  select tenant, camera, start, sense, state, first, last, box from contribution
+  select tenant, camera, start, sense, state, last, box from contribution
   union all
-  select d.tenant, camera, d.start, sense, state, first, last, box
+  select d.tenant, camera, d.start, sense, state, last, box
   from dismissed_contribution d, jsonb_populate_record(null::contribution, content)) stored
-where tenant = $1 and camera = $2 and sense = 'seen' and state = $3 and last > $4 and first < $5
-  and start > $4::timestamptz - interval '1 day' and start <= $5;
+where tenant = $1 and camera = $2 and sense = 'seen' and state = $3 and last > $4
+  and start > $4::timestamptz - interval '1 day';

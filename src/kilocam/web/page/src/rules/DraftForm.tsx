@@ -2,7 +2,7 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { ArrowLeftRight, Eraser } from "lucide-preact";
 import { ApiError, api } from "../api";
-import { BLURRED, KINDS, Rule, hidesParts } from "./kinds";
+import { BLURRED, KINDS, PARCEL_CLASS, Rule, hidesParts, kindOf } from "./kinds";
 import { Choices, Field, Form, Option, Values } from "../ui/Form";
 import { DRAWING_KEYS } from "./RulesOverlay";
 import { Draft, Rules } from "./useRules";
@@ -34,8 +34,8 @@ async function store(values: Values, { camera, draft, rules, draw, reload }: Giv
 }
 
 export function DraftForm(given: Given) {
-  const { kind, rule } = given.draft;
-  const { icon: Icon, name, how, shape } = KINDS[kind];
+  const { kind, rule, classes } = given.draft;
+  const { icon: Icon, name, how, shape } = kindOf(rule ?? given.draft);
   const frame = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => void (shape || frame.current!.querySelector("input")!.focus()), []);
   const showRefusal = () => frame.current?.querySelector(".trouble")?.scrollIntoView({ block: "nearest" });
@@ -48,7 +48,7 @@ export function DraftForm(given: Given) {
       </p>
       <Form submit={t("Save")} onSubmit={save} beside={<Tools {...given} />}>
         <div class="rule-fields">
-          <Field name="title" label={t("Name")} initial={rule?.title ?? (shape ? "" : name)} required />
+          <Field name="title" label={t("Name")} initial={rule?.title ?? (shape && !classes ? "" : name)} required />
           {!hidesParts(kind) && <ClassField {...given.draft} />}
           <KindFields {...given.draft} rules={given.rules} />
         </div>
@@ -92,10 +92,11 @@ function Tools({ draft, draw }: Given) {
   );
 }
 
-function ClassField({ kind, rule }: Draft) {
-  const initial = rule ? (rule.classes ?? []).join() : (USUAL_CLASS[kind] ?? "");
+function ClassField({ kind, rule, classes }: Draft) {
+  const initial = rule ? (rule.classes ?? []).join() : (classes?.join() ?? USUAL_CLASS[kind] ?? "");
+  const parcels = kind === "zone" || kind === "ignore" ? [PARCEL_CLASS] : [];
   const any = kind === "left_object" ? className("bag", 2) : t("Any object");
-  const options = [...new Set(["", "person", "vehicle", "person,vehicle", "animal", "unknown", initial])].map(
+  const options = [...new Set(["", "person", "vehicle", "person,vehicle", "animal", "unknown", ...parcels, initial])].map(
     (value): Option => [value, value ? value.split(",").map((each) => className(each, 2)).join(", ") : any],
   );
   return <Field name="classes" label={t("Of what")} {...{ options, initial }} />;

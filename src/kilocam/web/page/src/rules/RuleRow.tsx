@@ -2,7 +2,7 @@
 import { Bell, BellPlus, ChartColumn, History, Pencil, Trash2 } from "lucide-preact";
 import { api } from "../api";
 import { ApplyToPast } from "./ApplyToPast";
-import { BLURRED, KINDS, Rule, hasHits, pointsOf } from "./kinds";
+import { BLURRED, Rule, hasHits, isOnlyForParcels, kindOf, pointsOf } from "./kinds";
 import { CountOut, NotificationRuleOut } from "../operations";
 import { IconButton } from "../ui/IconButton";
 import { Loaded } from "../ui/useLoad";
@@ -20,7 +20,7 @@ type Given = { camera: string; rule: Rule; alerts: Loaded<NotificationRuleOut[]>
 export function RuleRow({ camera, rule, alerts, rules, counts, draw, reload }: Rules & Given) {
   const { session } = useShared();
   const { name, title, kind } = rule;
-  const { icon: Icon, name: kindName } = KINDS[kind];
+  const { icon: Icon, name: kindName } = kindOf(rule);
   const applyToPast = () => openDialog(title, <ApplyToPast {...{ camera, name, reload }} />);
   const remove = async () => {
     const users = rules.filter(({ zone }) => zone === name).map((each) => each.title);
@@ -38,7 +38,7 @@ export function RuleRow({ camera, rule, alerts, rules, counts, draw, reload }: R
           <span data-testid={`count-${name}`}>{describeToday(rule, counts)}</span>
         </small>
       </span>
-      {(kind === "zone" || kind === "line") && (
+      {(kind === "zone" || kind === "line") && !isOnlyForParcels(rule) && (
         <IconButton
           icon={ChartColumn}
           label={t("Chart of {0}", title)}
@@ -54,7 +54,7 @@ export function RuleRow({ camera, rule, alerts, rules, counts, draw, reload }: R
             onClick={() => draw({ kind, rule, points: pointsOf(rule), corner: 0 })}
             showLabel
           />
-          {hasHits(kind) && (
+          {hasHits(kind) && !isOnlyForParcels(rule) && (
             <IconButton icon={History} label={t("Apply to the past")} onClick={applyToPast} showLabel />
           )}
           <IconButton icon={Trash2} label={t("Remove")} onClick={attempt(remove)} showLabel />
@@ -76,7 +76,8 @@ function RuleBell(given: Given) {
   const { camera, rule: { name, title, kind, classes = [] }, alerts } = given;
   const { user } = useShared().session;
   const own = alertsOf(given).find((each) => each.user === user);
-  const place = kind === "zone" ? { zones: [name], classes: classes.length ? classes : ["person"] } : { rules: [name] };
+  const what = isOnlyForParcels(given.rule) ? { states: ["delivered", "taken"] } : { classes: classes.length ? classes : ["person"] };
+  const place = kind === "zone" ? { zones: [name], ...what } : { rules: [name] };
   return (
     <IconButton
       icon={own ? Bell : BellPlus}
@@ -110,6 +111,7 @@ function describeToday(rule: Rule, counts?: CountOut[]): string {
   if (!counts) return "…";
   const mine = counts.filter((count) => count.rule === rule.name);
   const sum = (of: CountOut[]) => of.reduce((all, count) => all + count.hits, 0);
+  if (isOnlyForParcels(rule)) return t("Today {0} delivered or taken", sum(mine));
   if (rule.kind !== "line") return t("Today {0}", sum(mine));
   const there = sum(mine.filter((count) => count.direction === "left_to_right"));
   return t("Today {0} in, {1} out", there, sum(mine) - there);

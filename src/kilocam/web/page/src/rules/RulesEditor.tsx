@@ -3,7 +3,8 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { PencilRuler } from "lucide-preact";
 import { api } from "../api";
 import { DraftForm } from "./DraftForm";
-import { KINDS, Kind } from "./kinds";
+import { KINDS, Kind, isParcelArea } from "./kinds";
+import { DrawParcelArea, ParcelModel } from "./ParcelArea";
 import { TeachStateLink } from "../states/CameraStates";
 import { Menu } from "../ui/Menu";
 import { RuleRow } from "./RuleRow";
@@ -41,6 +42,7 @@ export function RulesEditor(given: Rules & { camera: string }) {
               <RuleRow key={rule.name} {...given} rule={rule} alerts={alerts} />
             ))}
           </ul>
+          {mayChange && rules.some(isParcelArea) && <ParcelModel />}
         </>
       )}
     </section>
@@ -64,6 +66,7 @@ export function AddRuleMenu({ rules, draw, camera, showLabel }: Rules & { camera
           </button>
         );
       })}
+      <DrawParcelArea draw={draw} />
       <TeachStateLink camera={camera} />
     </Menu>
   );

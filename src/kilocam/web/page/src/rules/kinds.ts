@@ -1,5 +1,5 @@
 // The kinds of rules that a camera can have.
-import { Ban, EyeOff, Gauge, Grip, Hourglass, LucideIcon, Luggage, Pentagon, Spline, Users } from "lucide-preact";
+import { Ban, EyeOff, Gauge, Grip, Hourglass, LucideIcon, Luggage, Package, Pentagon, Spline, Users } from "lucide-preact";
 import { Option } from "../ui/Form";
 import { RuleOut } from "../operations";
 import { t } from "../i18n";
@@ -64,6 +64,23 @@ export const KINDS: Record<Kind, KindInfo> = {
     how: t("For viewers. Some are missed: where nobody may be seen, add a mask"),
   },
 };
+
+export const PARCEL_CLASS = "package";
+/** To the API it is a zone that names this class. */
+export const PARCEL_AREA: KindInfo = {
+  icon: Package,
+  name: t("Parcel area"),
+  how: t("Mark the corners of the ground where parcels are left"),
+  shape: AREA,
+};
+
+type Drawn = Pick<Rule, "kind" | "classes">;
+
+export const isParcelArea = ({ kind, classes }: Drawn): boolean => kind === "zone" && !!classes?.includes(PARCEL_CLASS);
+
+export const isOnlyForParcels = (drawn: Drawn): boolean => isParcelArea(drawn) && drawn.classes!.length === 1;
+
+export const kindOf = (drawn: Drawn): KindInfo => (isOnlyForParcels(drawn) ? PARCEL_AREA : KINDS[drawn.kind]);
 
 export const BLURRED: Option[] = [
   ["people", t("People")],

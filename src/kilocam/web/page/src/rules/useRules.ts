@@ -8,8 +8,8 @@ import { useLoad } from "../ui/useLoad";
 
 const COUNT_MS = 10_000;
 
-/** `corner` is the chosen point, and `rule` the stored rule that the draft replaces. */
-export type Draft = { kind: Kind; points: Point[]; corner: number; rule?: Rule };
+/** `corner` is the chosen point, and `rule` the stored rule that the draft replaces. A new one begins with `classes`. */
+export type Draft = { kind: Kind; points: Point[]; corner: number; rule?: Rule; classes?: string[] };
 
 export type Rules = {
   rules: Rule[];
