@@ -150,5 +150,6 @@ def _free_words(text: str, parse: Parse) -> Callable[[str], bool]:
         plan = parse(text)
     except InvalidEventRequest:
         return lambda word: word not in COMMON_WORDS and not has_meaning(word)
-    words = (*plan.words, *(plan.unseen.split() if plan.intent is Intent.ALERT else ()))  # "anna's"
+    owners = (e for e in plan.unseen.split() if plan.intent is Intent.ALERT or e.endswith("'s"))
+    words = (*plan.words, *owners)
     return {*words, *re.findall(r"[^\W_]+", " ".join(words))}.__contains__

@@ -76,6 +76,10 @@ def parse_question(
     plan = read_alert(asked, context, is_alert=is_alert)
     plan = plan or read_recognised(remove_request(asked), context, _read_question)
     plan = apply_remainder(plan, plan.remainder)  # the intent may have changed since
+    if plan.versus:
+        plan = replace(
+            plan, versus=replace(plan.versus, further=plan.further, changes=plan.changes)
+        )
     check_plan(plan, now_us)
     return plan
 

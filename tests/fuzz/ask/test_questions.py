@@ -5,10 +5,13 @@ from contextlib import suppress
 from dataclasses import replace
 
 from bench.plans import FILES, read_file
+from tests.unit.ask.recognising_home import DAYS, Home
 from tests.unit.ask.test_alert_sentences import CONDITIONS, REFUSALS, TRANSLATED, Shop, read
+from tests.unit.ask.test_recognition import ALERTS, ANSWERS
 from tests.unit.ask.test_service import TalkingModel, ask
 
 from kilocam.alerts.condition import check_condition
+from kilocam.ask.grammar.recognition.stand_in import STAND_IN
 from kilocam.ask.plan import Intent
 from kilocam.ask.public_plan import Plan, from_public, to_public
 from kilocam.ask.question_parser import parse_question
@@ -72,3 +75,16 @@ def test_spliced_messages_and_rewordings_are_read_or_explained():
         text = one[: chance.randrange(70)] + chance.choice([*NOISE, ", ", ". ", " "] + [" "] * 9)
         text += other[chance.randrange(20) :]
         assert ask(text, Shop(rules=[]), TalkingModel(reworded).model).answer, text
+
+
+def test_spliced_sentences_about_recognised_things_get_an_answer():
+    chance, plan = random.Random(5), None
+    texts = [each.split() for talk in (*ANSWERS, *ALERTS) for each in talk.split(" >> ")]
+    for _ in range(ROUNDS // 4):
+        one, other = chance.choices(texts, k=2)
+        noise = chance.choices(NOISE, k=chance.random() < 0.2)
+        text = " ".join([*one[: chance.randrange(9)], *noise, *other[chance.randrange(6) :]])
+        reply = ask(text or "?", Home(*DAYS), previous=plan)
+        assert reply.answer, text
+        assert STAND_IN not in f"{reply.answer} {reply.plan}", text
+        plan = reply.plan and Plan.model_validate_json(reply.plan.model_dump_json())

@@ -1,0 +1,1 @@
+"""Answers about what enrichments recognise: sounds, states, parcels and faces."""

@@ -1,0 +1,1 @@
+"""Reads what enrichments recognise: sounds, states, parcels and faces."""
