@@ -223,6 +223,11 @@ select count(*) from document where tenant = $1 and kind = $2 and id <> $3;
 insert into document (tenant, kind, id, data) values ($1, $2, $3, $4)
 on conflict (tenant, kind, id) do update set data = excluded.data where $5;
 
+-- name: drop_chosen_camera
+-- Take a camera from the list `cameras` in the documents of a kind.
+update document set data = jsonb_set(data, '{cameras}', (data->'cameras') - $3::text)
+where tenant = $1 and kind = $2 and data->'cameras' ? $3::text;
+
 -- name: drop_document
 -- Remove a document.
 delete from document where tenant = $1 and kind = $2 and id = $3;
