@@ -76,6 +76,7 @@ def use(image: Image, work: Path) -> list[Check]:
 
     def installed_models() -> list[str]:
         found = json.loads(execute("kilocam", "models", "list", "--json"))["items"]
+        found = [each for each in found if each["name"] != "yamnet"]  # only where GitHub answers
         return sorted(each["name"] for each in found if each["state"] == "installed")
 
     execute("kilocam", "keys", "create", "/data/new-keys.json")

@@ -212,7 +212,7 @@ def test_other_export_is_accepted_only_if_it_passes_the_trial(tmp_path):
     assert load_model(YOLOX_MODEL, tmp_path / "models").manifest == manifest
 
     listed = json.loads(models("list", "--json", cache=tmp_path).stdout)["items"]
-    assert [each["state"] for each in listed] == ["installed", *["available"] * 12]
+    assert [each["state"] for each in listed] == ["installed", *["available"] * 13]
     assert listed[0]["source"] == manifest.source
 
 
@@ -273,9 +273,10 @@ def test_model_of_setup_is_removed_and_added_again_without_a_download(name, tmp_
 
 
 def test_folder_needs_no_files_for_a_model_whose_base_is_installed(tmp_path):
-    installer = ModelInstaller(CATALOGUE[EMBEDDING_MODEL], tmp_path)
-    with pytest.raises(SetupError, match=r"\.tgz is missing"):
-        installer.add(tmp_path)
+    unreachable = replace(CATALOGUE[EMBEDDING_MODEL].files[0], url=f"{CLOSED_PORT}/model.tgz")
+    installer = ModelInstaller(replace(CATALOGUE[EMBEDDING_MODEL], files=(unreachable,)), tmp_path)
+    with pytest.raises(SetupError, match=r"is missing model\.tgz"):
+        installer.add(tmp_path, is_optional=True)
     for file in models_directory().glob(f"{FLOAT_DETECTOR_MODEL}.*"):
         shutil.copy(file, tmp_path)
     assert installer.add(tmp_path)

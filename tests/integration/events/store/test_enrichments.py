@@ -149,9 +149,12 @@ async def test_untranscribed_audio_is_listed_until_a_camera_has_no_audio(
     await enrichments.start_live_audio(FOREIGN, T0)
     await enrichments.save_silence([(GATE, T0, T0 + 2 * S)])
     await enrichments.start_live_audio(GATE, T0 + 60 * S, T0)
+    [joined] = (await env.queries.unanalysed_audio("default", ["gate"]))["gate"]
+    assert joined.start_us == T0 + 2 * S
+    await enrichments.save_silence([(GATE, T0 + 60 * S, T0 + 61 * S)])
     behind, live = (await env.queries.unanalysed_audio("default", ["gate", "yard"]))["gate"]
     assert (behind.start_us, behind.end_us) == (T0 + 2 * S, T0 + 60 * S)
-    assert live.end_us > live.start_us == T0 + 60 * S
+    assert live.end_us > live.start_us == T0 + 61 * S
     await enrichments.end_live_audio([(GATE, T0 + 60 * S), (FOREIGN, T0 + 5 * S)])
     assert await env.queries.unanalysed_audio("default", ["gate"]) == {"gate": [behind]}
     assert (await enrichments.audio_progress(FOREIGN))[0].ends_us == T0 + 5 * S
