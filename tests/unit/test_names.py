@@ -11,6 +11,12 @@ AVOIDED = (
 )  # fmt: skip
 RELEASED = {"likeness_problem", "likeness", "NotSoughtOut"}
 """Fields and schemas that other programs know."""
+ABOUT_DELIVERIES = (
+    "ask/", "bench/sight/", "core/types/camera_rules.py", "enrichments/parcels/",
+    "events/store/lasting_events.py", "fleet/rules.py", "installation/tenant_home.py",
+    "roles/analyst/",
+)  # fmt: skip
+"""Here a parcel is what a courier brings. Elsewhere it would be the wrong word for a piece."""
 
 
 def words_of(name: str) -> set[str]:
@@ -26,10 +32,12 @@ def test_names_have_no_avoided_words():
         nodes = ast.walk(ast.parse(file.read_text()))
         kinds = (ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
         defined = [file.stem, *(node.name for node in nodes if isinstance(node, kinds))]
+        is_about_deliveries = str(file.relative_to(SOURCE)).startswith(ABOUT_DELIVERIES)
+        avoided = {*AVOIDED} - ({"parcel"} if is_about_deliveries else set())
         found += [
             f"{file.relative_to(SOURCE)}: {name}"
             for name in defined
-            if name not in RELEASED and words_of(name) & {*AVOIDED}
+            if name not in RELEASED and words_of(name) & avoided
         ]
     assert found == [], "use the words of docs/explanation/glossary.md"
 
