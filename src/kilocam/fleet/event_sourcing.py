@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from typing import Any
 
+from kilocam.core.types.known_names import FACE_SETTINGS_KIND
 from kilocam.database import DatabaseConflict, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet.errors import FleetConflict, map_fleet_errors
@@ -63,6 +64,9 @@ async def append_event(
         actor=actor,
     )  # fmt: skip
     await update_projections(transaction, event)
+    if kind == CAMERA_REMOVED:  # the next camera with its id needs the notice on faces again
+        camera = aggregate.partition("/")[2]
+        await transaction.execute(_SQL["drop_chosen_camera"], tenant, FACE_SETTINGS_KIND, camera)
     return event
 
 

@@ -54,7 +54,7 @@ TABLE = [
         remove_plate_list"""),
     ({"admin"}, None, "set_face_settings"),
     (OPERATORS, None, """get_face_settings list_people enrol_from_photo enrol_from_event
-        rename_person remove_person get_person_photo remove_person_photo"""),
+        rename_person remove_person get_person_photo remove_person_photo remove_event_name"""),
     (OPERATORS, OPERATORS, "change_camera remove_camera restore_camera find_sub_stream"),
     (GATE_OPERATORS, OPERATORS, """get_pipeline put_rule remove_rule evaluate_rule keep_footage
         remove_case add_case_note get_kept_clip export_case share_case revoke_share_link"""),

@@ -9,7 +9,7 @@ from unicodedata import normalize
 
 from kilocam.core.types.plates import KnownPlate, KnownPlates, PlateFilter, name_words
 
-PERSON_KIND = "known person"
+PERSON_KIND, FACE_SETTINGS_KIND = "known person", "face settings"
 """Of the tenant's documents."""
 _SPELT_OUT = str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue", "ø": "oe", "å": "aa"})
 _WITHOUT_STROKE = str.maketrans({"ø": "o", "ł": "l", "đ": "d", "\u0131": "i", "æ": "ae"})

@@ -52,9 +52,10 @@ class EventFaceStore:
             return await _save(transaction, key, event_id, face, person_id, is_news=True)
 
     async def name_event(self, key: CameraKey, event_id: str, person_id: str) -> None:
-        """Save whom a user has recognised. That is no news for alerts and outputs."""
+        """Save whom a user has recognised, if anybody. That is no news for alerts and outputs."""
+        face = FACE_KNOWN if person_id else FACE_NOT_SEEN
         async with event_transaction(self._database, key.tenant) as transaction:
-            await _save(transaction, key, event_id, FACE_KNOWN, person_id, is_news=False)
+            await _save(transaction, key, event_id, face, person_id, is_news=False)
 
     async def clear_most(self, tenant: str, person_id: str) -> None:
         """Take a person from events in short transactions; `clear_person` then has little to do."""

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from kilocam.core.types.known_names import PERSON_KIND
+from kilocam.core.types.known_names import FACE_SETTINGS_KIND, PERSON_KIND
 from kilocam.fleet.documents import Document
 
 MAX_PEOPLE = 200
@@ -15,7 +15,7 @@ OWN_SETTINGS, CENTRAL_SETTINGS = "own", "central"
 class FaceSettings(Document):
     """Where faces are compared, and who is told. A site also has those of its central server."""
 
-    KIND = "face settings"
+    KIND = FACE_SETTINGS_KIND
 
     id: str = OWN_SETTINGS
     cameras: frozenset[str] = frozenset()

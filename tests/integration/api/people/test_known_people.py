@@ -70,6 +70,22 @@ async def test_each_new_camera_needs_the_notice_and_enrolment_needs_a_camera(api
     assert await list_who(admin) == ["", "", ""]
 
 
+async def test_new_camera_with_the_id_of_a_removed_one_is_off(api):
+    admin = api.admin()
+    await switch_on(admin, "gate", "yard")
+    ok(await admin.delete("/v1/cameras/gate"))
+    ok(await admin.post("/v1/cameras", json={"id": "gate", "url": "rtsp://127.0.0.1:9/new"}))
+    assert ok(await admin.get("/v1/faces"))["cameras"] == ["yard"]
+
+
+async def test_wrong_name_is_taken_from_an_event(api):
+    event = await pass_by(api, 0, "known", await know_anna(api))
+    ok(await api.admin().delete(f"/v1/events/{event}/name"))
+    await api.see(GATE, 1, opened_in=0)
+    assert await list_who(api.admin()) == ["not_seen"]
+    assert not await list_who(api.admin(), name="anna")
+
+
 async def test_photos_are_encrypted_and_can_be_replaced_after_a_lost_key(api, tmp_path):
     admin, id_ = api.admin(), await know_anna(api)
     await asyncio.gather(*(enrol(admin, e) for e in (" anna  MULLER", "Bo", "Bo", "Bo")))

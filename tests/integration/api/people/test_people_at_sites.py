@@ -65,6 +65,9 @@ async def test_region_knows_faces_without_names_and_catches_up(postgres, tmp_pat
         ok(await north.api.admin().put("/v1/cameras/gate/rules/heads", json=blur))
         assert await list_who(viewer, face="known") == ["Anna"]
 
+        ok(await admin.delete(f"/v1/events/{given['event_id']}/name"))
+        assert await list_who(admin, limit=1) == ["not_seen"]
+
         await north.disconnect()
         assert ok(await admin.delete(f"/v1/people/{anna}"))["silent_regions"] == ["north"]
         await north.connect()

@@ -116,6 +116,7 @@ SENTENCES = {
     "set_face_settings": translatable("{who} changed the settings of face recognition."),
     "enrol_from_photo": translatable("{who} added a face to the known person {subject}."),
     "enrol_from_event": translatable("{who} added a face to the known person {subject}."),
+    "remove_event_name": translatable("{who} took a wrong name from an event."),
     "rename_person": translatable("{who} renamed the known person {subject}."),
     "remove_person": translatable("{who} removed the known person {subject}."),
     "get_person_photo": translatable("{who} saw photos of known people."),

@@ -15,6 +15,7 @@ from kilocam.api.problems import Problem
 from kilocam.api.sites.regions import Regions
 from kilocam.core import CameraKey, KilocamError
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.event_attributes import FACE_KNOWN
 from kilocam.core.types.faces import FaceSample
 from kilocam.events import Event, EventQueries
 from kilocam.events.store.faces import EventFaceStore
@@ -51,7 +52,7 @@ class _Sample:
 @dataclass(frozen=True, slots=True)
 class _Naming:
     event: str
-    person: PersonId
+    person: PersonId | None
 
 
 class EventFaces:
@@ -91,6 +92,19 @@ class EventFaces:
             with suppress(KilocamError):  # the enrolment holds, and its answer names a silent site
                 await self._name.at(caller, site, _Naming(event.id, person_id))
 
+    async def remove_name(self, caller: Caller, event: Event) -> None:
+        """Its site comes first, because that would send the name again."""
+        key = await self._check(caller, event)
+        if event.face != FACE_KNOWN:
+            return
+        if site := await self._links.site_of(caller.tenant, event.camera):
+            try:
+                await self._name.at(caller, site, _Naming(event.id, None))
+            except Problem as problem:
+                if problem.status != 404:  # the site may keep events for a shorter time
+                    raise
+        await self._store.name_event(key, event.id, "")
+
     async def _check(self, caller: Caller, event: Event) -> CameraKey:
         if event.label != "person":
             raise Problem(422, "invalid", "this event shows no person: choose one that does")
@@ -110,5 +124,6 @@ class EventFaces:
 
     async def _name_here(self, caller: Caller, given: _Naming) -> Nothing:
         event = await self._events.event(caller.tenant, given.event)
-        await self._store.name_event(await self._check(caller, event), event.id, given.person)
+        key = await self._check(caller, event)
+        await self._store.name_event(key, event.id, given.person or "")
         return Nothing()

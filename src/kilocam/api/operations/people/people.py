@@ -20,6 +20,7 @@ from kilocam.api.catalogue import (
     RegionalAnswer,
     operation,
 )
+from kilocam.api.operations.events.events import OneEvent
 from kilocam.api.operations.people.event_faces import EventFaces, FaceSampler
 from kilocam.api.operations.people.face_settings import InLanguage
 from kilocam.api.operations.people.site_copies import PeopleStores, PersonId, SitePeople
@@ -161,6 +162,16 @@ class PeopleOperations(OperationSet):
         person = await self._enrol(caller, name, sample)
         await self._faces.name(caller, event, person.id)
         return person
+
+    @operation(
+        name="remove_event_name", summary="Take a wrong name from an event.",
+        method="DELETE", path="/v1/events/{id}/name", needs=Role.OPERATOR, status=204,
+    )  # fmt: skip
+    async def remove_name(self, caller: Caller, given: OneEvent) -> Nothing:
+        """Its face then counts as not seen."""
+        found = await self._lookup.find(caller, str(given.id))
+        await self._faces.remove_name(caller, found.event)
+        return Nothing()
 
     @operation(
         name="rename_person", summary="Rename a known person.",

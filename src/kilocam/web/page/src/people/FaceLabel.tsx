@@ -8,8 +8,9 @@ export type FaceFields = Pick<EventOut, "id" | "face" | "name">;
 
 const TEXTS: Record<string, string> = { known: t("Known person"), stranger: t("Stranger"), not_seen: t("Face not seen") };
 
-export function FaceLabel({ id, face = "", name }: FaceFields) {
-  const named = useGivenName(id) || name;
+export function FaceLabel({ id, face: stored = "", name }: FaceFields) {
+  const given = useGivenName(id);
+  const [named, face] = [given ?? name, given === "" ? "not_seen" : stored];
   if (!named && !TEXTS[face]) return null;
   return (
     <span class={`face-label face-${named ? "known" : face}`} data-testid="face" title={named && t("Recognised by face; it may be wrong")}>
