@@ -15,6 +15,7 @@ from kilocam.client.schemas import (
     AreaSearchOut,
     AskOut,
     AuditList,
+    BoxStateIn,
     BrandList,
     CameraList,
     CameraOut,
@@ -24,9 +25,11 @@ from kilocam.client.schemas import (
     CaseOut,
     CatalogueModelList,
     CatalogueModelOut,
+    ChangedPerson,
     Changes,
     CodeKeyOut,
     Condition,
+    ConditionChoicesOut,
     ConditionOut,
     ControlsOut,
     CorrectionList,
@@ -44,6 +47,7 @@ from kilocam.client.schemas import (
     EventClassList,
     EventList,
     EventOut,
+    FaceSettingsOut,
     FetchOut,
     FleetStatusOut,
     FootageLossOut,
@@ -83,6 +87,7 @@ from kilocam.client.schemas import (
     OperationStatusList,
     OutputList,
     PasskeyHandleOut,
+    PersonList,
     PipelineOut,
     Plan,
     PlannedChange,
@@ -98,6 +103,7 @@ from kilocam.client.schemas import (
     ProbeOut,
     ProblemKindList,
     PushKeyOut,
+    RemovedPerson,
     ResultList,
     RetentionOut,
     RetentionRuleList,
@@ -116,6 +122,13 @@ from kilocam.client.schemas import (
     SeenMark,
     SimilarList,
     SiteList,
+    StateBoxList,
+    StateBoxOut,
+    StateExamplesOut,
+    StateHistoryOut,
+    StatePastOut,
+    StatePictureList,
+    StatePictureOut,
     StorageOut,
     StreamList,
     SubStreamOut,
@@ -242,6 +255,10 @@ class ClientOperations:
     def list_alerts(self, *, after: int | None = ..., limit: int = ...) -> AlertList:
         """List the alerts of saved searches."""
 
+    @operation("GET", "/v1/conditions/choices")
+    def list_condition_choices(self) -> ConditionChoicesOut:
+        """List the sounds and names that an alert can have."""
+
     @operation("GET", "/v1/notifications")
     def list_notifications(self, *, cursor: str | None = ..., limit: int = ...) -> NotificationList:
         """List your notifications."""
@@ -301,6 +318,11 @@ class ClientOperations:
         plate: str = ...,
         plates: Literal["", "listed", "unlisted"] = ...,
         plate_lists: list[str] = ...,
+        sounds: list[str] = ...,
+        state_box: str = ...,
+        states: list[str] = ...,
+        faces: list[str] = ...,
+        names: list[str] = ...,
         hours: ActiveHours = ...,
         timezone: str = ...,
         min_seconds: int = ...,
@@ -724,6 +746,11 @@ class ClientOperations:
         text: str = ...,
         plate: str = ...,
         plate_list: str = ...,
+        sound: str = ...,
+        state_box: str = ...,
+        state: str = ...,
+        face: str = ...,
+        name: str = ...,
         limit: int = ...,
         cursor: str | None = ...,
         region: str = ...,
@@ -1096,6 +1123,53 @@ class ClientOperations:
     ) -> OperationStatus:
         """Send the refused events of an output again."""
 
+    @operation("GET", "/v1/faces")
+    def get_face_settings(self, *, language: str = ...) -> FaceSettingsOut:
+        """Get the cameras that recognise faces, and the notice."""
+
+    @operation("PUT", "/v1/faces")
+    def set_face_settings(
+        self,
+        *,
+        cameras: list[str] | None = ...,
+        viewers_see_names: bool | None = ...,
+        outputs_get_names: bool | None = ...,
+        accept_notice: bool = ...,
+    ) -> FaceSettingsOut:
+        """Choose the cameras that recognise faces."""
+
+    @operation("GET", "/v1/people")
+    def list_people(self) -> PersonList:
+        """List the people who are known by their faces."""
+
+    @operation("POST", "/v1/people/from-photo")
+    def enrol_from_photo(self, *, language: str = ..., name: str, body: bytes) -> ChangedPerson:
+        """Add a known person, or a further face, from a photo."""
+
+    @operation("POST", "/v1/people/from-event")
+    def enrol_from_event(self, *, language: str = ..., name: str, event_id: str) -> ChangedPerson:
+        """Add a known person, or a further face, from an event."""
+
+    @operation("DELETE", "/v1/events/{id}/name")
+    def remove_event_name(self, *, id: str) -> None:
+        """Take a wrong name from an event."""
+
+    @operation("PATCH", "/v1/people/{id}")
+    def rename_person(self, *, id: str, name: str) -> ChangedPerson:
+        """Rename a known person."""
+
+    @operation("DELETE", "/v1/people/{id}")
+    def remove_person(self, *, id: str) -> RemovedPerson:
+        """Remove a known person, also from all events."""
+
+    @operation("GET", "/v1/people/{id}/photos/{photo_id}")
+    def get_person_photo(self, *, id: str, photo_id: str) -> bytes:
+        """Get a photo of a known person."""
+
+    @operation("DELETE", "/v1/people/{id}/photos/{photo_id}")
+    def remove_person_photo(self, *, id: str, photo_id: str) -> ChangedPerson:
+        """Remove a photo of a known person, with its vector."""
+
     @operation("GET", "/v1/cameras/{id}/analysis")
     def get_analysis_details(
         self, *, id: str, from_: str, to: str, windows: bool = ...
@@ -1399,6 +1473,63 @@ class ClientOperations:
         body: bytes,
     ) -> SimilarList:
         """List events whose objects look similar to a picture."""
+
+    @operation("GET", "/v1/state-boxes")
+    def list_state_boxes(self, *, camera: str = ...) -> StateBoxList:
+        """List taught gates, doors and bays with their present state, such as open or free."""
+
+    @operation("POST", "/v1/cameras/{id}/state-boxes")
+    def add_state_box(
+        self, *, id: str, name: str, box: list[float], states: list[BoxStateIn]
+    ) -> StateBoxOut:
+        """Add a box whose states you then teach with examples."""
+
+    @operation("DELETE", "/v1/cameras/{id}/state-boxes/{box_id}")
+    def remove_state_box(self, *, id: str, box_id: str) -> StateBoxOut:
+        """Remove a state box with its examples; its events stay."""
+
+    @operation("GET", "/v1/cameras/{id}/state-boxes/{box_id}/history")
+    def get_state_history(
+        self, *, id: str, box_id: str, from_: str | None = ..., to: str | None = ...
+    ) -> StateHistoryOut:
+        """Get when and how long a box had each state: of the last day, or of up to 31 days."""
+
+    @operation("GET", "/v1/cameras/{id}/state-boxes/{box_id}/pictures")
+    def offer_state_pictures(
+        self,
+        *,
+        id: str,
+        box_id: str,
+        from_: str | None = ...,
+        to: str | None = ...,
+        limit: int = ...,
+        round: int = ...,
+    ) -> StatePictureList:
+        """Find varied pictures of a state box to sort."""
+
+    @operation("GET", "/v1/cameras/{id}/state-boxes/{box_id}/picture.jpg")
+    def get_state_picture(self, *, id: str, box_id: str, at: str) -> bytes:
+        """Get the picture of a state box at a moment."""
+
+    @operation("GET", "/v1/cameras/{id}/state-boxes/{box_id}/examples")
+    def get_state_examples(self, *, id: str, box_id: str) -> StateExamplesOut:
+        """Get the examples, score and doubts of a state box."""
+
+    @operation("PUT", "/v1/cameras/{id}/state-boxes/{box_id}/examples")
+    def put_state_example(
+        self, *, id: str, box_id: str, state: str, at: str | None = ...
+    ) -> StatePictureOut:
+        """Say which state a box has in a picture."""
+
+    @operation("DELETE", "/v1/cameras/{id}/state-boxes/{box_id}/examples")
+    def remove_state_example(self, *, id: str, box_id: str, at: str) -> None:
+        """Remove an example or a doubt of a state box."""
+
+    @operation("POST", "/v1/cameras/{id}/state-boxes/{box_id}/evaluate")
+    def evaluate_state_box(
+        self, *, id: str, box_id: str, from_: str | None = ..., to: str | None = ...
+    ) -> StatePastOut:
+        """Begin to work out the past states of a box: of the last 2 days, or of up to 31."""
 
     @operation("GET", "/v1/retention/default")
     def get_default_retention(self) -> DefaultRetentionOut:

@@ -146,6 +146,11 @@ class Condition(TypedDict):
     plate: NotRequired[str]
     plates: NotRequired[Literal["", "listed", "unlisted"]]
     plate_lists: NotRequired[list[str]]
+    sounds: NotRequired[list[str]]
+    state_box: NotRequired[str]
+    states: NotRequired[list[str]]
+    faces: NotRequired[list[str]]
+    names: NotRequired[list[str]]
     hours: NotRequired[ActiveHours]
     timezone: NotRequired[str]
     min_seconds: NotRequired[int]
@@ -227,6 +232,7 @@ Plan = TypedDict(
         "related": NotRequired[RelatedPart | None],
         "ever": NotRequired[bool],
         "action": NotRequired[bool],
+        "changes": NotRequired[bool],
         "language": NotRequired[str],
     },
 )
@@ -263,6 +269,13 @@ EventOut = TypedDict(
         "plate": NotRequired[str],
         "known_plates": NotRequired[list[KnownPlateOut]],
         "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "sound": NotRequired[str],
+        "state_box": NotRequired[str],
+        "state": NotRequired[str],
+        "person_event": NotRequired[str],
+        "face": NotRequired[str],
+        "person_id": NotRequired[str],
+        "name": NotRequired[str],
         "id": str,
         "camera": str,
         "class": str,
@@ -298,6 +311,11 @@ class AlertList(TypedDict):
     silent_regions: NotRequired[list[str]]
     items: list[AlertOut]
     after: int
+
+
+class ConditionChoicesOut(TypedDict):
+    sounds: list[str]
+    names: list[str]
 
 
 class NotificationOut(TypedDict):
@@ -359,6 +377,11 @@ class NotificationRuleOut(TypedDict):
     plate: NotRequired[str]
     plates: NotRequired[Literal["", "listed", "unlisted"]]
     plate_lists: NotRequired[list[str]]
+    sounds: NotRequired[list[str]]
+    state_box: NotRequired[str]
+    states: NotRequired[list[str]]
+    faces: NotRequired[list[str]]
+    names: NotRequired[list[str]]
     hours: NotRequired[ActiveHours]
     timezone: NotRequired[str]
     min_seconds: NotRequired[int]
@@ -384,6 +407,7 @@ class NotificationRuleOut(TypedDict):
     last_fired: str | None
     obstacle: Literal["no_camera", "no_zone", "other_objects", "no_search"] | None
     outdated_regions: NotRequired[list[str]]
+    warning: NotRequired[str]
 
 
 class NotificationRuleList(TypedDict):
@@ -412,6 +436,11 @@ class RuleConditions(TypedDict):
     plate: NotRequired[str]
     plates: NotRequired[Literal["", "listed", "unlisted"]]
     plate_lists: NotRequired[list[str]]
+    sounds: NotRequired[list[str]]
+    state_box: NotRequired[str]
+    states: NotRequired[list[str]]
+    faces: NotRequired[list[str]]
+    names: NotRequired[list[str]]
     hours: NotRequired[ActiveHours]
     timezone: NotRequired[str]
     min_seconds: NotRequired[int]
@@ -1056,6 +1085,13 @@ OneEventOut = TypedDict(
         "plate": NotRequired[str],
         "known_plates": NotRequired[list[KnownPlateOut]],
         "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "sound": NotRequired[str],
+        "state_box": NotRequired[str],
+        "state": NotRequired[str],
+        "person_event": NotRequired[str],
+        "face": NotRequired[str],
+        "person_id": NotRequired[str],
+        "name": NotRequired[str],
         "id": str,
         "camera": str,
         "class": str,
@@ -1350,6 +1386,40 @@ class LetterList(TypedDict):
     next_cursor: NotRequired[None]
 
 
+class FaceSettingsOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    cameras: list[str]
+    viewers_see_names: bool
+    outputs_get_names: bool
+    central_cameras: list[str]
+    notice: str
+    accepted_by: str
+    accepted_at: str | None
+    has_model: bool
+
+
+class PersonOut(TypedDict):
+    id: str
+    name: str
+    photos: list[str]
+
+
+class PersonList(TypedDict):
+    items: list[PersonOut]
+    next_cursor: NotRequired[None]
+
+
+class ChangedPerson(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    id: str
+    name: str
+    photos: list[str]
+
+
+class RemovedPerson(TypedDict):
+    silent_regions: NotRequired[list[str]]
+
+
 ObjectTrackOut = TypedDict(
     "ObjectTrackOut", {"event_id": str, "class": str, "sights": list[SightOut]}
 )
@@ -1400,6 +1470,13 @@ AreaPassageOut = TypedDict(
         "plate": NotRequired[str],
         "known_plates": NotRequired[list[KnownPlateOut]],
         "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "sound": NotRequired[str],
+        "state_box": NotRequired[str],
+        "state": NotRequired[str],
+        "person_event": NotRequired[str],
+        "face": NotRequired[str],
+        "person_id": NotRequired[str],
+        "name": NotRequired[str],
         "id": str,
         "camera": str,
         "class": str,
@@ -1561,6 +1638,7 @@ class IncidentCardOut(TypedDict):
     seen_by: str
     unusual: str
     story: NotRequired[list[ClauseOut]]
+    recognised: NotRequired[list[EventOut]]
 
 
 class IncidentList(TypedDict):
@@ -1621,6 +1699,13 @@ ResultOut = TypedDict(
         "plate": NotRequired[str],
         "known_plates": NotRequired[list[KnownPlateOut]],
         "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "sound": NotRequired[str],
+        "state_box": NotRequired[str],
+        "state": NotRequired[str],
+        "person_event": NotRequired[str],
+        "face": NotRequired[str],
+        "person_id": NotRequired[str],
+        "name": NotRequired[str],
         "score": float,
         "kind": str,
         "class": str,
@@ -1703,6 +1788,13 @@ SimilarOut = TypedDict(
         "plate": NotRequired[str],
         "known_plates": NotRequired[list[KnownPlateOut]],
         "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "sound": NotRequired[str],
+        "state_box": NotRequired[str],
+        "state": NotRequired[str],
+        "person_event": NotRequired[str],
+        "face": NotRequired[str],
+        "person_id": NotRequired[str],
+        "name": NotRequired[str],
         "id": str,
         "camera": str,
         "class": str,
@@ -1747,6 +1839,13 @@ SightingOut = TypedDict(
         "plate": NotRequired[str],
         "known_plates": NotRequired[list[KnownPlateOut]],
         "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "sound": NotRequired[str],
+        "state_box": NotRequired[str],
+        "state": NotRequired[str],
+        "person_event": NotRequired[str],
+        "face": NotRequired[str],
+        "person_id": NotRequired[str],
+        "name": NotRequired[str],
         "id": str,
         "camera": str,
         "class": str,
@@ -1782,6 +1881,87 @@ RouteOut = TypedDict(
         "problem": NotRequired[str],
     },
 )
+
+
+class BoxStateOut(TypedDict):
+    name: str
+    words: str
+    examples: int
+
+
+class StateBoxOut(TypedDict):
+    id: str
+    camera: str
+    name: str
+    box: list[float]
+    states: list[BoxStateOut]
+    is_taught: bool
+    state: str
+    reason: str
+    since: str | None
+    doubts: int
+
+
+class StateBoxList(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    items: list[StateBoxOut]
+    next_cursor: NotRequired[None]
+
+
+class BoxStateIn(TypedDict):
+    name: str
+    words: NotRequired[str]
+
+
+class StatePeriodOut(TypedDict):
+    state: str
+    start: str
+    end: str
+
+
+class StateTotalOut(TypedDict):
+    state: str
+    seconds: float
+
+
+class StateHistoryOut(TypedDict):
+    periods: list[StatePeriodOut]
+    totals: list[StateTotalOut]
+
+
+class StatePictureOut(TypedDict):
+    at: str
+
+
+class StatePictureList(TypedDict):
+    items: list[StatePictureOut]
+    next_cursor: NotRequired[None]
+
+
+class StateExampleOut(TypedDict):
+    at: str
+    state: str
+    verdict: str | None
+
+
+class StateDoubtOut(TypedDict):
+    at: str
+    guess: str
+
+
+class StatePastOut(TypedDict):
+    progress: float | None
+    problem: str
+
+
+class StateExamplesOut(TypedDict):
+    examples: list[StateExampleOut]
+    tested: int
+    right: int
+    uses_words: bool
+    doubts: list[StateDoubtOut]
+    missing_model: str
+    past: StatePastOut
 
 
 class RetentionDurations(TypedDict):
@@ -2020,6 +2200,7 @@ class ModelList(TypedDict):
 class PrivacyOut(TypedDict):
     plates: bool
     routes: bool
+    face_cameras: NotRequired[list[str]]
 
 
 class TimeZoneOut(TypedDict):

@@ -18,24 +18,25 @@ export type InvitationOut = { id: string; name: string; kind: string; role: "adm
 export type ActiveHours = { start?: string; end?: string; days?: Array<number>; };
 export type PlanPart = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; };
 export type Absence = { by?: string | null; since?: string; for_s?: number | null; };
-export type Condition = { cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; };
+export type Condition = { cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; sounds?: Array<string>; state_box?: string; states?: Array<string>; faces?: Array<string>; names?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; };
 export type RelatedPart = { order: "after" | "before"; within_s?: number; classes: Array<string>; cameras?: Array<string>; zones?: Array<string>; colours?: Array<string>; };
-export type Plan = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; intent: "count" | "most at once" | "find" | "any" | "first" | "last" | "when" | "how long" | "which camera" | "colour" | "quote" | "summary" | "coverage" | "cameras" | "event" | "similar" | "alert" | "busiest" | "compare" | "look now"; words?: Array<string>; zones?: Array<string>; hours?: ActiveHours | null; min_seconds?: number; versus?: PlanPart | null; unit?: "hour" | "day" | "camera"; route?: "" | "after" | "before"; plates?: string; options?: Array<"now" | "present" | "newest" | "newest_first" | "one" | "fewest" | "away" | "unusual" | "asks_who" | "is_name" | "is_foreign">; event?: string | null; cited?: string | null; further?: Condition | null; per?: "" | "hour" | "day" | "camera"; related?: RelatedPart | null; ever?: boolean; action?: boolean; language?: string; };
+export type Plan = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; intent: "count" | "most at once" | "find" | "any" | "first" | "last" | "when" | "how long" | "which camera" | "colour" | "quote" | "summary" | "coverage" | "cameras" | "event" | "similar" | "alert" | "busiest" | "compare" | "look now"; words?: Array<string>; zones?: Array<string>; hours?: ActiveHours | null; min_seconds?: number; versus?: PlanPart | null; unit?: "hour" | "day" | "camera"; route?: "" | "after" | "before"; plates?: string; options?: Array<"now" | "present" | "newest" | "newest_first" | "one" | "fewest" | "away" | "unusual" | "asks_who" | "is_name" | "is_foreign">; event?: string | null; cited?: string | null; further?: Condition | null; per?: "" | "hour" | "day" | "camera"; related?: RelatedPart | null; ever?: boolean; action?: boolean; changes?: boolean; language?: string; };
 export type CreatedAlert = { name: string; query: string; condition: Condition; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; rule: string | null; };
 export type KnownPlateOut = { plate: string; name: string; list_id: string; list_name: string; near: boolean; };
-export type EventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; tags?: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; };
+export type EventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; sound?: string; state_box?: string; state?: string; person_event?: string; face?: string; person_id?: string; name?: string; id: string; camera: string; class: string; colours: Array<string>; tags?: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; };
 export type AlertOut = { id: number; search: string; at: string; event: EventOut; not_checked: boolean; };
 export type AlertList = { silent_regions?: Array<string>; items: Array<AlertOut>; after: number; };
+export type ConditionChoicesOut = { sounds: Array<string>; names: Array<string>; };
 export type NotificationOut = { id: number; rule_name: string; kind: string; camera: string; label: string; problem_kind: string; is_over: boolean; cause: string; event_id: string; at: string; count: number; acknowledged: boolean; problem: string; not_checked: boolean; detail: Record<string, string>; };
 export type NotificationList = { silent_regions?: Array<string>; items: Array<NotificationOut>; next_cursor: string | null; };
 export type PushKeyOut = { key: string; };
 export type ReviewedOut = { events: Array<string>; };
 export type MutedCameraList = { items: Array<string>; next_cursor?: null; };
 export type PresetTurn = { camera: string; preset: string; name?: string; };
-export type NotificationRuleOut = { id: string; cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; other_language?: string; user: string; paused_until: string | null; service_names: Array<string>; webhook_host?: string; turn?: PresetTurn | null; last_fired: string | null; obstacle: "no_camera" | "no_zone" | "other_objects" | "no_search" | null; outdated_regions?: Array<string>; };
+export type NotificationRuleOut = { id: string; cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; sounds?: Array<string>; state_box?: string; states?: Array<string>; faces?: Array<string>; names?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; other_language?: string; user: string; paused_until: string | null; service_names: Array<string>; webhook_host?: string; turn?: PresetTurn | null; last_fired: string | null; obstacle: "no_camera" | "no_zone" | "other_objects" | "no_search" | null; outdated_regions?: Array<string>; warning?: string; };
 export type NotificationRuleList = { mode: "home" | "away"; items: Array<NotificationRuleOut>; next_cursor?: null; };
 export type DeliveryOut = { reached: number; problem: string; };
-export type RuleConditions = { cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; };
+export type RuleConditions = { cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; sounds?: Array<string>; state_box?: string; states?: Array<string>; faces?: Array<string>; names?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; };
 export type RulePreviewOut = { silent_regions?: Array<string>; messages: number; since: string | null; };
 export type ZoneOut = { camera: string; name: string; title: string; rules: Array<string>; other_rules: number; };
 export type ZoneList = { silent_regions?: Array<string>; items: Array<ZoneOut>; next_cursor?: null; };
@@ -103,7 +104,7 @@ export type NewEventAddressOut = { id: string; name: string; camera: string; cla
 export type EventClassList = { silent_regions?: Array<string>; items: Array<string>; next_cursor?: null; };
 export type Changes = { silent_regions?: Array<string>; items: Array<EventOut>; after: string; };
 export type SightOut = { at: string; score: number; box: Array<number>; };
-export type OneEventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; tags?: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; sights: Array<SightOut>; };
+export type OneEventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; sound?: string; state_box?: string; state?: string; person_event?: string; face?: string; person_id?: string; name?: string; id: string; camera: string; class: string; colours: Array<string>; tags?: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; sights: Array<SightOut>; };
 export type PlateListOut = { id: string; name: string; count: number; };
 export type PlateLists = { items: Array<PlateListOut>; next_cursor?: null; enabled: boolean; };
 export type ListedPlate = { plate: string; name?: string; valid_from?: string; valid_until?: string; };
@@ -138,6 +139,11 @@ export type OutputList = { items: Array<OutputOut>; next_cursor?: null; kinds: A
 export type StreamList = { items: Array<StreamOut>; next_cursor?: null; };
 export type LetterOut = { event_id: string; camera: string; at: string; why: string; body: Record<string, unknown>; };
 export type LetterList = { items: Array<LetterOut>; next_cursor?: null; };
+export type FaceSettingsOut = { silent_regions?: Array<string>; cameras: Array<string>; viewers_see_names: boolean; outputs_get_names: boolean; central_cameras: Array<string>; notice: string; accepted_by: string; accepted_at: string | null; has_model: boolean; };
+export type PersonOut = { id: string; name: string; photos: Array<string>; };
+export type PersonList = { items: Array<PersonOut>; next_cursor?: null; };
+export type ChangedPerson = { silent_regions?: Array<string>; id: string; name: string; photos: Array<string>; };
+export type RemovedPerson = { silent_regions?: Array<string>; };
 export type ObjectTrackOut = { event_id: string; class: string; sights: Array<SightOut>; };
 export type JudgedBoxOut = { class: string; score: number; box: Array<number>; verdict: string; event_id: string; };
 export type AnalysedPictureOut = { at: string; motion: Array<Array<number>>; detector_ran: boolean; boxes: Array<JudgedBoxOut>; };
@@ -146,7 +152,7 @@ export type AnalysisDetailsOut = { tracks: Array<ObjectTrackOut>; windows: Array
 export type TimelineMarkOut = { camera: string; class: string; start: string; end: string; events: number; };
 export type TimelineOut = { silent_regions?: Array<string>; items: Array<TimelineMarkOut>; };
 export type AdjacentEventOut = { silent_regions?: Array<string>; event: EventOut | null; };
-export type AreaPassageOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; tags?: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; at: string; };
+export type AreaPassageOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; sound?: string; state_box?: string; state?: string; person_event?: string; face?: string; person_id?: string; name?: string; id: string; camera: string; class: string; colours: Array<string>; tags?: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; at: string; };
 export type AreaSearchOut = { items: Array<AreaPassageOut>; more_before: string | null; };
 export type ChartHourOut = { start: string; end: string; state: "complete" | "partial" | "running" | "not_analysed" | "no_data" | "no_rule" | "future"; count: number | null; parts: Record<string, number>; analysed: number; usual: number | null; };
 export type HourlyCountsOut = { silent_regions?: Array<string>; day: string; hours: Array<ChartHourOut>; };
@@ -163,7 +169,7 @@ export type CorrectionList = { items: Array<CorrectionOut>; next_cursor: string 
 export type IgnoredAreaOut = { polygon: Array<Array<number>>; classes?: Array<string>; schedule?: Schedule | null; name: string; title: string; };
 export type IgnoredAreaList = { items: Array<IgnoredAreaOut>; next_cursor?: null; };
 export type ClassTallyOut = { class: string; events: number; at_once: number; };
-export type IncidentCardOut = { id: string; start: string; end: string; cameras: Array<string>; classes: Array<ClassTallyOut>; zones: Array<string>; pictures: Array<EventOut>; seen: boolean; seen_by: string; unusual: string; story?: Array<ClauseOut>; };
+export type IncidentCardOut = { id: string; start: string; end: string; cameras: Array<string>; classes: Array<ClassTallyOut>; zones: Array<string>; pictures: Array<EventOut>; seen: boolean; seen_by: string; unusual: string; story?: Array<ClauseOut>; recognised?: Array<EventOut>; };
 export type IncidentList = { silent_regions?: Array<string>; items: Array<IncidentCardOut>; next_cursor: string | null; as_of: string; day: string; };
 export type IncidentCount = { silent_regions?: Array<string>; count: number; more: boolean; };
 export type IncidentDays = { silent_regions?: Array<string>; days: Array<string>; };
@@ -172,17 +178,30 @@ export type BlindTimeOut = { camera: string; start: string; end: string; cause: 
 export type ReviewNotes = { silent_regions?: Array<string>; unusual: Array<IncidentCardOut>; quieter: Array<QuietTimeOut>; missing: Array<BlindTimeOut>; missing_cameras: number; analysed: boolean; };
 export type SeenMark = { silent_regions?: Array<string>; id: string; };
 export type SeenEvents = { silent_regions?: Array<string>; events: Array<string>; seen_by: Array<string>; };
-export type ResultOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; score: number; kind: string; class: string; colours: Array<string>; tags?: Array<string>; camera: string; start: string; end: string; title: string; text: Array<string>; description: string; described_by: string; box: Array<number>; event_id: string; snapshot_url: string; clip_url: string; source?: string; by_picture?: boolean; near_match?: boolean; };
+export type ResultOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; sound?: string; state_box?: string; state?: string; person_event?: string; face?: string; person_id?: string; name?: string; score: number; kind: string; class: string; colours: Array<string>; tags?: Array<string>; camera: string; start: string; end: string; title: string; text: Array<string>; description: string; described_by: string; box: Array<number>; event_id: string; snapshot_url: string; clip_url: string; source?: string; by_picture?: boolean; near_match?: boolean; };
 export type IncidentOut = { camera: string; start: string; end: string; title: string; event_ids: Array<string>; best_event_id: string; snapshot_url: string; clip_url: string; };
 export type FacetOut = { value: string; events: number; };
 export type FacetsOut = { events: number; whole: boolean; classes: Array<FacetOut>; cameras: Array<FacetOut>; colours: Array<FacetOut>; hours: Array<FacetOut>; };
 export type PicturesOut = { unchecked: number; whole: boolean; without_picture: number; model: string; from: string; closest: Array<ResultOut>; problem: string; };
 export type ResultList = { silent_regions?: Array<string>; items: Array<ResultOut>; next_cursor?: null; more?: string | null; unmatched: Array<string>; note: string; from: string | null; to: string | null; incidents: Array<IncidentOut>; facets?: FacetsOut | null; pictures?: PicturesOut | null; };
-export type SimilarOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; tags?: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; likeness: number; };
+export type SimilarOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; sound?: string; state_box?: string; state?: string; person_event?: string; face?: string; person_id?: string; name?: string; id: string; camera: string; class: string; colours: Array<string>; tags?: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; likeness: number; };
 export type ProgressOut = { unchecked: number; whole: boolean; without_picture: number; };
 export type SimilarList = { silent_regions?: Array<string>; items: Array<SimilarOut>; next_cursor?: null; progress?: ProgressOut | null; problem?: string; };
-export type SightingOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; tags?: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; reason: "start" | "plate" | "appearance"; likeness: number | null; };
+export type SightingOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; sound?: string; state_box?: string; state?: string; person_event?: string; face?: string; person_id?: string; name?: string; id: string; camera: string; class: string; colours: Array<string>; tags?: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; reason: "start" | "plate" | "appearance"; likeness: number | null; };
 export type RouteOut = { silent_regions?: Array<string>; items: Array<SightingOut>; next_cursor?: null; from: string; to: string; progress: ProgressOut; problem?: string; };
+export type BoxStateOut = { name: string; words: string; examples: number; };
+export type StateBoxOut = { id: string; camera: string; name: string; box: Array<number>; states: Array<BoxStateOut>; is_taught: boolean; state: string; reason: string; since: string | null; doubts: number; };
+export type StateBoxList = { silent_regions?: Array<string>; items: Array<StateBoxOut>; next_cursor?: null; };
+export type BoxStateIn = { name: string; words?: string; };
+export type StatePeriodOut = { state: string; start: string; end: string; };
+export type StateTotalOut = { state: string; seconds: number; };
+export type StateHistoryOut = { periods: Array<StatePeriodOut>; totals: Array<StateTotalOut>; };
+export type StatePictureOut = { at: string; };
+export type StatePictureList = { items: Array<StatePictureOut>; next_cursor?: null; };
+export type StateExampleOut = { at: string; state: string; verdict: string | null; };
+export type StateDoubtOut = { at: string; guess: string; };
+export type StatePastOut = { progress: number | null; problem: string; };
+export type StateExamplesOut = { examples: Array<StateExampleOut>; tested: number; right: number; uses_words: boolean; doubts: Array<StateDoubtOut>; missing_model: string; past: StatePastOut; };
 export type RetentionDurations = { keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; };
 export type DefaultRetentionOut = { rule: RetentionDurations; max_bytes: number; in_settings: Array<string>; machines_with_limit: Array<string>; may_change: boolean; };
 export type MachineForecastOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machine: string; };
@@ -208,7 +227,7 @@ export type AgreementOut = { known: number; missed: number; found: number; extra
 export type TrialOut = { beside: string; verdict: "undecided" | "promoted" | "rolled back"; why: string; begun: string; decided: string | null; looks: number; failed: number; kinds: Record<string, AgreementOut>; cost_us: number; candidate_cost_us: number; };
 export type ModelOut = { name: string; version: string; sha256: string; licence: string; source: string; runtime: string; input: Array<number>; classes: Array<string>; role: "current" | "canary" | "rolled back" | "promoted" | "replaced" | "reader" | "listener" | "likeness" | "idle"; trial: TrialOut | null; };
 export type ModelList = { items: Array<ModelOut>; next_cursor?: string | null; problem?: string; likeness_problem?: string; };
-export type PrivacyOut = { plates: boolean; routes: boolean; };
+export type PrivacyOut = { plates: boolean; routes: boolean; face_cameras?: Array<string>; };
 export type TimeZoneOut = { timezone: string; source: "chosen" | "settings" | "machine"; default: string; is_default_set: boolean; };
 export type SignInOptions = { has_users: boolean; has_tenants: boolean; oidc: boolean; challenge: string; };
 export type InvitedOut = { tenant: string; name: string; kind: string; };
@@ -240,6 +259,7 @@ export type Operations = {
   remove_user: [{ id: string; }, null];
   create_alert: [{ timezone?: string; name: string; plan: Plan; user?: string; }, CreatedAlert];
   list_alerts: [{ after?: number | null; limit?: number; }, AlertList];
+  list_condition_choices: [{ }, ConditionChoicesOut];
   list_notifications: [{ cursor?: string | null; limit?: number; }, NotificationList];
   acknowledge_notifications: [{ ids: Array<number>; }, null];
   get_push_key: [{ }, PushKeyOut];
@@ -250,7 +270,7 @@ export type Operations = {
   mute_camera: [{ id: string; }, null];
   unmute_camera: [{ id: string; }, null];
   list_notification_rules: [{ }, NotificationRuleList];
-  put_notification_rule: [{ id: string; cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; webhook?: string | null; turn?: PresetTurn | null; user?: string; paused_until?: string | null; services?: Array<string> | null; language?: string; other_language?: string; }, NotificationRuleOut];
+  put_notification_rule: [{ id: string; cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; sounds?: Array<string>; state_box?: string; states?: Array<string>; faces?: Array<string>; names?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; webhook?: string | null; turn?: PresetTurn | null; user?: string; paused_until?: string | null; services?: Array<string> | null; language?: string; other_language?: string; }, NotificationRuleOut];
   remove_notification_rule: [{ id: string; }, null];
   send_test_notification: [{ id: string; }, DeliveryOut];
   preview_notification_rule: [{ rule: RuleConditions; }, RulePreviewOut];
@@ -305,7 +325,7 @@ export type Operations = {
   share_case: [{ id: string; name: string; expires_in?: string; password?: string; }, NewShareLinkOut];
   revoke_share_link: [{ id: string; link: string; }, CaseOut];
   add_event: [{ camera: string; class: string; start?: string | null; end?: string | null; text?: string | null; }, EventOut];
-  list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; plate?: string; plate_list?: string; limit?: number; cursor?: string | null; region?: string; }, EventList];
+  list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; plate?: string; plate_list?: string; sound?: string; state_box?: string; state?: string; face?: string; name?: string; limit?: number; cursor?: string | null; region?: string; }, EventList];
   analyse_windows: [{ idempotency_key?: string | null; cameras?: Array<string>; from: string; to: string; }, OperationStatus];
   evaluate_rule: [{ id: string; name: string; idempotency_key?: string | null; from: string; to: string; }, EvaluatedOut];
   plan_operation: [{ kind?: "look_again"; classes: Array<string>; cameras?: Array<string>; from: string; to: string; }, PlanOut];
@@ -347,6 +367,16 @@ export type Operations = {
   list_streams: [{ }, StreamList];
   list_letters: [{ name: string; limit?: number; }, LetterList];
   resend_dead_letters: [{ name: string; idempotency_key?: string | null; }, OperationStatus];
+  get_face_settings: [{ language?: string; }, FaceSettingsOut];
+  set_face_settings: [{ cameras?: Array<string> | null; viewers_see_names?: boolean | null; outputs_get_names?: boolean | null; accept_notice?: boolean; }, FaceSettingsOut];
+  list_people: [{ }, PersonList];
+  enrol_from_photo: [{ language?: string; name: string; body: Blob; }, ChangedPerson];
+  enrol_from_event: [{ language?: string; name: string; event_id: string; }, ChangedPerson];
+  remove_event_name: [{ id: string; }, null];
+  rename_person: [{ id: string; name: string; }, ChangedPerson];
+  remove_person: [{ id: string; }, RemovedPerson];
+  get_person_photo: [{ id: string; photo_id: string; }, Blob];
+  remove_person_photo: [{ id: string; photo_id: string; }, ChangedPerson];
   get_analysis_details: [{ id: string; from: string; to: string; windows?: boolean; }, AnalysisDetailsOut];
   get_timeline: [{ camera: string; class?: string; from: string; to: string; steps?: number; }, TimelineOut];
   get_adjacent_event: [{ camera: string; class?: string; from: string; direction?: "next" | "previous"; }, AdjacentEventOut];
@@ -376,6 +406,16 @@ export type Operations = {
   list_similar_events: [{ id: string; camera?: string; from?: string | null; to?: string | null; limit?: number; wait?: number; }, SimilarList];
   get_route: [{ id: string; camera?: string; from?: string | null; to?: string | null; wait?: number; }, RouteOut];
   search_by_picture: [{ camera?: string; class?: string; from?: string | null; to?: string | null; box?: string; limit?: number; region?: string; body: Blob; }, SimilarList];
+  list_state_boxes: [{ camera?: string; }, StateBoxList];
+  add_state_box: [{ id: string; name: string; box: Array<number>; states: Array<BoxStateIn>; }, StateBoxOut];
+  remove_state_box: [{ id: string; box_id: string; }, StateBoxOut];
+  get_state_history: [{ id: string; box_id: string; from?: string | null; to?: string | null; }, StateHistoryOut];
+  offer_state_pictures: [{ id: string; box_id: string; from?: string | null; to?: string | null; limit?: number; round?: number; }, StatePictureList];
+  get_state_picture: [{ id: string; box_id: string; at: string; }, Blob];
+  get_state_examples: [{ id: string; box_id: string; }, StateExamplesOut];
+  put_state_example: [{ id: string; box_id: string; state: string; at?: string | null; }, StatePictureOut];
+  remove_state_example: [{ id: string; box_id: string; at: string; }, null];
+  evaluate_state_box: [{ id: string; box_id: string; from?: string | null; to?: string | null; }, StatePastOut];
   get_default_retention: [{ }, DefaultRetentionOut];
   change_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; }, DefaultRetentionOut];
   forecast_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; }, RetentionOut];
@@ -439,6 +479,7 @@ export const ROUTES = {
   remove_user: ["DELETE", "/v1/users/{id}"],
   create_alert: ["POST", "/v1/alerts"],
   list_alerts: ["GET", "/v1/alerts"],
+  list_condition_choices: ["GET", "/v1/conditions/choices"],
   list_notifications: ["GET", "/v1/notifications"],
   acknowledge_notifications: ["POST", "/v1/notifications/acknowledge"],
   get_push_key: ["GET", "/v1/push"],
@@ -546,6 +587,16 @@ export const ROUTES = {
   list_streams: ["GET", "/v1/streams"],
   list_letters: ["GET", "/v1/streams/{name}/letters"],
   resend_dead_letters: ["POST", "/v1/streams/{name}/letters/resend"],
+  get_face_settings: ["GET", "/v1/faces"],
+  set_face_settings: ["PUT", "/v1/faces"],
+  list_people: ["GET", "/v1/people"],
+  enrol_from_photo: ["POST", "/v1/people/from-photo"],
+  enrol_from_event: ["POST", "/v1/people/from-event"],
+  remove_event_name: ["DELETE", "/v1/events/{id}/name"],
+  rename_person: ["PATCH", "/v1/people/{id}"],
+  remove_person: ["DELETE", "/v1/people/{id}"],
+  get_person_photo: ["GET", "/v1/people/{id}/photos/{photo_id}"],
+  remove_person_photo: ["DELETE", "/v1/people/{id}/photos/{photo_id}"],
   get_analysis_details: ["GET", "/v1/cameras/{id}/analysis"],
   get_timeline: ["GET", "/v1/timeline"],
   get_adjacent_event: ["GET", "/v1/timeline/adjacent"],
@@ -575,6 +626,16 @@ export const ROUTES = {
   list_similar_events: ["GET", "/v1/events/{id}/similar"],
   get_route: ["GET", "/v1/events/{id}/route"],
   search_by_picture: ["POST", "/v1/search/picture"],
+  list_state_boxes: ["GET", "/v1/state-boxes"],
+  add_state_box: ["POST", "/v1/cameras/{id}/state-boxes"],
+  remove_state_box: ["DELETE", "/v1/cameras/{id}/state-boxes/{box_id}"],
+  get_state_history: ["GET", "/v1/cameras/{id}/state-boxes/{box_id}/history"],
+  offer_state_pictures: ["GET", "/v1/cameras/{id}/state-boxes/{box_id}/pictures"],
+  get_state_picture: ["GET", "/v1/cameras/{id}/state-boxes/{box_id}/picture.jpg"],
+  get_state_examples: ["GET", "/v1/cameras/{id}/state-boxes/{box_id}/examples"],
+  put_state_example: ["PUT", "/v1/cameras/{id}/state-boxes/{box_id}/examples"],
+  remove_state_example: ["DELETE", "/v1/cameras/{id}/state-boxes/{box_id}/examples"],
+  evaluate_state_box: ["POST", "/v1/cameras/{id}/state-boxes/{box_id}/evaluate"],
   get_default_retention: ["GET", "/v1/retention/default"],
   change_default_retention: ["PATCH", "/v1/retention/default"],
   forecast_default_retention: ["GET", "/v1/retention/default/forecast"],
