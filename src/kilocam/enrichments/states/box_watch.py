@@ -132,6 +132,7 @@ class BoxWatch:
                 self._unconfirmed = state, since_us
                 return
             if not is_same and earlier is not None:
+                self._needs_look |= state != earlier[0]  # it has changed between the two
                 state, since_us = state if state == earlier[0] else None, earlier[1]
         if state is None:
             self._end_span(PresentState(reason=UNFAMILIAR, since_us=since_us))

@@ -19,7 +19,7 @@ from kilocam.enrichments.states.engine import BoxViewTask
 from kilocam.enrichments.states.interfaces import StatePeriodStorage
 from kilocam.visual_search.states.periods import StateSpan
 
-STEP_US, QUIET_STEP_US = 30 * SECOND_US, 5 * MINUTE_US
+STEP_US, QUIET_STEP_US = 15 * SECOND_US, 5 * MINUTE_US
 """Between two samples, and between two where analysis has seen no change."""
 _PRECISION_US = SECOND_US
 

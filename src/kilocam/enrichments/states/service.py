@@ -226,12 +226,13 @@ class StateService(EnrichmentService[_TenantBoxes | _FollowedBox]):
         return await self.compute(self.workers, task)
 
     async def _catch_up(self, followed: _FollowedBox, reader: BoxReader) -> bool:
-        """Read a part of the time since the last stored state; True once none is left."""
+        """Read a part of the time since the last live state, or the teaching; True at its end."""
         key, box, end_us = followed.key, followed.watch.box, followed.watch.first_us
         if followed.caught_up_us is None:
             last = await self.load("loading states", self.periods.periods(key, box, end_us, end_us))
             is_live = last and not is_state_history(last[0].id)
-            followed.caught_up_us = max(last[0].end_us, end_us - MAX_AGE_US) if is_live else end_us
+            since_us = last[0].end_us if is_live else box.changed_us
+            followed.caught_up_us = max(since_us, end_us - MAX_AGE_US)
         if (start_us := followed.caught_up_us) < end_us:
             part = Span(start_us=start_us, end_us=min(end_us, start_us + _CATCH_UP_US))
             scan = FootageScan(reader, self.read_picture, self.periods, _CATCH_UP_STEP_US)

@@ -66,3 +66,9 @@ def test_one_odd_picture_in_a_check_is_no_change():
     looks, spans = follow(lambda _: 0, lambda second: "open" if second == 306 else "closed")
     assert 306 in looks
     assert {each.state for each in spans} == {"closed"}
+
+
+def test_two_checks_that_disagree_get_a_third_look():
+    states = {6: "closed", 306: "half open"}
+    _, spans = follow(lambda _: 0, lambda second: states.get(second, "open"))
+    assert [(each.state, each.start_us // S) for each in spans] == [("closed", 6), ("open", 314)]
