@@ -56,6 +56,13 @@ async def test_questions_and_searches_find_each_kind(north, ida):
     assert "Anna Berg, Bob, 1 stranger" in (await ask(ida, "who was there?"))["headline"]
     assert "state" not in (await ask(ida, "what happened?"))["answer"].lower()
     assert "no sound track" in (await ask(ida, "any sirens at north?"))["doubt"]
+    async with north.stores.database.for_tenant("default") as transaction:
+        await transaction.execute(
+            "insert into sound_progress values ('default', 'gate', now(), now())"
+        )
+    answer = (await ask(ida, "any sirens at north-gate?"))["answer"]
+    assert 'No sound "siren" was heard' in answer
+    assert "yamnet" not in answer
     for query, expected in {
         "glass": "breaking glass", "parcel": "delivered", "parcel taken": "taken",
         "garage open": "Open", "north-gate open": "Open", "dog barking": "barking",

@@ -15,9 +15,11 @@ from kilocam.ask.grammar.recognition.sounds import read_sounds
 from kilocam.ask.grammar.recognition.states import read_states
 from kilocam.ask.grammar.refusals import is_command
 from kilocam.ask.grammar.remainder import apply_remainder
+from kilocam.ask.grammar.subjects import is_content
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.core.types.event_attributes import DELIVERED, FACE_KNOWN, FACE_STRANGER, TAKEN
 from kilocam.events.search import lexicon
+from kilocam.events.search.place_words import PLACE_WORDS
 from kilocam.events.search.vocabulary import word_set
 
 _PARCELS = word_set("package packages parcel parcels delivery deliveries")
@@ -48,10 +50,9 @@ _IDIOMS = compile_replacements(
     (r"(?<=strangers)(?: only)?,? (?:but |and )?not (?:about |for )?(?:the |my |our )?"
      r"(?:family|known people|us)\b", ""),
     (r"^where is (?=(?:the|my|our) (?:parcel|package)\W*$)", "is "),
-    (r"\bheard? anything\b(?! (?:about|like|un|str|odd|sus))", "hear speech or sounds"),
     (r"\b(?:any|some)thing(?= (?:(?:is|been|gets?) )?delivered)", "a package"),
 )  # fmt: skip
-_IT = re.compile(r"\b(?:it|they|them)\b")
+_IT = re.compile(r"\b(?:it|they|them)\b(?! (?:still )?(?:an? |rain|snow|dark|busy|quiet))")
 
 
 def read_recognised(text: str, context: QuestionContext, read: Read) -> QuestionPlan:
@@ -86,6 +87,8 @@ def _with_parcel(plan: QuestionPlan, text: str) -> QuestionPlan:
     is_taken = _TAKEN.search(text)
     is_handled = is_taken or words.intersection(lexicon.HANDLING_VERBS) or "with" in words
     has_thing = any(lexicon.is_thing(each) for each in words - _PARCELS)
+    if plan.intent is Intent.LOOK_NOW:  # only a picture tells "is the parcel wet?"
+        has_thing |= any(map(is_content, words - PARCEL_WORDS - PLACE_WORDS))
     is_held = _CARRIED.search(text) or re.search(r"\w ha(?:s|ve|d) an? ", text)
     if has_thing or (plan.labels and (plan.labels != ("person",) or is_held or not is_handled)):
         return plan
