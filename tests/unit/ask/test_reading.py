@@ -211,3 +211,7 @@ def test_date_with_two_readings_is_asked_back():
 def test_question_asks_for_an_action(text):
     plan = ask(text, Shop()).plan
     assert (plan.action, plan.classes, plan.cameras) == (True, ("person",), ("gate",))
+
+
+def test_long_number_after_last_does_not_hang_the_parser():
+    assert ask(f"cars in the last {'9' * 200} things", Shop()).answer

@@ -135,7 +135,7 @@ _UNSUPPORTED = re.compile(
     rf"|\b(?:{MONTH_PATTERN}),? \d{{4}}\b"
     r"|\bon (?:mon|sat|sun)\b(?=\W*(?:$|(?:at|in|near|by|on|from)\b))"
     r"|\b(?:half|quarter) (?:past|to|after)\b"
-    rf"|\b(?:last|past) (?:(?:[\d.,]+|and|an?|half|{'|'.join(NUMBERS)}) ?)+"
+    rf"|\b(?:last|past) (?:(?:[\d.,]|and|an?|half|{'|'.join(NUMBERS)}) ?)+"
     r"(?:second|minute|hour|day|week|month)s?\b"
     r"|\b(?:at|after|before|since|until|till) \d{1,2} (?:and|or|to) \d{1,2}\b"
 )
