@@ -145,8 +145,13 @@ class CentralEventOutput(_CentralOutput):
             with suppress(UnknownCall):
                 await self._central.post("/v1/site/tagged-events", {"events": events})
                 return
-        plain = [{k: v for k, v in each.items() if k not in _LATER_ATTRIBUTES} for each in events]
-        await self._central.post("/v1/site/events", {"events": plain})
+        plain = [
+            {k: v for k, v in each.items() if k not in _LATER_ATTRIBUTES}
+            for each in events
+            if "state_box" not in each  # it would take a state for an object that stays all day
+        ]
+        if plain:
+            await self._central.post("/v1/site/events", {"events": plain})
 
 
 class CentralFootageOutput(_CentralOutput):

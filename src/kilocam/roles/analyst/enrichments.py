@@ -21,10 +21,11 @@ from kilocam.analysis.models.manifest import (
     is_installed,
 )
 from kilocam.analysis.models.speech_models import SpeechModelChoice
-from kilocam.core import CameraKey, Clock
+from kilocam.core import CameraKey, Clock, Gap
 from kilocam.core.settings import Settings
 from kilocam.core.types.camera_rules import ParcelArea
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.core.types.state_boxes import StateBox
 from kilocam.database import TenantDatabase
 from kilocam.enrichments.audio.service import AudioService
 from kilocam.enrichments.captions.service import CaptionOptions, CaptionService
@@ -72,6 +73,8 @@ class EnrichmentParts:
     labels: Callable[[CameraKey], frozenset[str] | None]
     corrections: Callable[[CameraKey], Awaitable[CameraCorrections]]
     parcel_areas: Callable[[CameraKey], Sequence[ParcelArea]] = lambda _: ()
+    state_boxes: Callable[[CameraKey], Sequence[StateBox]] = lambda _: ()
+    recording_gaps: Callable[[CameraKey, int, int], Sequence[Gap]] = lambda *_: ()
 
 
 @asynccontextmanager
@@ -151,7 +154,10 @@ def _parcels(parts: EnrichmentParts, embedder: WorkerPool[Any, Any]) -> Enrichme
 
 
 def _states(parts: EnrichmentParts, pool: WorkerPool[Any, Any]) -> Enrichment:
-    return state_enrichment(parts.footage, parts.database, parts.clock, parts.switches.masks, pool)
+    return state_enrichment(
+        parts.footage, parts.database, parts.clock, parts.switches.masks, pool,
+        boxes_of=parts.state_boxes, gaps_of=parts.recording_gaps,
+    )  # fmt: skip
 
 
 def _embeddings(parts: EnrichmentParts) -> Iterator[Enrichment]:

@@ -243,8 +243,8 @@ class _AnalystProcess:
             footage=ArchiveFootage(archive), sound=ArchiveSound(archive), database=database,
             clock=self._clock, settings=self._settings, switches=switches, objects=storage,
             states=self._states, labels=by_camera.labels_of, keyring=self._installation.keyring,
-            parcel_areas=self._corrections.parcel_areas,
-            corrections=self._corrections.of_camera,
+            parcel_areas=self._corrections.parcel_areas, state_boxes=self._corrections.state_boxes,
+            corrections=self._corrections.of_camera, recording_gaps=archive.gaps,
         )  # fmt: skip
         enrichments = await stack.enter_async_context(enrichment_runner(parts))
         storage.on_saved = enrichments.add_objects
