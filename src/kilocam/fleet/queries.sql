@@ -147,8 +147,9 @@ select camera, name, definition, version, updated as updated_us from rule
 where tenant = $1 and camera = $2 order by name;
 
 -- name: cameras_with_rules
--- Those of some cameras that have a rule.
-select distinct camera from rule where tenant = $1 and camera = any($2::text[]);
+-- Those of some cameras that have a rule for tracked objects. A parcel area is none.
+select distinct camera from rule where tenant = $1 and camera = any($2::text[])
+  and definition -> 'classes' is distinct from '["package"]'::jsonb;
 
 -- name: put_token
 -- Projection of token_created.

@@ -100,7 +100,7 @@ async def load_zone_names(transaction: Transaction, cameras: Sequence[str]) -> S
 async def find_cameras_with_rules(
     transaction: Transaction, tenant: str, cameras: Sequence[str]
 ) -> Sequence[str]:
-    """Those of the cameras that have a rule, read in a transaction of their tenant."""
+    """Those of the cameras that have a rule for tracked objects, read in their transaction."""
     rows = await transaction.fetch(_SQL["cameras_with_rules"], tenant, cameras)
     return [row["camera"] for row in rows]
 

@@ -30,7 +30,7 @@ from kilocam.enrichments.parcels.service import ParcelService
 from kilocam.events import Event, EventFilter, EventQueries, RuleHitStore, WindowWriter
 from kilocam.events.corrections.store import CorrectionStore
 from kilocam.fleet import CameraInput, Fleet, Keyring
-from kilocam.fleet.rules import CameraRuleStore, load_camera_rules
+from kilocam.fleet.rules import CameraRuleStore, find_cameras_with_rules, load_camera_rules
 from kilocam.roles.analyst.corrections import CorrectionCache
 from kilocam.roles.analyst.parcels import parcel_enrichment
 
@@ -174,3 +174,13 @@ async def test_missing_model_shows_in_health_and_in_answers(door: Porch) -> None
         assert cameras == ([] if has_model else [GATE.camera])
         assert service.disabled_of(GATE) == (set() if has_model else {"package"})
         assert service.needs_pictures(GATE) == has_model
+
+
+async def test_parcel_area_alone_evaluates_no_tracks(door: Porch) -> None:
+    async def cameras_with_rules():
+        async with door.database.for_tenant("default") as transaction:
+            return await find_cameras_with_rules(transaction, "default", ["gate"])
+
+    assert await cameras_with_rules() == []
+    await door.draw("floor", "zone")
+    assert await cameras_with_rules() == ["gate"]

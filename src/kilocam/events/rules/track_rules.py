@@ -79,7 +79,7 @@ def find_hits(track: ObjectTrack, rule: Rule, zones: Mapping[str, Zone]) -> list
     """The hits of one object, sorted by time; none for group rules."""
     found = (hit for hit in _hits(track, rule, zones) if rule.schedule.holds(hit.at_us))
     if not has_label(rule_labels(rule), track.label):
-        if track.label in _ON_REQUEST and isinstance(rule.test, Zone):
+        if track.label in _ON_REQUEST and isinstance(rule.test, Zone) and rule.classes != {PACKAGE}:
             # Its event gets the zone all the same, by visits that are not counted.
             return [replace(hit, ordinal=CONTINUED_VISIT) for hit in found]
         return []
