@@ -65,6 +65,7 @@ def test_event_filter_by_camera_and_class(wanted: EventFilter, admitted: bool) -
         "score": 0.5, "start_us": 1, "end_us": 3, "best_us": 2, "box": [0, 0, 1, 1],
         "still": False, "colours": "red black", "text": "", "description": "A car.",
         "described_by": "eye-1", "zones": ["yard"], "changed": 7, "plate": "", "tags": "",
+        "sound": "", "state_box": "", "state": "", "person_event": "", "face": "", "person_id": "",
     }  # fmt: skip
     assert event_from_row(row).colours == ("red", "black")
     assert event_from_row(row).zones == ("yard",)
