@@ -8,12 +8,12 @@ from pathlib import Path
 from typing import Protocol, TypeVar
 
 from kilocam.alerts.checker import EventJudge
-from kilocam.analysis.models.manifest import has_sound_model, models_directory
 from kilocam.api import ApiServices, Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.operations.accounts.sign_in_links import SignInLinkOperations
 from kilocam.api.operations.accounts.tokens import TokenOperations
 from kilocam.api.operations.alerts.alerts_in_words import AlertPlanOperations
+from kilocam.api.operations.alerts.camera_abilities import AllAbilities
 from kilocam.api.operations.alerts.condition_targets import ConditionTargets
 from kilocam.api.operations.alerts.saved_searches import SavedSearchOperations
 from kilocam.api.operations.ask.ask import AskOperations
@@ -179,7 +179,7 @@ async def event_operations(
         similarity=similarity, backfills=backfills, hits=hits,
         paths=PathLookup(PathStore(stores.database), stores.regions),
         playback=stores.playback, digests=digests, searches=stores.searches, pictures=pictures,
-        has_sound_model=lambda: has_sound_model(models_directory()),
+        abilities=AllAbilities(notifications.abilities, stores.regions).load_quickly,
         state_boxes=stores.state_boxes.boxes,
     )  # fmt: skip
     asking = AskOperations(
