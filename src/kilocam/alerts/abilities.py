@@ -18,7 +18,7 @@ from kilocam.fleet.documents import list_documents
 from kilocam.fleet.people.types import FaceSettings
 from kilocam.fleet.rules import load_parcel_areas
 
-_SQL = load_queries("kilocam.alerts")
+_SQL = {**load_queries("kilocam.alerts"), **load_queries("kilocam.alerts", "recognised.sql")}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -31,6 +31,8 @@ class CameraAbility:
     since_us: int = 0
     until_us: int | None = None
     """How far its sound has been analysed."""
+    first_us: int = 0
+    """When its sound was analysed for the first time."""
     box: str = ""
     states: tuple[str, ...] = ()
     is_taught: bool = True
@@ -56,17 +58,17 @@ class AbilityReader:
 
     async def load(self, tenant: str) -> list[CameraAbility]:
         """Those of all cameras of a tenant, also of removed ones."""
+        lacks_sounds = bool(await asyncio.to_thread(self.missing_model, SOUND))
         async with event_transaction(self.database, tenant) as transaction:
-            found = await _load_abilities(transaction, tenant)
+            found = await _load_microphones(transaction, tenant, has_model=not lacks_sounds)
+            found += await _load_abilities(transaction, tenant)
         labels = {each.label for each in found}
         missing = await asyncio.to_thread(lambda: {e: self.missing_model(e) for e in labels})
         return [replace(each, missing_model=missing[each.label]) for each in found]
 
 
 async def _load_abilities(transaction: Transaction, tenant: str) -> list[CameraAbility]:
-    heard = await transaction.fetch(_SQL["heard_cameras"], tenant)
-    found = [CameraAbility(label=SOUND, **row) for row in heard]
-    found += [
+    found = [
         CameraAbility(
             camera=box.camera, label=STATE, box=box.name, is_taught=box.is_taught,
             states=tuple(each.name for each in box.states),
@@ -80,3 +82,13 @@ async def _load_abilities(transaction: Transaction, tenant: str) -> list[CameraA
     for settings in await list_documents(transaction, tenant, FaceSettings):
         found += [CameraAbility(camera=each, label="person") for each in settings.cameras]
     return found
+
+
+async def _load_microphones(
+    transaction: Transaction, tenant: str, *, has_model: bool
+) -> list[CameraAbility]:
+    heard = await transaction.fetch(_SQL["heard_cameras" if has_model else "all_cameras"], tenant)
+    rows = await transaction.fetch(_SQL["first_sound_ranges"], tenant)
+    first = {row["camera"]: row["start_us"] for row in rows}
+    found = (CameraAbility(label=SOUND, **row) for row in heard)
+    return [replace(each, first_us=first.get(each.camera, each.since_us)) for each in found]

@@ -1,13 +1,22 @@
 """The checks for the states of taught boxes, and for the names of people and plates."""
 
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.alerts.match import Check, Match, MatchScope
+from kilocam.core import Span
+from kilocam.core.units import DAY_US, HOUR_US
+from kilocam.database import Row
+from kilocam.database.named_queries import load_queries
 from kilocam.events.plates.disclosure import disclose_plate, load_for_events
 from kilocam.fleet.documents import list_documents
 from kilocam.fleet.people.types import KnownPerson
-from kilocam.visual_search.states.periods import is_state_change, is_state_history
+from kilocam.visual_search.states.periods import MAX_PERIOD_US, is_state_change, is_state_history
+
+_SQL = load_queries("kilocam.alerts", "recognised.sql")
+_MAX_BREAK_US = HOUR_US
+"""A state that was unknown for so long, and is the same again, has lasted."""
 
 
 async def _keep_named(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
@@ -26,7 +35,7 @@ async def _keep_named(scope: MatchScope, matches: Sequence[Match]) -> list[Match
 
 async def _keep_state_news(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
     """A state counts at its change. With a duration it counts while it lasts, since whenever."""
-    kept = []
+    kept, resumed = [], list[Match]()
     for match in matches:
         event, since_us = match.event, match.watch.since_us
         if not event.state_box:
@@ -34,10 +43,41 @@ async def _keep_state_news(scope: MatchScope, matches: Sequence[Match]) -> list[
         elif is_state_history(event.id) and not scope.is_past:
             continue
         elif match.condition.min_seconds:
-            kept += [match] if event.end_us >= since_us else []
+            if event.end_us >= since_us:
+                is_first = is_state_change(event.id) or is_state_history(event.id)
+                (kept if is_first else resumed).append(match)
         elif is_state_change(event.id) and event.start_us >= since_us:
             kept.append(replace(match, at_us=event.start_us))
-    return kept
+    return kept + await _join_resumed(scope, resumed) if resumed else kept
+
+
+async def _join_resumed(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
+    starts = [each.event.start_us for each in matches]
+    rows = await scope.transaction.fetch(
+        _SQL["state_periods"], scope.tenant, list({each.event.camera for each in matches}),
+        min(starts) - 3 * MAX_PERIOD_US, max(starts),
+    )  # fmt: skip
+    by_box = defaultdict[tuple[str, str], list[Row]](list)
+    for row in rows:
+        if not is_state_history(row["id"]):
+            by_box[row["camera"], row["state_box"]].append(row)
+    return [_as_first_period(e, by_box[e.event.camera, e.event.state_box]) for e in matches]
+
+
+def _as_first_period(match: Match, newest_first: Sequence[Row]) -> Match:
+    """Count an event as the one that it continues. After a day, each further day is news again."""
+    event = match.event
+    run = [(event.start_us, event.id)]
+    for row in (each for each in newest_first if each["start_us"] < event.start_us):
+        if row["state"] != event.state or run[-1][0] - row["end_us"] > _MAX_BREAK_US:
+            break
+        run.append((row["start_us"], row["id"]))
+    if event.start_us >= (second_day_us := run[-1][0] + DAY_US):
+        from_us = max(second_day_us, event.start_us // DAY_US * DAY_US)
+        run = [each for each in run if each[0] >= from_us]
+    start_us, id_ = run[-1]
+    seen = Span(start_us=event.start_us, end_us=max(event.end_us, event.start_us + 1))
+    return replace(match, event=replace(event, id=id_, start_us=start_us), times=(seen,))
 
 
 NAMES = Check(lambda condition: condition.names, _keep_named)

@@ -15,6 +15,7 @@ from kilocam.ask.types import Citation, ReportStep
 from kilocam.core import Gap, Span
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.plates import KnownPlates
+from kilocam.core.types.state_boxes import StateBox
 from kilocam.events.backfill.requests import DisabledClassSpan
 from kilocam.events.errors import EventsError
 from kilocam.events.rules.hits import HitCount
@@ -220,6 +221,10 @@ class CallerData(Protocol):
 
     async def recognition_setup(self) -> RecognitionSetup:
         """What the cameras recognise, as far as the caller may know it."""
+        ...
+
+    async def present_boxes(self, camera: str) -> Sequence[StateBox]:
+        """The boxes of a camera; this waits for its site."""
         ...
 
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:

@@ -228,7 +228,7 @@ def _read_part(
         with_cameras(plan, tuple(dict.fromkeys(part.cameras)), part.groups, cameras),
         labels=tuple(dict.fromkeys(label for name in part.classes for label in _read_class(name))),
         from_us=from_us, to_us=to_us, now=is_now,
-        present=plan.present and (from_us is None or bool(plan.event)),
+        present=plan.present and (from_us is None or bool(plan.event) or plan.is_about_parcels),
     )  # fmt: skip
     return apply_remainder(plan, plan.remainder)
 

@@ -1,18 +1,12 @@
 """What the caller's cameras are set up to recognise, with the user's names of boxes and people."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
+from kilocam.alerts.abilities import CameraAbility
+from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.known_names import KnownNames
 from kilocam.core.types.state_boxes import StateBox
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ParcelSetup:
-    """A camera that watches an area for parcels."""
-
-    camera: str
-    since_us: int = 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -20,14 +14,15 @@ class RecognitionSetup:
     """It has only what the caller may know."""
 
     boxes: Sequence[StateBox] = ()
-    parcel_areas: Sequence[ParcelSetup] = ()
+    abilities: Sequence[CameraAbility] = ()
     names: KnownNames = field(default_factory=KnownNames)
-    sound_models: Mapping[str, bool] = field(default_factory=dict)
-    """Whether each region has the model; this server has no name. Older regions do not tell."""
+    unanswered_cameras: frozenset[str] = frozenset()
+    """Their site has not answered. Its boxes and abilities are the last known ones, if any."""
 
-    def areas_at(self, cameras: Collection[str]) -> list[ParcelSetup]:
+    def areas_at(self, cameras: Collection[str]) -> list[CameraAbility]:
         """The parcel areas of some cameras; empty means all."""
-        return [each for each in self.parcel_areas if not cameras or each.camera in cameras]
+        areas = (each for each in self.abilities if each.label == PACKAGE)
+        return [each for each in areas if not cameras or each.camera in cameras]
 
     def face_cameras(self, cameras: Collection[str]) -> list[str]:
         """Those of some cameras whose faces the caller may be told; empty means all."""

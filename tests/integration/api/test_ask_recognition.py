@@ -18,8 +18,7 @@ _FIELDS = ("sound", "state", "plate", "name", "face")
 
 
 @pytest_asyncio.fixture
-async def north(linked, ida, monkeypatch):
-    monkeypatch.setattr("kilocam.roles.api.operation_groups.has_sound_model", lambda _: True)
+async def north(linked, ida):
     api = linked.sites["north"].api
     store = api.stores.state_boxes.store
     [box] = await store.boxes("default")
@@ -58,7 +57,7 @@ async def test_questions_and_searches_find_each_kind(north, ida):
     assert "no sound track" in (await ask(ida, "any sirens at north?"))["doubt"]
     async with north.stores.database.for_tenant("default") as transaction:
         await transaction.execute(
-            "insert into sound_progress values ('default', 'gate', now(), now())"
+            "insert into sound_progress values ('default', 'gate', $1, now())", T0
         )
     answer = (await ask(ida, "any sirens at north-gate?"))["answer"]
     assert 'No sound "siren" was heard' in answer
@@ -85,7 +84,7 @@ async def test_viewer_learns_neither_names_nor_who_is_enrolled(linked, north):
 
 async def test_older_region_gives_no_other_sound_and_is_named(north, ida, monkeypatch):
     calls = north.stores.regions.calls
-    del calls["ask_setup"], calls["list_state_boxes"]
+    del calls["list_abilities"], calls["list_state_boxes"]
 
     def without_attributes(value, site):
         if isinstance(value, dict) and "scope" in value:

@@ -5,9 +5,9 @@ from dataclasses import replace
 from tests.unit.ask.test_answer_kinds import House, at
 from tests.unit.ask.test_service import NOW
 
+from kilocam.alerts.abilities import CameraAbility
 from kilocam.ask.countable_events import countable_events
-from kilocam.ask.recognition_setup import ParcelSetup, RecognitionSetup
-from kilocam.core import Span
+from kilocam.ask.recognition_setup import RecognitionSetup
 from kilocam.core.types.known_names import KnownNames, KnownPeople
 from kilocam.core.types.state_boxes import BoxState, PresentState, StateBox
 
@@ -23,6 +23,10 @@ def box(name, *states, camera=DRIVE, examples=5):
         example_counts=(examples,) * len(states),
         reported=PresentState(state=states[0], seen_us=NOW),
     )  # fmt: skip
+
+
+def able(label, *cameras, **fields):
+    return [CameraAbility(camera=each, label=label, **fields) for each in cameras]
 
 
 def gate(state, first, last, *, is_change=True):
@@ -57,14 +61,12 @@ SETUP = RecognitionSetup(
         box("pool cover", "rolled up", "on"), box("bins", "out", "in"),
         box("porch light", "on", "off", camera=DOOR),
     ),
-    parcel_areas=[ParcelSetup(camera=DOOR)], sound_models={"": True},
+    abilities=[*able("package", DOOR), *able("sound", DOOR, DRIVE)],
     names=KnownNames(KnownPeople(names=FAMILY, cameras=frozenset({DOOR}))),
 )  # fmt: skip
 
 
 class Home(House):
-    hearing = (DOOR, DRIVE)
-
     def __init__(self, *events, **setup):
         super().__init__(*events)
         self.names, self.setup = [DOOR, DRIVE], replace(SETUP, **setup)
@@ -73,13 +75,6 @@ class Home(House):
         found, _ = await super().events(wanted)
         found = [e for e in found if wanted.attributes.accepts(e)]
         return countable_events(found, wanted.text, wanted.labels), True
-
-    async def analysis(self, cameras, from_us):
-        live = (Span(start_us=NOW - 10**6, end_us=NOW),)
-        return [
-            replace(each, unanalysed_audio=live if each.windows.camera in self.hearing else ())
-            for each in await super().analysis(cameras, from_us)
-        ]
 
 
 THIEF = visitor("stranger", 11)

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 from bench.plans import FILES, read_file
+from tests.unit.ask.recognising_home import able
 from tests.unit.ask.test_answer_kinds import House, at, gap
 from tests.unit.ask.test_service import ask, cited, said
 
@@ -129,7 +130,8 @@ def test_answers_quote_no_english_words(code, has_model, step):
     ]
     data = House(*events, shown=events[:2] if has_model else None)
     data.names, data.gaps = cameras, (gap(1, 2),)
-    data.setup = replace(data.setup, sound_models={"": has_model})
+    hearing = able("sound", cameras[0], missing_model="" if has_model else "yamnet")
+    data.setup = replace(data.setup, abilities=hearing)
     found = {}
     for sentence in sentences[has_model % step :: step]:
         plan = None

@@ -3,12 +3,11 @@
 from dataclasses import replace
 
 import pytest
-from tests.unit.ask.recognising_home import DAYS, DOOR, THIEF, Home, box, gate, parcel, sound
+from tests.unit.ask.recognising_home import DAYS, DOOR, THIEF, Home, able, box, gate, parcel, sound
 from tests.unit.ask.test_answer_kinds import at, gap
 from tests.unit.ask.test_service import NOW, ask
 
 from kilocam.ask import Plan
-from kilocam.ask.recognition_setup import ParcelSetup
 from kilocam.core.types.known_names import KnownNames
 from kilocam.core.types.state_boxes import COVERED, PresentState
 
@@ -45,6 +44,14 @@ ANSWERS = {
     "is the parcel wet?": ("cannot tell", "See for yourself"),
     "is there a parcel on the porch?": ("no", "taken"),
     "did a parcel come yesterday": ("no", "parcel area"),
+    "was the parcel still there at 10am": ("yes", "09:00:36"),
+    "was there a parcel at the front door at 1pm": ("no", "taken (11:00:00"),
+    "was there a parcel today": ("yes", "09:00:36"),
+    "is the gate open >> since when?": ("", "since 13:00:00"),
+    "did someone open the door": ("cannot tell", "at front-door"),
+    "tell me if it is open for 10 minutes after 10 pm": ("", "Which one: Garagentor, Gate"),
+    "person knocking at the door": ("", "microphone"),
+    "crying child": ("", "microphone"),
     "who took the parcel?": ("", "1 stranger"),
     "did anna take the parcel": ("", "1 stranger"),
     "when did anna come?": ("", "last time: 12:00:00"),
@@ -113,12 +120,12 @@ def test_alert(sentences):
 @pytest.mark.parametrize(
     ("sentence", "missing", "advice"),
     [
-        ("any sirens today?", {"sound_models": {"": False}}, "models add yamnet"),
+        ("any sirens today?", {"abilities": able("sound", DOOR, missing_model="m")}, "add yamnet"),
+        ("any sirens yesterday?", {"abilities": able("sound", DOOR, first_us=NOW)}, "only since"),
         ("was the gate open today?", {"boxes": ()}, "draw a box"),
         ("is the gate open?", {"boxes": [box("gate", "open", "shut", examples=0)]}, "draw a box"),
-        ("has the parcel come?", {"parcel_areas": ()}, "draw a parcel area"),
-        ("any parcels yesterday?", {"parcel_areas": [ParcelSetup(camera=DOOR, since_us=NOW)]},
-         "since"),
+        ("has the parcel come?", {"abilities": ()}, "draw a parcel area"),
+        ("any parcels yesterday?", {"abilities": able("package", DOOR, since_us=NOW)}, "since"),
         ("did Anna come?", {"names": KnownNames()}, "switched off"),
     ],
 )  # fmt: skip
@@ -136,8 +143,7 @@ def test_alert_that_would_never_fire_is_refused(what):
 
 
 def test_camera_without_sound_denies_none():
-    data = Home()
-    data.hearing = (DOOR,)
+    data = Home(abilities=able("sound", DOOR))
     assert ask("any sirens at the driveway today?", data).verdict == "cannot tell"
     reply = ask("any sirens today?", data)
     assert (reply.verdict, DOOR in reply.headline, "driveway" in reply.doubt) == ("no", True, True)
@@ -190,3 +196,14 @@ def test_parcel_is_still_there_only_without_a_gap():
 
 def test_person_who_took_the_parcel_is_cited_first():
     assert ask("who took the parcel?", Home(*DAYS)).citations[0].event_id == THIEF.id
+
+
+def test_somebody_who_passed_no_camera_may_be_home():
+    assert ask("is anna home", Home()).verdict == "cannot tell"
+
+
+@pytest.mark.parametrize("text", ["man carrying a parcel", "car with an open door", "glass door"])
+def test_mere_mention_stays_a_description(text):
+    plan = ask(text, Home(*DAYS)).plan
+    assert plan.words
+    assert plan.further is None

@@ -32,7 +32,7 @@ def forward_to_sites(
 ) -> None:
     """Change the operations of a complete catalogue."""
     footage = SiteFootage(calls, cameras, segments)
-    rules = SiteRules(calls, catalogue["list_rules"])
+    rules = SiteRules(calls, catalogue["list_rules"], catalogue["remove_rule"])
     setup = SiteCameraSetup(calls, site_cameras, catalogue)
 
     async def at_site(own: AnyOperation, caller: Caller, site: LinkedSite, given: Any) -> object:

@@ -1,10 +1,12 @@
 """Rules of a site's camera. They are where its events are: here, or at the region.
 
-Masks can be at both places. This server has its own ones, and copies of the site's.
+Masks can be at both places. This server has its own ones, and copies of the site's. A parcel
+area is at both, because only the site has the pictures.
 """
 
 from collections.abc import Sequence
 from typing import TypeAlias
+from zlib import crc32
 
 from kilocam.api.catalogue import Caller
 from kilocam.api.forwarding.setup import need_admin
@@ -17,7 +19,9 @@ from kilocam.api.operations.events.rules import (
     RuleOut,
     RulesOfCamera,
 )
+from kilocam.api.problems import Problem
 from kilocam.api.sites.links import LinkedSite
+from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.fleet.rules import RuleTitle
 from kilocam.fleet.site_cameras import SITE_MASK_NAME
 
@@ -26,11 +30,12 @@ _NamedRule: TypeAlias = OneRule | PutRule
 
 
 class SiteRules:
-    """Each method gets this server's own operation; `listing` is its `list_rules`."""
+    """Methods get this server's operation; the others are `list_rules` and `remove_rule`."""
 
-    def __init__(self, calls: SiteCalls, listing: AnyOperation) -> None:
+    def __init__(self, calls: SiteCalls, listing: AnyOperation, removal: AnyOperation) -> None:
         self._calls = calls
         self._listing = listing
+        self._removal = removal
 
     async def list(
         self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: RulesOfCamera
@@ -52,6 +57,8 @@ class SiteRules:
         if site.events == "send":
             if changes_copy:
                 await self._change_original(operation, caller, site, given)
+            elif operation.method != "GET" and site.allow == "admin":
+                await self._copy_parcel_area(operation, caller, site, given)
             return await operation.call(caller, given)
         is_mask = isinstance(given, PutRule) and given.kind in _HIDING
         is_here = given.name in await self._own_masks(caller, given.id)
@@ -73,6 +80,23 @@ class SiteRules:
                 names = {"name": rule.name} | ({"title": ""} if isinstance(given, PutRule) else {})
                 await self._calls.call(caller, site, operation, given.model_copy(update=names))
 
+    async def _copy_parcel_area(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: _NamedRule
+    ) -> None:
+        """The copy has another name, so that it replaces none of the site's own rules."""
+        name = f"central-{crc32(given.name.encode()):08x}"
+        if isinstance(given, PutRule) and _is_parcel_area(given):
+            copy = given.model_copy(update={"name": name, "title": ""})
+            await self._calls.call(caller, site, operation, copy)
+        elif any(
+            e.name == given.name and _is_parcel_area(e) for e in await self._here(caller, given.id)
+        ):
+            try:
+                await self._calls.call(caller, site, self._removal, OneRule(id=given.id, name=name))
+            except Problem as problem:
+                if problem.status != 404:
+                    raise
+
     async def _here(self, caller: Caller, camera: str) -> Sequence[RuleOut]:
         found: RuleList = await self._listing.call(caller, RulesOfCamera(id=camera))
         return found.items
@@ -87,3 +111,7 @@ class SiteRules:
 
 def _shape(rule: RuleOut) -> dict[str, object]:
     return rule.model_dump(include=set(Definition.model_fields))
+
+
+def _is_parcel_area(rule: Definition) -> bool:
+    return rule.kind == "zone" and PACKAGE in rule.classes

@@ -5,17 +5,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.api.catalogue import Caller, Nothing
-from kilocam.api.problems import Problem
+from kilocam.api.regions.site_setups import SiteSetups
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
-from kilocam.core import KilocamError
-from kilocam.core.cache import Cache
 from kilocam.core.types.state_boxes import PresentState, StateBox
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import Fleet
-
-_SITE_WAIT_S = 0.5
-_MAX_SITES = 1000
 
 
 class StateBoxLookup:
@@ -25,8 +20,9 @@ class StateBoxLookup:
         self.store = store
         self._fleet = fleet
         self._regions = regions
-        self._last_known = Cache[tuple[str, str], list[StateBox]](_MAX_SITES)
-        self._call = regions.share("list_state_boxes", Nothing, list[StateBox], self._visible)
+        self._sites = SiteSetups(
+            regions.share("list_state_boxes", Nothing, list[StateBox], self._visible)
+        )
 
     async def boxes(
         self, caller: Caller, cameras: Sequence[str] = (), *, awaits_sites: bool = False
@@ -39,7 +35,7 @@ class StateBoxLookup:
         wanted = frozenset(caller.narrow(cameras))
         sites = () if caller.is_forwarded else await self._regions.links.sites(caller.tenant)
         asked = (
-            self._of_site(caller, each, is_awaited=awaits_sites or each.events == "stay")
+            self._of_site(caller, each, is_awaited=awaits_sites)
             for each in sites
             if each.allow != "none" and (not wanted or each.cameras & wanted)
         )
@@ -49,21 +45,10 @@ class StateBoxLookup:
     async def _of_site(
         self, caller: Caller, site: LinkedSite, *, is_awaited: bool
     ) -> list[StateBox]:
-        apart = replace(caller, asked_regions=set(), silent_regions=set(caller.silent_regions))
-        known = self._last_known.get((site.tenant, site.name)) or []
-        try:
-            async with asyncio.timeout(None if is_awaited else _SITE_WAIT_S):
-                found = await self._call.at(apart, site, Nothing())
-        except (KilocamError, TimeoutError) as error:
-            is_older_release = isinstance(error, Problem) and error.status in (404, 501)
-            if is_awaited and not is_older_release:
-                caller.silent_regions.add(site.name)
-            found = [replace(each, reported=PresentState()) for each in known]
-        else:
-            if site.events == "send":
-                others = [each for each in known if not caller.principal.sees(each.camera)]
-                self._last_known.put((site.tenant, site.name), found + others)
-        return [each for each in found if each.camera in site.cameras]
+        ask = self._sites.ask if is_awaited else self._sites.ask_quickly
+        if (found := await ask(caller, site)) is not None:
+            return found
+        return [replace(e, reported=PresentState()) for e in self._sites.last_known(caller, site)]
 
     async def _visible(self, caller: Caller, _given: Nothing) -> list[StateBox]:
         """The boxes of a removed camera wait for it to be restored."""

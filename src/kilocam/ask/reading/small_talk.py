@@ -56,6 +56,7 @@ _RESTRICTS = re.compile(
 )
 _TAG_WORDS = frozenset({"true", "correct", "check", "confirm", "verify", "dig", "pull", "bring"})
 _PRONOUN = re.compile(r"\b(?:he|she|him|her|they|them|it|one)\b(?! (?:bus|quiet))", re.IGNORECASE)
+_TOOK_IT = re.compile(r"\b(took|taken?|stolen?|steal|picked|grabbed) it\b", re.IGNORECASE)
 _FIRST_NAME = re.compile(
     r"^(?!He|She|It|They|We|Th|Some|No|Every)([A-Z][a-z]+) (?:sa[iy]|is|was|has|sw)"
 )
@@ -115,6 +116,8 @@ def complete_request(request: str, remarks: Sequence[str], context: QuestionCont
     if _is_tag(plain, context):
         return _ask_for_claim(plain, remarks, context)
     text = request.rstrip("?.! ")
+    if any(re.search(r"\b(?:parcel|package)\b", each.lower()) for each in remarks):
+        text = _TOOK_IT.sub(r"\1 the parcel", text, count=1)
     if _PRONOUN.search(text) and not own.labels and not any(map(lexicon.is_thing, own.words)):
         if not (subject := _find_antecedent(plain, remarks, others)):
             return None

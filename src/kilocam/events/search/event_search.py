@@ -11,7 +11,12 @@ from kilocam.events.search.facets import Facets
 from kilocam.events.search.match_scope import MatchScope
 from kilocam.events.search.query_parser import QueryContext, SearchQuery
 from kilocam.events.search.ranking import ALL_CANDIDATES, CandidateLimits
-from kilocam.events.search.text_matches import add_text_matches, text_filter
+from kilocam.events.search.text_matches import (
+    add_text_matches,
+    box_filter,
+    text_filter,
+    use_box_matches,
+)
 from kilocam.events.types import (
     AccessFilter,
     EditingFilter,
@@ -102,16 +107,11 @@ class EventSearch(ABC):
         return query, await self.find_matches(tenant, step) if (step := plan(query)) else ()
 
     async def search(
-        self,
-        tenant: str,
-        text: str,
-        wanted: EventFilter,
-        *,
-        limit: int = 20,
+        self, tenant: str, text: str, wanted: EventFilter, *, limit: int = 20,
         access_filter: AccessFilter[SearchMatch] | None = None,
         on_parsed: Callable[[SearchQuery, EventFilter], None] | None = None,
         context: QueryContext = NO_CONTEXT,
-    ) -> SearchResult:
+    ) -> SearchResult:  # fmt: skip
         """Return the events that match a question best; `wanted` restricts them further.
 
         Only events that pass `access_filter` count. Otherwise missing results would show that
@@ -142,10 +142,15 @@ class EventSearch(ABC):
             found=tuple(best[:limit]), words=query.words, phrases=query.phrases, wanted=narrowed,
             names_time=query.from_us is not None,
         )  # fmt: skip
+
+        async def newest(only: EventFilter) -> Sequence[SearchMatch]:
+            step = SearchStep(kind="newest", query=query, wanted=only, most=most)
+            return await access_filter(await self.find_matches(tenant, step))
+
         if in_texts := text_filter(query, wanted, answer):
-            step = SearchStep(kind="newest", query=query, wanted=in_texts, most=most)
-            matches = await self.find_matches(tenant, step)
-            return add_text_matches(answer, query, in_texts, await access_filter(matches), limit)
+            return add_text_matches(answer, query, in_texts, await newest(in_texts), limit)
+        if answer.unmatched_words and (of_box := box_filter(text, query, wanted, context)):
+            return use_box_matches(answer, of_box, await newest(of_box), limit)
         return answer
 
     async def matches_in_time_order(

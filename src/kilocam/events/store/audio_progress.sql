@@ -1,7 +1,9 @@
 -- name: audio_progress
 -- Unfinished audio ranges of a camera.
 select start as start_us, until as until_us, ends as ends_us from {{progress}}
-where tenant = $1 and camera = $2 order by start;
+where tenant = $1 and camera = $2 and (until >= ends and {{keeps_first}}
+  and start = (select min(start) from {{progress}} where tenant = $1 and camera = $2)) is not true
+order by start;
 
 -- name: end_audio_range
 -- Ends the live range that began at a time; its remaining part is analysed later.
@@ -35,5 +37,6 @@ where {{progress}}.tenant = $1 and {{progress}}.camera = each.camera and {{progr
   and {{progress}}.until < each.until;
 
 -- name: delete_finished_audio
--- Deletes ranges that are completely analysed.
-delete from {{progress}} where tenant = $1 and camera = $2 and until >= ends;
+-- Deletes ranges that are completely analysed. The first one may stay, to tell when analysis began.
+delete from {{progress}} where tenant = $1 and camera = $2 and until >= ends and not ({{keeps_first}}
+  and start = (select min(start) from {{progress}} where tenant = $1 and camera = $2));

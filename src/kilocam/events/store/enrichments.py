@@ -39,8 +39,9 @@ _PLATE_SQL = load_event_queries("kilocam.events.store", "plates.sql")
 _TAG_SQL = load_event_queries("kilocam.events.store", "tags.sql")
 
 
-def _audio_queries(table: str) -> Mapping[str, str]:
-    return load_queries("kilocam.events.store", "audio_progress.sql", lambda: {"progress": table})
+def _audio_queries(table: str, *, keeps_first: bool = False) -> Mapping[str, str]:
+    fragments = {"progress": table, "keeps_first": str(keeps_first)}
+    return load_queries("kilocam.events.store", "audio_progress.sql", lambda: fragments)
 
 
 class EnrichmentStore:
@@ -276,4 +277,4 @@ class EnrichmentStore:
 class SoundStore(EnrichmentStore):
     """Its audio ranges are those of sound recognition, which does not wait for speech."""
 
-    _audio_sql = _audio_queries("sound_progress")
+    _audio_sql = _audio_queries("sound_progress", keeps_first=True)

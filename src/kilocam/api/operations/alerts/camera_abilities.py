@@ -1,12 +1,11 @@
 """Asks this server, its regions and its sites what their cameras are set up to recognise."""
 
 import asyncio
-from collections.abc import Sequence
-from dataclasses import replace
+from collections.abc import Awaitable, Callable, Sequence
 
 from kilocam.alerts.abilities import AbilityReader, CameraAbility
 from kilocam.api.catalogue import Caller, Nothing
-from kilocam.api.problems import Problem
+from kilocam.api.regions.site_setups import SiteSetups, copy_caller
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 
@@ -17,28 +16,32 @@ class AllAbilities:
     def __init__(self, reader: AbilityReader, regions: Regions) -> None:
         self._reader = reader
         self._regions = regions
-        self._call = regions.share("list_abilities", Nothing, list[CameraAbility], self._own)
+        self._sites = SiteSetups(
+            regions.share("list_abilities", Nothing, list[CameraAbility], self._own)
+        )
 
     async def load(self, caller: Caller) -> tuple[Sequence[CameraAbility], frozenset[str]]:
         """Those of the caller's cameras, and the cameras of the sites that did not answer."""
+        return await self._load(copy_caller(caller), self._sites.ask)
+
+    async def load_quickly(self, caller: Caller) -> tuple[Sequence[CameraAbility], frozenset[str]]:
+        """The same for a question; `caller` notes the silent regions."""
+        return await self._load(caller, self._sites.ask_quickly)
+
+    async def _load(
+        self,
+        caller: Caller,
+        ask: Callable[[Caller, LinkedSite], Awaitable[list[CameraAbility] | None]],
+    ) -> tuple[Sequence[CameraAbility], frozenset[str]]:
         sites = () if caller.is_forwarded else await self._regions.links.sites(caller.tenant)
         sites = [each for each in sites if any(map(caller.principal.sees, each.cameras))]
-        unanswered: set[str] = set()
-
-        async def ask(site: LinkedSite) -> list[CameraAbility]:
-            # A site that lacks this call still answers the caller's other ones.
-            apart = replace(caller, silent_regions={*caller.silent_regions}, asked_regions=set())
-            try:
-                found = await self._call.at(apart, site, Nothing())
-            except Problem:
-                unanswered.update(site.cameras)
-                return []
-            return [each for each in found if each.camera in site.cameras]
-
         own = await self._own(caller, Nothing())
         found = [each for each in own if not any(each.camera in site.cameras for site in sites)]
-        for part in await asyncio.gather(*map(ask, sites)):
-            found += part
+        unanswered: set[str] = set()
+        parts = await asyncio.gather(*(ask(caller, each) for each in sites))
+        for site, part in zip(sites, parts, strict=True):
+            found += self._sites.last_known(caller, site) if part is None else part
+            unanswered.update(site.cameras if part is None else ())
         return found, frozenset(unanswered)
 
     async def _own(self, caller: Caller, _given: Nothing) -> list[CameraAbility]:

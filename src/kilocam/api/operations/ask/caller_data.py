@@ -44,6 +44,7 @@ from kilocam.core.names import NamedCamera
 from kilocam.core.tracing import child_span
 from kilocam.core.types.plates import KnownPlates
 from kilocam.core.types.reported_status import ReportedCameraStatus
+from kilocam.core.types.state_boxes import StateBox
 from kilocam.events import (
     Event,
     EventFilter,
@@ -396,15 +397,21 @@ class PermittedData:
         """What the cameras recognise, as far as the caller may know it."""
         sources, caller = self._sources, self._caller
         with self._request():
-            servers, boxes, names = await asyncio.gather(
-                self._reads.server_setups(), sources.state_boxes(caller),
-                sources.cameras.known_names(caller),
-            )  # fmt: skip
+            names = await sources.cameras.known_names(caller)
+            if not (sources.abilities and sources.state_boxes):
+                return RecognitionSetup(names=names)
+            (abilities, unanswered), boxes = await asyncio.gather(
+                sources.abilities(caller), sources.state_boxes(caller)
+            )
         return RecognitionSetup(
-            boxes=boxes, names=names,
-            parcel_areas=[area for each in servers.values() for area in each.parcel_areas],
-            sound_models={name: each.has_sound_model for name, each in servers.items()},
-        )  # fmt: skip
+            boxes=boxes, names=names, abilities=abilities, unanswered_cameras=unanswered
+        )
+
+    async def present_boxes(self, camera: str) -> Sequence[StateBox]:
+        """The boxes of a camera; this waits for its site."""
+        with self._request():
+            load = self._sources.state_boxes
+            return await load(self._caller, [camera], awaits_sites=True) if load else ()
 
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:
         """A model's answer about the newest picture, None if it is unsure, and the time."""

@@ -2,7 +2,9 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, replace
+from typing import Protocol
 
+from kilocam.alerts.abilities import CameraAbility
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert
 from kilocam.api.camera_lookup import CameraLookup
@@ -15,7 +17,6 @@ from kilocam.api.regions.alerts import visible_alerts
 from kilocam.api.regions.object_paths import PathLookup
 from kilocam.api.regions.questions.inquiries import Inquiry
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
-from kilocam.ask.recognition_setup import ParcelSetup
 from kilocam.core import CameraKey, GapCause, now_us
 from kilocam.core.types.state_boxes import StateBox
 from kilocam.events import (
@@ -44,16 +45,13 @@ from kilocam.visual_search.picture_checks.types import (
 )
 
 
-async def _no_boxes(_caller: Caller) -> Sequence[StateBox]:
-    return ()
+class _LoadBoxes(Protocol):
+    async def __call__(
+        self, caller: Caller, cameras: Sequence[str] = (), *, awaits_sites: bool = False
+    ) -> Sequence[StateBox]: ...
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ServerSetup:
-    """What one server is set up to recognise."""
-
-    has_sound_model: bool
-    parcel_areas: tuple[ParcelSetup, ...]
+_LoadAbilities = Callable[[Caller], Awaitable[tuple[Sequence[CameraAbility], frozenset[str]]]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,8 +70,8 @@ class AnswerSources:
     digests: DigestOperations
     searches: SavedSearchStore
     pictures: PictureChecks
-    has_sound_model: Callable[[], bool] = bool
-    state_boxes: Callable[[Caller], Awaitable[Sequence[StateBox]]] = _no_boxes
+    abilities: _LoadAbilities | None = None
+    state_boxes: _LoadBoxes | None = None
 
 
 class LocalReads:
@@ -173,20 +171,6 @@ class LocalReads:
     async def caption_action(self, event: Event, request: ActionRequest) -> ActionCaption:
         """What the vision model says that the object of an event is doing."""
         return await self._sources.pictures.caption_action(self._caller, event, request)
-
-    async def server_setup(self) -> ServerSetup:
-        """What this server is set up to recognise."""
-        _, zones = await self._sources.fleet.rules.zones(self._tenant)
-        areas = tuple(
-            ParcelSetup(camera=each.camera, since_us=each.updated_us)
-            for each in zones
-            if each.is_parcel_area and self._caller.principal.sees(each.camera)
-        )
-        return ServerSetup(has_sound_model=self._sources.has_sound_model(), parcel_areas=areas)
-
-    async def server_setups(self) -> dict[str, ServerSetup]:
-        """The same by region; this server has no name."""
-        return {"": await self.server_setup()}
 
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:
         """A model's answer about the newest picture, None if it is unsure, and the time."""

@@ -9,7 +9,7 @@ from typing_extensions import override
 
 from kilocam.alerts.types import Alert
 from kilocam.api.catalogue import Nothing
-from kilocam.api.operations.ask.reads import LocalReads, ServerSetup
+from kilocam.api.operations.ask.reads import LocalReads
 from kilocam.api.operations.ask.shared_reads import (
     ActionOfEvent,
     CamerasInTime,
@@ -23,7 +23,6 @@ from kilocam.api.problems import Problem
 from kilocam.api.regions.alerts import visible_alerts
 from kilocam.api.regions.camera_split import CameraSplit
 from kilocam.api.regions.questions.inquiries import Inquiry, join_problems
-from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import CENTRAL
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
 from kilocam.ask.coverage import MAX_CAMERAS
@@ -138,21 +137,6 @@ class RegionalReads(LocalReads):
         newest = sorted(chain(*parts.values()), key=lambda each: -each.at_us)[:PAGE_SIZE]
         sources = self._sources
         return list(await visible_alerts(sources.searches, sources.cameras, self._caller, newest))
-
-    @override
-    async def server_setups(self) -> dict[str, ServerSetup]:
-        found = await super().server_setups()
-
-        async def add(region: LinkedSite) -> None:
-            apart = replace(self._caller, silent_regions=set(self._caller.silent_regions))
-            try:
-                found[region.name] = await self._shared.setup.at(apart, region, Nothing())
-            except Problem as problem:
-                if problem.status != 501:  # an older region lacks only this call
-                    self._caller.silent_regions.add(region.name)
-
-        await asyncio.gather(*map(add, self.inquiry.regions))
-        return found
 
     @override
     async def picture_models(self) -> PictureModels:

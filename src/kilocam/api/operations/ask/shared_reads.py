@@ -10,7 +10,7 @@ from pydantic import Field
 
 from kilocam.alerts.types import Alert
 from kilocam.api.catalogue import Caller, Nothing
-from kilocam.api.operations.ask.reads import AnswerSources, LocalReads, ServerSetup
+from kilocam.api.operations.ask.reads import AnswerSources, LocalReads
 from kilocam.api.sites.regions import Regions
 from kilocam.ask import AnalysisCoverage, CameraRule, RecordedFootage
 from kilocam.ask.service import ASK_TIMEOUT_S
@@ -119,9 +119,6 @@ class SharedReads:
         )
         self.models = share(
             "ask_models", Nothing, PictureModels, lambda caller, _: reads(caller).picture_models()
-        )
-        self.setup = share(
-            "ask_setup", Nothing, ServerSetup, lambda caller, _: reads(caller).server_setup()
         )
         self.pictures = share(
             "ask_pictures", PicturesToCheck, PictureResult, self._check, longest_s=ASK_TIMEOUT_S

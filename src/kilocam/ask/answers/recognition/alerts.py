@@ -45,7 +45,7 @@ async def prepare_alert(finder: EventFinder, plan: QuestionPlan) -> tuple[Questi
             plan = replace(plan, min_seconds=plan.min_seconds or 1)  # also if it was open before
         plan = replace(plan, changes=not plan.min_seconds)
     elif plan.is_about_sounds:
-        note = (await find_sound_limits(finder, plan))[1]
+        note = find_sound_limits(finder, plan)[1]
     if not plan.is_recognised:
         return plan, note
     if words := [each for each in plan.remainder if each not in LINKS]:

@@ -127,12 +127,12 @@ async def _find(finder: EventFinder, plan: QuestionPlan) -> PlanResult:
 
 
 async def _answer_sounds(finder: EventFinder, plan: QuestionPlan, run: RunPlan) -> Reply:
-    hearing, note = await find_sound_limits(finder, plan)
     plan = replace(plan, asks_who=False)
     if plan.intent is Intent.LOOK_NOW or plan.present:
         intent = Intent.ANY if plan.intent is Intent.LOOK_NOW else plan.intent
         from_us = finder.now_us - _JUST_NOW_US
         plan = replace(plan, intent=intent, from_us=from_us, to_us=finder.now_us, present=False)
+    hearing, note = find_sound_limits(finder, plan)
     if note and not (found := await finder.find(plan)).events:
         if not hearing:
             found = await finder.with_coverage(found)
@@ -178,6 +178,10 @@ async def _answer_parcels(finder: EventFinder, plan: QuestionPlan, run: RunPlan)
         raise refusal(NO_RELATION)
     if _is_counted(plan):
         return await run(plan)
+    if plan.present and plan.intent is Intent.ANY and plan.from_us and not plan.now:
+        plan = replace(plan, present=False)  # "was it there at 10?"
+        if not (await finder.find(plan)).events:
+            plan = replace(plan, intent=Intent.LOOK_NOW, to_us=plan.from_us)
     if plan.intent in (Intent.LOOK_NOW, Intent.HOW_LONG) or plan.now or plan.present:
         return await answer_lying_parcel(finder, plan)
     found = await _find(finder, plan)

@@ -3,14 +3,14 @@
 from collections.abc import Iterable
 
 from kilocam.ask.answers.event_finder import EventFinder
-from kilocam.ask.coverage import MAX_CAMERAS
 from kilocam.ask.grammar.recognition.box_names import find_state, state_names
 from kilocam.ask.grammar.recognition.plans import boxes_of
 from kilocam.ask.plan import QuestionPlan, UnsupportedQuestion
-from kilocam.ask.text_format import format_camera, join_first, join_parts
+from kilocam.ask.text_format import format_camera, format_clock, join_first, join_parts
 from kilocam.ask.wording.event_text import quote, quote_all
 from kilocam.ask.wording.question_words import quote_words
 from kilocam.core.languages import translate
+from kilocam.core.types.analysis_results import SOUND
 from kilocam.core.types.state_boxes import StateBox
 
 _MAX_SHOWN = 5
@@ -21,48 +21,52 @@ def name_cameras(cameras: Iterable[str]) -> str:
     return join_first([format_camera(each) for each in cameras], _MAX_SHOWN)
 
 
-async def find_sound_limits(finder: EventFinder, plan: QuestionPlan) -> tuple[list[str], str]:
-    """Return the cameras of a plan that hear sounds, and why the others do not."""
-    models, wanted = finder.setup.sound_models, set(finder.cameras_of(plan))
-    cameras = [each for each in finder.cameras if each.id in wanted]
-    regions = sorted({each.region for each in cameras}.difference(finder.data.silent_regions()))
-    notes = [
-        _describe_model(each, is_told=each in models) for each in regions if not models.get(each)
-    ]
-    able = [each.id for each in cameras if models.get(each.region)]
-    checked = able[:MAX_CAMERAS]
-    # Sound that is being analysed always has a last moment that is not analysed yet.
-    progress = await finder.data.analysis(checked, finder.now_us) if checked else ()
-    hearing = {each.windows.camera for each in progress if each.unanalysed_audio}
-    if deaf := [each for each in checked if each not in hearing]:
+def find_sound_limits(finder: EventFinder, plan: QuestionPlan) -> tuple[list[str], str]:
+    """Return the cameras of a plan that heard most of its time, and why the others did not."""
+    setup, wanted = finder.setup, set(finder.cameras_of(plan))
+    own = {e.camera: e for e in setup.abilities if e.label == SOUND and e.camera in wanted}
+    regions = {e.region for e in finder.cameras if e.id in own and own[e.id].missing_model}
+    notes = [*map(_describe_model, sorted(regions)), _describe_unanswered(finder, wanted - {*own})]
+    if deaf := sorted(wanted.difference(own, setup.unanswered_cameras)):
         notes.append(translate("I find no sound track at {cameras}.", cameras=name_cameras(deaf)))
-    return [each for each in able if each not in deaf], join_parts(*notes)
+    starts = {each.camera: each.first_us for each in own.values() if not each.missing_model}
+    from_us, to_us = finder.search_range(plan)
+    if from_us is not None and (late := sorted(e for e in starts if starts[e] > from_us)):
+        notes.append(translate(
+            "Sounds at {cameras} are recognised only since {time}.", cameras=name_cameras(late),
+            time=format_clock(max(starts.values())),
+        ))  # fmt: skip
+        middle_us = (from_us + min(to_us, finder.now_us)) // 2
+        starts = {camera: at_us for camera, at_us in starts.items() if at_us <= middle_us}
+    return sorted(starts), join_parts(*notes)
 
 
-def describe_missing_sounds() -> str:
-    """Say how to get the model for sounds."""
-    return translate(
+def _describe_model(region: str) -> str:
+    advice = translate(
         'Sounds are only found after "{command}".', command="kilocam models add yamnet"
     )
+    return translate("Region {name}: {advice}", name=region, advice=advice) if region else advice
 
 
-def _describe_model(region: str, *, is_told: bool) -> str:
-    if not region:
-        return describe_missing_sounds()
-    if is_told:
-        return translate("Region {name}: {advice}", name=region, advice=describe_missing_sounds())
+def _describe_unanswered(finder: EventFinder, cameras: Iterable[str]) -> str:
+    """Every answer names the silent regions anyway."""
+    unanswered, silent = finder.setup.unanswered_cameras & {*cameras}, finder.data.silent_regions()
+    ids = [e.id for e in finder.cameras if e.id in unanswered and e.region not in silent]
     return translate(
-        "Region {name} does not tell whether it hears sounds: upgrade it.", name=region
-    )
+        "The site of {cameras} does not tell what it recognises: check its link, or upgrade it.",
+        cameras=name_cameras(ids),
+    ) if ids else ""  # fmt: skip
 
 
 def describe_missing_setup(finder: EventFinder, plan: QuestionPlan) -> str:
     """Say why no camera recognises the state, parcel or face of a plan; empty if one does."""
     setup, further = finder.setup, plan.further
+    unanswered = _describe_unanswered(finder, finder.cameras_of(plan))
     if further.state_box:
-        return _describe_missing_box(finder, plan)
+        note = _describe_missing_box(finder, plan)
+        return note and join_parts(unanswered, note)
     if plan.is_about_parcels and not setup.areas_at(plan.cameras):
-        return translate(
+        return unanswered or translate(
             "Parcels are not watched for there: draw a parcel area on the page of the camera."
         )
     if (further.faces or further.names) and not setup.face_cameras(plan.cameras):

@@ -174,6 +174,8 @@ def _answer_never(finder: EventFinder, history: BoxHistory, what: str) -> Reply:
 
 
 async def _answer_present(finder: EventFinder, plan: QuestionPlan, box: StateBox) -> Reply:
+    if box.camera in finder.setup.unanswered_cameras:  # its site may only be slow
+        box = next((e for e in await finder.data.present_boxes(box.camera) if e.id == box.id), box)
     history = await load_history(finder, QuestionPlan(intent=Intent.LAST), box)
     present, name = box.present(finder.now_us), quote(box.name)
     last = history.periods[-1] if history.periods else None

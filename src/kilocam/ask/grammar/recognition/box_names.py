@@ -66,6 +66,9 @@ def find_boxes(
     found = found or [box for box, words in named if words == wanted]
     if wanted and not found:
         places = {each.id: f"{each.id} {each.name}" for each in cameras}
+        called = {camera for camera, place in places.items() if wanted <= _words(place)}
+        if called and wanted <= _GENERAL_WORDS:  # "the door" is the front door, not the garage's
+            named = [each for each in named if each[0].camera in called]
         found = [
             box for box, words in named
             if wanted < words

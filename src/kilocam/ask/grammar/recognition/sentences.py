@@ -37,6 +37,7 @@ _TAKEN = re.compile(
     r"|nick\w*|fetch\w*|gone|missing|disappear\w*|theft|away|br\w+ (?:\w+ ){0,2}in(?:side)?\W*$)"
 )
 _BROUGHT = re.compile(r"\b(?:deliver(?:s|ed)?|arriv\w+|c[ao]mes?|left|leaves?|drop\w*)\b")
+_LAY = re.compile(r"(?!.*deliver)(?:was|were)\b.*\b(?:there|still|lying|sitting|outside|at|on)\b")
 _CARRIED = re.compile(r"\b(?:with|without|carr\w+|hold\w*)\b")
 _PEOPLE = r"(?:(?:some|any)(?:one|body)|people|(?:an? )?(?:person|face)s?|visitors?)"
 _KNOW = r"(?:know|recogni[sz]e)"
@@ -49,6 +50,9 @@ _IDIOMS = compile_replacements(
      rf"|\b{_PEOPLE} (?:known|familiar)\b", "known people"),
     (r"(?<=strangers)(?: only)?,? (?:but |and )?not (?:about |for )?(?:the |my |our )?"
      r"(?:family|known people|us)\b", ""),
+    (r"\b(?:walk|r[au]n|ma[dk]e|go|went)\w* (?:off|away) with(?= \w+ (?:parcel|package))", "takes"),
+    (r"\b(?:brings?|brought) (?:in (\w+ (?:parcel|package)s?)|(\w+ (?:parcel|package)s?)"
+     r" in(?:side)?(?! (?:an?|the|\d+)\b))\b", r"takes \1\2"),
     (r"^where is (?=(?:the|my|our) (?:parcel|package)\W*$)", "is "),
     (r"\b(?:any|some)thing(?= (?:(?:is|been|gets?) )?delivered)", "a package"),
 )  # fmt: skip
@@ -94,6 +98,9 @@ def _with_parcel(plan: QuestionPlan, text: str) -> QuestionPlan:
         return plan
     if is_taken and _BROUGHT.search(text) and re.search(r"\b(?:or|and)\b", text):
         return plan.with_further(states=(DELIVERED, TAKEN))
+    has_lain = _LAY.match(text) and not (is_handled or _BROUGHT.search(text))
+    if has_lain and plan.intent is Intent.ANY and plan.from_us:
+        plan = replace(plan, present=True)  # it may have come earlier
     return plan.with_further(states=(TAKEN if is_taken else DELIVERED,))
 
 

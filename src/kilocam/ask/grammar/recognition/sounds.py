@@ -53,6 +53,7 @@ _IF_HEARD = {
 """Without a word for hearing, these are things to see."""
 _MAKERS = {
     "barking": r"dogs?|pupp(?:y|ies)", "meowing": r"cats?", "horn": r"(?:car|truck|vehicle)s?",
+    "crying": r"child(?:ren)?|kids?",
 }  # fmt: skip
 _HEARING = rf"\b(?:hear(?:d|s|ing)?|listen\w*|{_NOISE}|sound(?:ed|ing)|audible)\b"
 _FRAME = re.compile(
@@ -61,7 +62,8 @@ _FRAME = re.compile(
 )
 _JUST_NOW = re.compile(r"^(?:what )?(?:was|is|were) (?:that(?: one)?|this|it|those)\b")
 _ONLY_GLASS = re.compile(
-    r"^(?:any )?glass\b(?! on)|^(?:was|is) (?:that(?: one)?|this|it) (?:a )?glass\b"
+    r"^(?:any )?glass\b(?! (?:on|door|wall|roof|table|bottle|jar)s?\b)"
+    r"|^(?:was|is) (?:that(?: one)?|this|it) (?:a )?glass\b"
 )
 _NOT_HEARD = re.compile(
     r'"|\b(?:sa(?:id|ys?)|mention\w*|talk\w*|speak\w*|spoken?|signs?|carr\w+|hold\w*)\b'

@@ -15,7 +15,7 @@ from kilocam.events.search.lexicon import LINKS
 
 STAND_IN = "sheep"
 """It is its own plural, and no idiom names it."""
-_AGENT = re.compile(r"\b(?:(?:some|any)(?:one|body)|a person|people)\b")
+_AGENT = re.compile(r"\b(?:(?:some|any)(?:one|body)|(?:a )?person|people)\b")
 
 
 def read_with_stand_in(text: str, context: QuestionContext, read: Read) -> QuestionPlan | None:

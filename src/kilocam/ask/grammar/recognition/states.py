@@ -25,7 +25,8 @@ from kilocam.ask.grammar.recognition.box_names import (
 from kilocam.ask.grammar.recognition.stand_in import STAND_IN, read_with_stand_in
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.grammar.subjects import is_content
-from kilocam.ask.plan import Intent, QuestionPlan
+from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
+from kilocam.core.languages import translate
 from kilocam.core.types.state_boxes import StateBox
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.lexicon import kind_of
@@ -35,7 +36,7 @@ _THINGS = {
     r"(?:gate|door|garage|shutter|barrier|window|lid|blind|curtain|awning|shed|cover)s?|hatch":
         ("open", "closed", "locked", "unlocked"),
     r"(?:flood)?lights?|lamps?": ("on", "off"),
-    r"(?:space|spot|bay)(?: \d{1,3}(?= [a-z]{4}))?|parking(?: lot)?": ("free", "occupied"),
+    r"(?:space|spot|bay)s?(?: \d{1,3}(?= [a-z]{4}))?|parking(?: lot)?": ("free", "occupied"),
     r"bins?": ("out",),
 }  # fmt: skip
 _LIKE_PREPOSITION = (
@@ -68,6 +69,8 @@ _ANY_THING = (
     r"(?:(?<=the )|(?<=my )|(?<=our ))[a-z]+"
     r"(?= (?:(?:is|was|been|left|still|stays?) )*(?:open|closed|shut))"
 )
+_IT_HAS_STATE = re.compile(r"(?:is it|it is|it stays) (?:still |left )?(open|closed|shut)\b")
+_MAX_SHOWN = 10
 _NEGATION = re.compile(r"\b(?:not|no longer)\b")
 _PAST = re.compile(r"\b(?:was|were|did|has|have|had|ever)\b(?! (?:i|we)\b)")
 _OWNER = re.compile(r"\b(?:the|my|our|an?) ((?:[\w-]+ ){1,2})$")
@@ -84,6 +87,11 @@ class _Mention:
 
 def read_states(text: str, context: QuestionContext, read: Read) -> QuestionPlan | None:
     """Return the plan of a sentence about the state of something; None for other sentences."""
+    before = context.previous
+    if before and before.further.state_box and re.fullmatch(r"(?:and )?since when\W*", text):
+        return replace(
+            before, intent=Intent.HOW_LONG, from_us=None, to_us=None, now=False, present=True
+        )
     text = _FORGOT.sub(r"is \1 open", text)
     for mention in () if '"' in text else _find_mentions(text, context):
         try:
@@ -139,7 +147,7 @@ def _find_mentions(text: str, context: QuestionContext) -> Iterator[_Mention]:
     before = context.previous.further if context.previous else None
     for name, nameless in _find_things(text, context):
         boxes = find_boxes(name, context.setup.boxes, context.cameras)
-        fitting = (of for noun, of in _THINGS.items() if re.search(rf"\b(?:{noun})$", name))
+        fitting = (of for e, of in _THINGS.items() if re.search(rf"\b(?:{e})(?: \d+)?$", name))
         usual = next(fitting, ("open", "closed"))
         states, rest = _cut_states(
             nameless, [*(e for box in boxes for e in state_names(box)), *usual]
@@ -149,9 +157,11 @@ def _find_mentions(text: str, context: QuestionContext) -> Iterator[_Mention]:
             is_next = re.fullmatch(rf"(?:and|what about|how about)(?: the)? {STAND_IN}\W*", rest)
             if boxes and is_next and before and before.state_box:
                 states = tuple(each for each in before.states if find_state(boxes[0], each))
+            elif is_next and before and before.state_box and before.states:
+                states = tuple(each for each in map(usual_state, before.states) if each in usual)
             elif not (boxes and count):
                 continue
-        if not boxes:
+        if not (boxes or name[-1].isdigit()):
             rest = rest.replace(STAND_IN, f"{STAND_IN} {_find_place(name, context)}")
         known = boxes[0] if boxes else None
         yield _without_negation(_Mention(box=name, states=states, rest=rest, known=known), text)
@@ -179,6 +189,11 @@ def _find_things(text: str, context: QuestionContext) -> Iterator[tuple[str, str
     names = {each.name for each in context.setup.boxes}
     if context.previous:
         names = {context.previous.further.state_box} - {""}
+    elif asked := _IT_HAS_STATE.match(text):
+        names = {each.name for each in context.setup.boxes if find_state(each, asked[1])}
+        if len(names) > 1:
+            shown = ", ".join(sorted(names)[:_MAX_SHOWN])
+            raise UnsupportedQuestion(translate("Which one: {names}?", names=shown))
     rest, count = re.subn(r"\b(?:it|they)\b|(?<=^and )(?=\w+\W*$)", f"{STAND_IN} ", text, count=1)
     if count and len(names) == 1:
         yield min(names), rest
