@@ -4,6 +4,7 @@ import pytest
 from bench.harness.sample_windows import T0, S
 from tests.fakes.whole_api import YARD, ok
 from tests.integration.api.test_masks import NUMBER, check, pictures
+from tests.integration.notifications.recognised_scenes import hold_state
 
 from kilocam.core import format_time, parse_time
 from kilocam.reports.timeline import event_timeline
@@ -46,6 +47,18 @@ async def test_marks_count_each_event_once_and_jumps_go_by_start(api):
     assert await adjacent(admin, 0, direction="previous") is None
     for wrong in ({"camera": ""}, {"camera": ",".join("abcdefghij")}, {"to_s": 8 * 86_400}):
         assert (await get(admin, "timeline", **{"camera": "gate"} | wrong)).status_code == 422
+
+
+async def test_of_a_state_only_the_change_is_marked(api):
+    await hold_state(api, "closed", 0, 9, is_change=False)
+    await hold_state(api, "open", 10, 40)
+    admin = api.admin()
+    marks = ok(await get(admin, "timeline", camera="gate"))["items"]
+    assert [(m["class"], m["start"], m["end"]) for m in marks] == [("state", at(20), at(20))]
+    assert not ok(await get(admin, "timeline", 30, camera="gate"))["items"]
+    assert await adjacent(admin, 0) == await adjacent(admin, 90, direction="previous") is not None
+    assert await adjacent(admin, 19, direction="previous") is None
+    assert not ok(await get(admin, "cameras/gate/passages", part="0,0,1,1"))["items"]
 
 
 async def test_area_finds_tracks_that_touch_it_and_says_where_it_stopped(api, monkeypatch):

@@ -194,6 +194,16 @@ async def test_refused_footage_of_the_future_holds_up_nothing(tmp_path: Path) ->
 
 
 @pytest.mark.asyncio
+async def test_older_central_server_gets_no_states() -> None:
+    centre, reported = AsyncMock(), asyncio.Event()
+    centre.post.side_effect = [UnknownCall("status 404"), None]
+    reported.set()
+    state = replace(_event("state", 1, 2), body={"id": "1", "state_box": "gate"})
+    await CentralEventOutput(centre, reported).deliver([state], "")
+    assert [each.args[0] for each in centre.post.await_args_list] == ["/v1/site/tagged-events"]
+
+
+@pytest.mark.asyncio
 async def test_older_central_server_gets_events_without_tags() -> None:
     centre, reported = AsyncMock(), asyncio.Event()
     centre.post.side_effect = [UnknownCall("status 404"), None]

@@ -164,10 +164,11 @@ class UploadedImageEmbedder:
         Raises:
             FootageError: The picture cannot be decoded.
         """
-        return self._embedder.embed_region(lambda: _decoded(task.data), task.box)
+        return self._embedder.embed_region(lambda: decode_picture(task.data), task.box)
 
 
-def _decoded(data: bytes) -> StoredPicture:
+def decode_picture(data: bytes) -> StoredPicture:
+    """Decode a picture file; raises `FootageError`."""
     try:
         return StoredPicture(0, decode_image(data, max_pixels=MAX_UPLOADED_PIXELS))
     except DecodeError as error:

@@ -20,7 +20,7 @@ from kilocam.enrichments.lasting_changes.detector import (
     LastingChangeDetector,
 )
 from kilocam.visual_search.states.classifier import StateVerdict
-from kilocam.visual_search.states.periods import StateSpan
+from kilocam.visual_search.states.periods import MIN_GAP_US, StateSpan
 
 SAVE_US = 30 * SECOND_US
 PASSING_US = 10 * SECOND_US
@@ -52,6 +52,8 @@ class BoxWatch:
         self.key, self.box = key, box
         self.looks = deque[BoxLook](maxlen=_MAX_LOOKS)
         self.first_us = self._at_us = self._visible_us = self._clear_us = self._looked_us = 0
+        self.resumed_us = 0
+        """The last picture that came so late that the recordings may have a gap before it."""
         self._cells = cells_under([box.box])
         self._looked_cells = np.zeros(int(self._cells.sum()), np.int16)
         self._check_us = MIN_CHECK_US
@@ -74,6 +76,8 @@ class BoxWatch:
         self, grey: Grey, scene: LastingChangeDetector, changes: Sequence[LastingChange]
     ) -> None:
         """Follow the picture that the detector has just had."""
+        if scene.at_us - self._at_us >= MIN_GAP_US:
+            self.resumed_us = scene.at_us
         at_us = self._at_us = scene.at_us
         if not self.first_us:
             self.first_us = self._visible_us = self._looked_us = at_us

@@ -10,7 +10,7 @@ from PIL import Image
 from kilocam.analysis.pictures import Picture, PictureSource, StoredPieces, picture_at
 from kilocam.core import CameraKey
 from kilocam.core.types.geometry import Box
-from kilocam.enrichments.embeddings.image_model import ObjectEmbedder, crop
+from kilocam.enrichments.embeddings.image_model import ObjectEmbedder, crop, decode_picture
 from kilocam.visual_search.states.appearance import GREY_SIDE, BoxAppearance
 
 _JPEG_SIDE = 240
@@ -27,6 +27,8 @@ class BoxViewTask:
     footage: StoredPieces
     embeds: bool = True
     """False: the model does not run."""
+    jpeg: bytes = b""
+    """The picture of an example, in place of footage."""
 
     @property
     def what(self) -> str:
@@ -61,6 +63,8 @@ class BoxViewer:
         Raises:
             FootageError: The picture cannot be decoded.
         """
+        if task.jpeg:
+            return self.view_region(lambda: decode_picture(task.jpeg), task.box)
         return self.view_region(
             lambda: picture_at(self._pictures, task.footage, task.at_us, task.what),
             task.box,

@@ -3,21 +3,27 @@
 from collections.abc import Sequence
 from typing import Protocol
 
-from kilocam.core import CameraKey, Span
+from kilocam.core import CameraKey, Gap, Span
 from kilocam.core.types.analysis_results import Contribution
-from kilocam.core.types.state_boxes import PresentState, StateBox, StateDoubt, TaughtBox
+from kilocam.core.types.state_boxes import (
+    PresentState,
+    StateBox,
+    StateDoubt,
+    StateExample,
+    TaughtBox,
+)
 from kilocam.visual_search.states.periods import StatePeriod, StateSpan
 
 
 class StateBoxStorage(Protocol):
     """Implemented by `events.state_boxes.store.StateBoxStore`."""
 
-    async def version(self, tenant: str) -> str:
-        """A text that changes with the boxes of a tenant, their examples and their words."""
+    async def picture(self, tenant: str, box_id: str, at_us: int) -> bytes | None:
+        """The JPEG of an example."""
         ...
 
-    async def boxes(self, tenant: str) -> list[StateBox]:
-        """All boxes of a tenant."""
+    async def renew_example(self, tenant: str, box_id: str, example: StateExample) -> None:
+        """Replace the embedding of an example."""
         ...
 
     async def taught_box(self, key: CameraKey, box_id: str) -> TaughtBox:
@@ -39,7 +45,12 @@ class StatePeriodStorage(Protocol):
         ...
 
     async def record(
-        self, key: CameraKey, box: StateBox, spans: Sequence[StateSpan], present: PresentState
+        self,
+        key: CameraKey,
+        box: StateBox,
+        spans: Sequence[StateSpan],
+        present: PresentState,
+        gaps: Sequence[Gap],
     ) -> bool:
         """Store what live analysis has seen; False if the camera has a fault, so nothing counts."""
         ...

@@ -1,16 +1,17 @@
 """Follows the boxes of an analyst's cameras, and stores their states."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
-from dataclasses import dataclass, field
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from typing_extensions import override
 
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
-from kilocam.core import CameraKey, Span
+from kilocam.core import CameraKey, Gap, Span
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.state_boxes import (
     CAMERA_FAULT,
@@ -20,39 +21,34 @@ from kilocam.core.types.state_boxes import (
     NOT_ANALYSED,
     PresentState,
     StateBox,
+    StateExample,
 )
 from kilocam.core.types.stored_analysis import MAX_AGE_US
 from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.enrichments.declaration import EnrichmentService, Failure
 from kilocam.enrichments.lasting_changes.detector import LastingChangeDetector
 from kilocam.enrichments.lasting_changes.obstacles import STILL_US
-from kilocam.enrichments.states.box_reader import BoxReader, is_masked
+from kilocam.enrichments.states.box_reader import BoxReader, ViewBox, is_masked
 from kilocam.enrichments.states.box_watch import BoxWatch
 from kilocam.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.enrichments.states.footage_scan import FootageScan, is_hidden
 from kilocam.enrichments.states.interfaces import StateBoxStorage, StatePeriodStorage
 from kilocam.enrichments.work_queue import WorkQueue
-from kilocam.visual_search.states.periods import is_state_history
+from kilocam.visual_search.states.appearance import BoxAppearance
+from kilocam.visual_search.states.periods import (
+    MAX_UNKNOWN_US,
+    MIN_GAP_US,
+    StateSpan,
+    is_state_history,
+)
 
 MISSING_MODEL = f"states need a model: add it with `kilocam models add {DESCRIPTION_MODEL}`"
-OUTDATED_EXAMPLES = "another model has read the examples of a state box: open the box under States"
-REFRESH_US = 3 * SECOND_US
+_OUTDATED_WORDS = "the model has changed, so a state box does not use its words: open its examples"
 MAX_PAUSE_US = MINUTE_US
 """After so long without a picture, the time between is read from the recordings."""
 _CATCH_UP_US, _CATCH_UP_STEP_US = 5 * MINUTE_US, 10 * SECOND_US
 """The footage of one request, and the time between its samples."""
 _PROBLEM_VALID_S = 90.0
-
-
-@dataclass(eq=False, slots=True)
-class _TenantBoxes:
-    """The taught boxes by camera. As a request, it loads them again."""
-
-    key: CameraKey
-    seen_us: int = 0
-    due_us: int = 0
-    version: str = ""
-    boxes: dict[str, list[StateBox]] = field(default_factory=dict)
 
 
 @dataclass(eq=False, slots=True)
@@ -63,6 +59,13 @@ class _FollowedBox:
     watch: BoxWatch
     reader: BoxReader | None = None
     caught_up_us: int | None = None
+    read_us: int = 0
+    """Earlier watches have read the recordings up to this time."""
+
+    def after_pause(self) -> "_FollowedBox":
+        read_us = max(self.read_us, (self.caught_up_us or 0) - _CATCH_UP_STEP_US)
+        watch = BoxWatch(self.key, self.watch.box)
+        return _FollowedBox(self.key, watch, self.reader, read_us=read_us)
 
 
 @dataclass(slots=True)
@@ -72,7 +75,7 @@ class _Camera:
 
 
 @dataclass(eq=False)
-class StateService(EnrichmentService[_TenantBoxes | _FollowedBox]):
+class StateService(EnrichmentService[_FollowedBox]):
     """Requests (`wished`) end as `kept` or fail. `viewed` and `embedded` count pictures."""
 
     workers: TaskWorkers[BoxViewTask, BoxView]
@@ -81,12 +84,15 @@ class StateService(EnrichmentService[_TenantBoxes | _FollowedBox]):
     masks_of: Callable[[CameraKey], Awaitable[Redactions]]
     find_model: Callable[[], str]
     """The reference of the workers' model; empty while it is missing. It reads a file."""
+    boxes_of: Callable[[CameraKey], Sequence[StateBox]]
+    """The taught ones."""
+    gaps_of: Callable[[CameraKey, int, int], Sequence[Gap]]
+    """Those of the recordings. It reads files."""
 
     def __post_init__(self) -> None:
-        self._tenants: dict[str, _TenantBoxes] = {}
         self._cameras: dict[CameraKey, _Camera] = {}
         self._queue = WorkQueue[_FollowedBox](self.counts, lambda each: each.watch.box.id)
-        self._model, self._has_refreshed = "", False
+        self._model = ""
 
     @override
     def is_available(self) -> bool:
@@ -101,24 +107,23 @@ class StateService(EnrichmentService[_TenantBoxes | _FollowedBox]):
     @override
     def looked(self, summary: AnalysisSummary) -> None:
         key, at_us = summary.key, summary.window.start_us
-        if (tenant := self._tenants.get(key.tenant)) is None:
-            tenant = self._tenants[key.tenant] = _TenantBoxes(key)
-        tenant.seen_us = self.clock.monotonic_us()
-        if key.camera not in tenant.boxes:
+        if not (boxes := self.boxes_of(key)) and key not in self._cameras:
             return
-        last_us = self._cameras[key].scene.at_us if key in self._cameras else 0
-        if abs(at_us - last_us) > MAX_PAUSE_US:
+        self._follow(key, boxes)
+        if (camera := self._cameras.get(key)) is None:
+            return
+        if abs(at_us - camera.scene.at_us) > MAX_PAUSE_US:
             self._queue.remove_where(lambda each: each.key == key, "replaced")
-            self._cameras[key] = _Camera()
-            self._follow(key, tenant.boxes[key.camera])
-        elif at_us < last_us:
+            renewed = {id_: each.after_pause() for id_, each in camera.boxes.items()}
+            camera = self._cameras[key] = _Camera(boxes=renewed)
+        elif at_us < camera.scene.at_us:
             return
-        camera = self._cameras[key]
         changes = camera.scene.update(summary.grey, at_us, summary.objects)
         if summary.grey is not None:
             for each in camera.boxes.values():
                 each.watch.add_picture(summary.grey, camera.scene, changes)
-                self._offer(each)
+                # Under overload, the next picture may follow another pause.
+                self._offer(each, is_behind=each.watch.first_us == at_us)
 
     @override
     def dropped(self, partition: int) -> None:
@@ -126,15 +131,8 @@ class StateService(EnrichmentService[_TenantBoxes | _FollowedBox]):
         self._cameras = {k: each for k, each in self._cameras.items() if not k.is_in(partition)}
 
     @override
-    def take_urgent(self) -> _TenantBoxes | _FollowedBox | None:
-        """All requests may use the share in advance. Boxes and tenants take turns."""
-        now_us = self.clock.monotonic_us()
-        active = (e for e in self._tenants.values() if now_us - e.seen_us < MAX_PAUSE_US)
-        tenant = min(active, key=lambda each: each.due_us, default=None)
-        if tenant and tenant.due_us <= now_us and not (self._has_refreshed and self._queue):
-            tenant.due_us, self._has_refreshed = now_us + REFRESH_US, True
-            return tenant
-        self._has_refreshed = False
+    def take_urgent(self) -> _FollowedBox | None:
+        """All requests may use the share in advance."""
         return self._queue.remove(next(iter(self._queue))) if self._queue else None
 
     @override
@@ -142,12 +140,10 @@ class StateService(EnrichmentService[_TenantBoxes | _FollowedBox]):
         return None
 
     @override
-    async def run(self, request: _TenantBoxes | _FollowedBox) -> None:
-        if isinstance(request, _TenantBoxes):
-            await self._refresh(request)
-            return
+    async def run(self, request: _FollowedBox) -> None:
         reader = await self._load_reader(request)
-        if reader is None or await self._catch_up(request, reader):
+        is_behind = reader is not None and not await self._catch_up(request, reader)
+        if request.watch.is_due and not is_behind:
             if reader is not None:
                 await self._look(request.watch, reader)
             await self._save(request.watch)
@@ -155,13 +151,11 @@ class StateService(EnrichmentService[_TenantBoxes | _FollowedBox]):
             saving = self.boxes.add_doubt(request.key.tenant, reader.box.id, reader.doubts.pop())
             await self.load("storing a doubt", saving)
         self.counts["kept"] += 1
-        self._offer(request)
+        self._offer(request, is_behind=is_behind)
 
     @override
-    def fail(self, request: _TenantBoxes | _FollowedBox, failure: Failure) -> None:
+    def fail(self, request: _FollowedBox, failure: Failure) -> None:
         """Looks and results wait while the database is away."""
-        if isinstance(request, _TenantBoxes):
-            return
         super().fail(request, failure)
         if failure not in ("away", "unkept"):
             request.watch.suspend(NO_MODEL if failure == "no_model" else NOT_ANALYSED)
@@ -170,27 +164,49 @@ class StateService(EnrichmentService[_TenantBoxes | _FollowedBox]):
         if failure == "refused":
             request.watch.mark_saved(request.watch.results()[1])
 
-    def _offer(self, followed: _FollowedBox) -> None:
+    async def make_reader(
+        self, key: CameraKey, box_id: str, model: str, view: ViewBox
+    ) -> BoxReader:
+        """Examples from before a change of the model are embedded again."""
+        taught = await self.load("loading examples", self.boxes.taught_box(key, box_id))
+        examples = [
+            await self._renew(key, box_id, each, view) if model and each.model != model else each
+            for each in taught.examples
+        ]
+        taught = replace(taught, examples=tuple(examples))
+        return await asyncio.to_thread(BoxReader, key, taught, model, view)
+
+    async def find_gaps(self, key: CameraKey, spans: Sequence[StateSpan]) -> Sequence[Gap]:
+        """The gaps in the recordings that these spans, or the event before them, could cover."""
+        if not spans:
+            return ()
+        times_us = spans[0].start_us - MAX_UNKNOWN_US - MIN_GAP_US, spans[-1].end_us
+        return await self.load("finding gaps", asyncio.to_thread(self.gaps_of, key, *times_us))
+
+    async def _renew(
+        self, key: CameraKey, box_id: str, example: StateExample, view: ViewBox
+    ) -> StateExample:
+        loading = self.boxes.picture(key.tenant, box_id, example.at_us)
+        if not (jpeg := await self.load("loading examples", loading)):
+            return example  # it has just been removed
+        seen = await view(BoxViewTask(key=key, at_us=0, box=WHOLE_PICTURE, footage=(), jpeg=jpeg))
+        assert seen.appearance is not None
+        grey = BoxAppearance.from_bytes(example.appearance).grey
+        appearance = replace(seen.appearance, grey=grey).to_bytes()
+        example = replace(example, model=seen.model, appearance=appearance)
+        await self.load("storing an example", self.boxes.renew_example(key.tenant, box_id, example))
+        return example
+
+    def _offer(self, followed: _FollowedBox, *, is_behind: bool = False) -> None:
         key, id_ = followed.key, followed.watch.box.id
         is_followed = key in self._cameras and self._cameras[key].boxes.get(id_) is followed
-        if is_followed and followed.watch.is_due and self._queue.get(key, id_) is None:
+        is_due = is_behind or followed.watch.is_due
+        if is_followed and is_due and self._queue.get(key, id_) is None:
             self._queue.put(followed, self.clock.monotonic_us())
             self.wake.set()
 
-    async def _refresh(self, tenant: _TenantBoxes) -> None:
-        name = tenant.key.tenant
-        version = await self.load("loading state boxes", self.boxes.version(name))
-        if version == tenant.version:
-            return
-        boxes = await self.load("loading state boxes", self.boxes.boxes(name))
-        tenant.version, tenant.boxes = version, {}
-        for box in (each for each in boxes if each.is_taught):
-            tenant.boxes.setdefault(box.camera, []).append(box)
-        for key in [each for each in self._cameras if each.tenant == name]:
-            self._follow(key, tenant.boxes.get(key.camera, []))
-
-    def _follow(self, key: CameraKey, boxes: list[StateBox]) -> None:
-        camera = self._cameras[key]
+    def _follow(self, key: CameraKey, boxes: Sequence[StateBox]) -> None:
+        camera = self._cameras[key] = self._cameras.get(key) or _Camera()
         old, camera.boxes = camera.boxes, {}
         for box in boxes:
             followed = old.pop(box.id, None) or _FollowedBox(key, BoxWatch(key, box))
@@ -211,13 +227,14 @@ class StateService(EnrichmentService[_TenantBoxes | _FollowedBox]):
             watch.suspend(MASKED)
             followed.caught_up_us = watch.first_us
             return None
-        if followed.reader is None or followed.reader.model != model:
-            taught = await self.load("loading examples", self.boxes.taught_box(key, watch.box.id))
-            followed.reader = await asyncio.to_thread(BoxReader, key, taught, model, self._view)
-        if followed.reader.classifier.is_ready:
-            return followed.reader
-        failure = LastingFailure(TASK_FAILING, "models", "states", tenant=key.tenant, after_s=0)
-        failure.report(OUTDATED_EXAMPLES if model else MISSING_MODEL, valid_s=_PROBLEM_VALID_S)
+        reader = followed.reader
+        if not reader or reader.model != model or reader.box.changed_us < watch.box.changed_us:
+            reader = followed.reader = await self.make_reader(key, watch.box.id, model, self._view)
+        if not model or reader.has_outdated_words:
+            failure = LastingFailure(TASK_FAILING, "models", "states", tenant=key.tenant, after_s=0)
+            failure.report(_OUTDATED_WORDS if model else MISSING_MODEL, valid_s=_PROBLEM_VALID_S)
+        if reader.classifier.is_ready:
+            return reader
         watch.suspend(NO_MODEL)
         return None
 
@@ -232,15 +249,17 @@ class StateService(EnrichmentService[_TenantBoxes | _FollowedBox]):
             last = await self.load("loading states", self.periods.periods(key, box, end_us, end_us))
             is_live = last and not is_state_history(last[0].id)
             since_us = last[0].end_us if is_live else box.changed_us
-            followed.caught_up_us = max(since_us, end_us - MAX_AGE_US)
+            followed.caught_up_us = max(since_us, followed.read_us, end_us - MAX_AGE_US)
         if (start_us := followed.caught_up_us) < end_us:
             part = Span(start_us=start_us, end_us=min(end_us, start_us + _CATCH_UP_US))
             scan = FootageScan(reader, self.read_picture, self.periods, _CATCH_UP_STEP_US)
             spans = await scan.find_states(part)
             present = PresentState(reason=NOT_ANALYSED, since_us=start_us, seen_us=start_us - 1)
-            await self.store(
-                "storing states", lambda: self.periods.record(key, box, spans, present)
-            )
+            if spans and spans[-1].end_us == end_us:
+                present = PresentState(state=spans[-1].state, since_us=end_us, seen_us=end_us)
+            gaps = await self.find_gaps(key, spans)
+            record = partial(self.periods.record, key, box, spans, present, gaps)
+            await self.store("storing states", record)
             followed.caught_up_us = part.end_us
             self.counts["made_up"] += 1
         return followed.caught_up_us >= end_us
@@ -267,7 +286,9 @@ class StateService(EnrichmentService[_TenantBoxes | _FollowedBox]):
 
     async def _save(self, watch: BoxWatch) -> None:
         spans, present = watch.results()
-        record = partial(self.periods.record, watch.key, watch.box, spans, present)
+        has_paused = spans and watch.resumed_us >= spans[0].start_us - MAX_UNKNOWN_US
+        gaps = await self.find_gaps(watch.key, spans) if has_paused else ()
+        record = partial(self.periods.record, watch.key, watch.box, spans, present, gaps)
         if not await self.store("storing states", record):
             watch.suspend(CAMERA_FAULT)
             _, present = watch.results()

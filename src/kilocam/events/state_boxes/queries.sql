@@ -63,6 +63,10 @@ insert into state_example (tenant, box, at, state, model, appearance, picture)
 values ($1, $2, $3, $4, $5, $6, $7)
 on conflict (tenant, box, at) do update set state = $4, model = $5, appearance = $6, picture = $7;
 
+-- name: renew_example
+-- Replaces the embedding of an example.
+update state_example set model = $4, appearance = $5 where tenant = $1 and box = $2 and at = $3;
+
 -- name: remove_example
 -- Deletes an example.
 delete from state_example where tenant = $1 and box = $2 and at = $3;

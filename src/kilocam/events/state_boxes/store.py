@@ -45,17 +45,6 @@ class StateBoxStore:
         async with event_transaction(self._database, key.tenant) as transaction:
             return await _load_box(transaction, key, box_id)
 
-    async def version(self, tenant: str) -> str:
-        """A text that changes with the boxes of a tenant, their examples and their words."""
-        async with event_transaction(self._database, tenant) as transaction:
-            return str(await transaction.fetchval(_SQL["version"], tenant))
-
-    async def taught(self, tenant: str, cameras: Sequence[str] | None = None) -> list[TaughtBox]:
-        """The boxes that are taught, with their embeddings."""
-        async with event_transaction(self._database, tenant) as transaction:
-            boxes = await load_state_boxes(transaction, tenant, cameras)
-            return await _with_embeddings(transaction, tenant, [e for e in boxes if e.is_taught])
-
     async def taught_box(self, key: CameraKey, box_id: str) -> TaughtBox:
         """One box with the embeddings that it has so far; raises `EventsNotFound`."""
         async with event_transaction(self._database, key.tenant) as transaction:
@@ -107,6 +96,12 @@ class StateBoxStore:
                 _SQL["put_example"], *row, example.model, example.appearance, jpeg
             )
 
+    async def renew_example(self, tenant: str, box_id: str, example: StateExample) -> None:
+        """Replace the embedding of an example, unless that has been removed."""
+        row = (tenant, box_id, example.at_us, example.model, example.appearance)
+        async with event_transaction(self._database, tenant) as transaction:
+            await transaction.execute(_SQL["renew_example"], *row)
+
     async def remove_example(self, tenant: str, box_id: str, at_us: int) -> None:
         """Remove the example of a moment, if there is one."""
         async with event_transaction(self._database, tenant) as transaction:
@@ -154,6 +149,11 @@ async def load_state_boxes(
 ) -> list[StateBox]:
     """`StateBoxStore.boxes` in the caller's transaction."""
     return [_box(row) for row in await transaction.fetch(_SQL["boxes"], tenant, cameras, None)]
+
+
+async def load_boxes_version(transaction: Transaction, tenant: str) -> str:
+    """A text that changes with the boxes of a tenant, their examples and their words."""
+    return str(await transaction.fetchval(_SQL["version"], tenant))
 
 
 async def report_state(

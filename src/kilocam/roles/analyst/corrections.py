@@ -12,9 +12,11 @@ from kilocam.core import CameraKey, Clock
 from kilocam.core.failures import task_failure
 from kilocam.core.types.camera_rules import Ignore, ParcelArea
 from kilocam.core.types.corrections import IgnoredArea
+from kilocam.core.types.state_boxes import StateBox
 from kilocam.database import DatabaseError, TenantDatabase, Transaction, UnknownTenant
 from kilocam.events.corrections.store import load_corrections_version, load_event_corrections
 from kilocam.events.rules.track_rules import rule_labels
+from kilocam.events.state_boxes.store import load_boxes_version, load_state_boxes
 from kilocam.fleet.rules import load_ignore_rules, load_parcel_areas, load_rules_version
 
 _FRESH_US = 2_000_000
@@ -26,7 +28,8 @@ _FIRST_WAIT_S, _WAIT_S = 10.0, 2.0
 class _TenantCorrections:
     by_camera: Mapping[str, CameraCorrections] = field(default_factory=dict)
     parcel_areas: Mapping[str, Sequence[ParcelArea]] = field(default_factory=dict)
-    version: tuple[str, str] | None = None
+    state_boxes: Mapping[str, Sequence[StateBox]] = field(default_factory=dict)
+    version: tuple[str, ...] | None = None
     due_us: int | None = None
     lock: asyncio.Lock = field(default_factory=asyncio.Lock)
 
@@ -54,6 +57,10 @@ class CorrectionCache:
         """As of the tenant's last analysis; they are rules too, and are loaded with the others."""
         return self._tenants[key.tenant].parcel_areas.get(key.camera, ())
 
+    def state_boxes(self, key: CameraKey) -> Sequence[StateBox]:
+        """The taught ones, in the same way: a tenant without any needs no further transaction."""
+        return self._tenants[key.tenant].state_boxes.get(key.camera, ())
+
     async def _refresh(self, tenant: str, known: _TenantCorrections) -> None:
         failure = task_failure("loading corrections", "analysis", tenant=tenant)
         wait_s, pause_us = _FIRST_WAIT_S if known.due_us is None else _WAIT_S, _FRESH_US
@@ -62,18 +69,28 @@ class CorrectionCache:
                 version = (
                     await load_corrections_version(transaction, tenant),
                     await load_rules_version(transaction, tenant),
+                    await load_boxes_version(transaction, tenant),
                 )
                 if version != known.version:
                     known.parcel_areas = await load_parcel_areas(transaction, tenant)
+                    known.state_boxes = await _load_taught_boxes(transaction, tenant)
                     known.by_camera, known.version = await _load(transaction, tenant), version
         except UnknownTenant:
-            known.by_camera, known.parcel_areas, known.version = {}, {}, None
+            known.by_camera, known.parcel_areas, known.state_boxes, known.version = {}, {}, {}, None
         except (DatabaseError, TimeoutError) as error:
             failure.report(str(error) or "the database does not answer", valid_s=60)
             pause_us = _RETRY_US
         else:
             failure.clear()
         known.due_us = self._clock.monotonic_us() + pause_us
+
+
+async def _load_taught_boxes(transaction: Transaction, tenant: str) -> dict[str, list[StateBox]]:
+    boxes = defaultdict[str, list[StateBox]](list)
+    for each in await load_state_boxes(transaction, tenant):
+        if each.is_taught:
+            boxes[each.camera].append(each)
+    return boxes
 
 
 async def _load(transaction: Transaction, tenant: str) -> dict[str, CameraCorrections]:

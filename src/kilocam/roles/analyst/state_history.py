@@ -18,7 +18,7 @@ from kilocam.enrichments.enrichment_loop import EnrichmentLoop
 from kilocam.enrichments.states.box_reader import BoxReader, is_masked
 from kilocam.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.enrichments.states.footage_scan import FootageScan
-from kilocam.enrichments.states.service import MISSING_MODEL, OUTDATED_EXAMPLES, StateService
+from kilocam.enrichments.states.service import MISSING_MODEL, StateService
 from kilocam.events.partitions import day_of, request_partitions
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.operations import Finished, NextStep, OperationFailed, OperationRefused, OperationRun
@@ -75,10 +75,9 @@ class StateHistory:
             raise OperationFailed(f"a mask touches the box {box.name}: move the mask")
         model = await asyncio.to_thread(self._live.find_model)
         if (reader := self._readers.get((box.id, box.changed_us, model))) is None:
-            taught = await self._live.boxes.taught_box(key, box.id)
-            reader = await asyncio.to_thread(BoxReader, key, taught, model, self._view)
+            reader = await self._live.make_reader(key, box.id, model, self._view)
         if not reader.classifier.is_ready:
-            raise OperationFailed(OUTDATED_EXAMPLES if model else MISSING_MODEL)
+            raise OperationFailed(MISSING_MODEL)
         return self._readers.put((box.id, box.changed_us, model), reader)
 
     async def _rewrite(
@@ -86,11 +85,12 @@ class StateHistory:
     ) -> None:
         scan = FootageScan(reader, self._live.read_picture, self._live.periods)
         found = [(part, await scan.find_states(part)) for part in parts]
+        gaps = await self._live.find_gaps(reader.key, [e for _, spans in found for e in spans])
         while reader.doubts:
             await self._live.boxes.add_doubt(run.tenant, reader.box.id, reader.doubts.pop())
         async with run.transaction(outcome) as transaction:
             for part, spans in found:
-                await rewrite_history(transaction, reader.key, reader.box, part, spans)
+                await rewrite_history(transaction, reader.key, reader.box, part, spans, gaps=gaps)
 
     async def _view(self, task: BoxViewTask) -> BoxView:
         """All runs take turns, so live analysis waits for one picture at most."""

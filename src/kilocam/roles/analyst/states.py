@@ -1,14 +1,15 @@
 """Wires the enrichment that follows the states of taught boxes."""
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from pathlib import Path
 
 from kilocam.analysis import ModelError, PieceSource, WorkerPool, load_manifest, models_directory
 from kilocam.analysis.models.manifest import is_installed
-from kilocam.core import CameraKey, Clock
+from kilocam.core import CameraKey, Clock, Gap
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.core.types.state_boxes import StateBox
 from kilocam.database import TenantDatabase
 from kilocam.enrichments.declaration import Enrichment
 from kilocam.enrichments.states.engine import BoxView, BoxViewTask
@@ -25,11 +26,14 @@ def state_enrichment(
     clock: Clock,
     masks_of: Callable[[CameraKey], Awaitable[Redactions]],
     pool: WorkerPool[BoxViewTask, BoxView],
+    *,
+    boxes_of: Callable[[CameraKey], Sequence[StateBox]],
+    gaps_of: Callable[[CameraKey, int, int], Sequence[Gap]],
 ) -> Enrichment:
     """`pool` is the worker that holds SigLIP2."""
     service = StateService(
         footage, clock, pool, StateBoxStore(database), StatePeriodStore(database), masks_of,
-        partial(_find_model, models_directory()),
+        partial(_find_model, models_directory()), boxes_of, gaps_of,
     )  # fmt: skip
     return Enrichment(
         name=STATES, title="states", service=service, share=lambda shares: shares.states,

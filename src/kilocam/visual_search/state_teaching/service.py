@@ -123,7 +123,7 @@ class StateTeaching:
                 vector = np.array(await self.model.embed_jpeg(model, jpeg), np.float32)
                 seen = replace(BoxAppearance.from_bytes(each.appearance), vector=vector)
                 renewed = replace(each, model=model, appearance=seen.to_bytes())
-                await self.store.put_example(key.tenant, box_id, renewed, jpeg)
+                await self.store.renew_example(key.tenant, box_id, renewed)
         texts = _words_of(taught.box)
         if texts and {each.model for each in taught.words} != {model}:
             with suppress(EventsUnavailable):  # Health shows it; examples work without words

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TypeVar
 
-from kilocam.core import CameraKey, Span, Window
+from kilocam.core import CameraKey, Gap, Span, Window
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.event_attributes import STATE
 from kilocam.core.types.state_boxes import CAMERA_FAULT, PresentState, StateBox
@@ -51,7 +51,12 @@ class StatePeriodStore:
             return await _load(transaction, key, box, from_us, to_us)
 
     async def record(
-        self, key: CameraKey, box: StateBox, spans: Sequence[StateSpan], present: PresentState
+        self,
+        key: CameraKey,
+        box: StateBox,
+        spans: Sequence[StateSpan],
+        present: PresentState,
+        gaps: Sequence[Gap],
     ) -> bool:
         """Store what live analysis has seen; False if the camera has a fault, so nothing counts."""
         async with storage_transaction(self._database, key.tenant) as transaction:
@@ -60,7 +65,7 @@ class StatePeriodStore:
             later_us = present.seen_us + HOUR_US  # another analyst may be ahead
             old = await _load(transaction, key, box, fault_us or later_us, later_us)
             last = old[-1] if old else None
-            new = old[:-1] + follow_periods(key, box.name, last, spans, is_history=False)
+            new = old[:-1] + follow_periods(key, box.name, last, spans, gaps, is_history=False)
             if fault_us is not None:  # it is reported up to a minute after its start
                 new = _before(new, fault_us)
                 present = replace(present, state="", reason=CAMERA_FAULT, since_us=fault_us)
@@ -89,7 +94,13 @@ class StatePeriodStore:
 
 
 async def rewrite_history(
-    transaction: Transaction, key: CameraKey, box: StateBox, part: Span, spans: Sequence[StateSpan]
+    transaction: Transaction,
+    key: CameraKey,
+    box: StateBox,
+    part: Span,
+    spans: Sequence[StateSpan],
+    *,
+    gaps: Sequence[Gap],
 ) -> None:
     """Replace what was worked out for a part of the past. Events of live analysis stay."""
     await transaction.execute(_EVENT_SQL["hold"], key.tenant, [key.partition])
@@ -102,7 +113,8 @@ async def rewrite_history(
     old = [each for each in old if each.start_us < end_us]
     rest = [replace(each, start_us=end_us) for each in old if each.end_us > end_us]
     last = next(iter(_before(old, part.start_us)), None)
-    new = follow_periods(key, box.name, last, [*_before(spans, end_us), *rest], is_history=True)
+    spans = [*_before(spans, end_us), *rest]
+    new = follow_periods(key, box.name, last, spans, gaps, is_history=True)
     await _replace(transaction, key, box, old, new)
 
 

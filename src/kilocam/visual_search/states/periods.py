@@ -4,17 +4,20 @@ The last digit of an event's id tells how its period began. So sites, regions an
 without a field of their own, as they carry the source.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from blake3 import blake3
 
-from kilocam.core import CameraKey
+from kilocam.core import CameraKey, Gap, GapCause, Span
 from kilocam.core.ids import make_timed_id
-from kilocam.core.units import HOUR_US, MINUTE_US
+from kilocam.core.spans import uncovered_parts
+from kilocam.core.units import HOUR_US, MINUTE_US, SECOND_US
 
 MAX_UNKNOWN_US = 2 * MINUTE_US
 """The same state after an unknown time of this length continues its event."""
+MIN_GAP_US = 15 * SECOND_US
+"""No event covers a gap in the recordings of this length. A reconnect is shorter."""
 MAX_PERIOD_US = 25 * HOUR_US
 """Then another event begins, because an event is deleted with the day of its start."""
 _CHANGE, _HISTORY = 1, 2
@@ -51,7 +54,13 @@ def is_state_history(event_id: str) -> bool:
 
 
 def _follow(
-    key: CameraKey, box: str, last: StatePeriod | None, span: StateSpan, *, is_history: bool
+    key: CameraKey,
+    box: str,
+    last: StatePeriod | None,
+    span: StateSpan,
+    gaps: Sequence[Span],
+    *,
+    is_history: bool,
 ) -> StatePeriod | None:
     """The last period of a box made longer, or the next one; None if the span adds nothing."""
     is_change, start_us = False, span.start_us
@@ -64,7 +73,8 @@ def _follow(
             is_state_history(last.id),
         )
         has_room = last.end_us - last.start_us < MAX_PERIOD_US
-        if is_same and is_near and has_room and was_history == is_history:
+        is_recorded = not any(last.end_us < each.end_us <= span.start_us for each in gaps)
+        if is_same and is_near and is_recorded and has_room and was_history == is_history:
             return replace(last, end_us=span.end_us)
         is_unfinished = was_history and not (is_history or is_near)  # the past is still read
         is_change = not (is_same or span.is_correction or is_unfinished)
@@ -82,12 +92,24 @@ def follow_periods(
     box: str,
     last: StatePeriod | None,
     spans: Iterable[StateSpan],
+    gaps: Iterable[Gap] = (),
     *,
     is_history: bool,
 ) -> list[StatePeriod]:
     """The last period, and those that follow from spans in order of time."""
     periods = {last.id: last} if last else {}
-    for span in spans:
-        if period := _follow(key, box, last, span, is_history=is_history):
+    unrecorded = [
+        Span(start_us=each.start_us, end_us=each.end_us)
+        for each in gaps
+        if each.end_us - each.start_us >= MIN_GAP_US and each.cause is not GapCause.AWAY
+    ]
+    for span in _without_gaps(spans, unrecorded):
+        if period := _follow(key, box, last, span, unrecorded, is_history=is_history):
             periods[period.id] = last = period
     return list(periods.values())
+
+
+def _without_gaps(spans: Iterable[StateSpan], gaps: Sequence[Span]) -> Iterator[StateSpan]:
+    for span in spans:  # it includes its end, and may be one picture
+        for part in uncovered_parts(Span(start_us=span.start_us, end_us=span.end_us + 1), gaps):
+            yield replace(span, start_us=part.start_us, end_us=part.end_us - 1)

@@ -25,7 +25,7 @@ from kilocam.core.failures import current_failures, task_failure
 from kilocam.core.ids import make_timed_id
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.reported_events import FaultVerdict
-from kilocam.core.types.state_boxes import HISTORY_KIND, BoxState, StateExample
+from kilocam.core.types.state_boxes import HISTORY_KIND, BoxState, StateExample, StateWords
 from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
 from kilocam.enrichments.lasting_changes.stored_pictures import GreyPictureTask, reduce_key_frame
 from kilocam.enrichments.states.engine import BoxViewer, BoxViewTask
@@ -42,6 +42,7 @@ from kilocam.installation.archive_footage import ArchiveFootage
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.operations import NewOperation, OperationKind, OperationStore, OperationWorker
 from kilocam.record import Archive
+from kilocam.roles.analyst.corrections import CorrectionCache
 from kilocam.roles.analyst.state_history import StateHistory
 from kilocam.visual_search.states.period_store import StatePeriodStore
 from kilocam.visual_search.states.periods import is_state_change, is_state_history
@@ -50,7 +51,7 @@ pytestmark = [pytest.mark.asyncio, pytest.mark.needs("siglip2-base")]
 S, KEY, SIZE = 1_000_000, CameraKey("default", "yard"), (480, 272)
 BOX = (140 / SIZE[0], 100 / SIZE[1], WIDTH / SIZE[0], HEIGHT / SIZE[1])
 SCENES = (("closed", 30), ("open", 60), ("closed", 30), ("lorry", 30), ("closed", 10))
-AGAIN_S = 600
+AGAIN_S = 190
 """After a gap, the first 20 s come again."""
 
 
@@ -77,6 +78,8 @@ class Workers:
         self._viewer = BoxViewer(embedder, PictureReader())
 
     async def do(self, task):
+        if task.jpeg:
+            return self._viewer.view(task)
         if (name := (task.footage[0][1].wall_us, task.embeds)) not in self._views:
             self._views[name] = self._viewer.view(task)
         return self._views[name]
@@ -109,9 +112,11 @@ class Yard:
         async def masks_of(_key):
             return self.masks
 
+        self.rules = CorrectionCache(self.database, self.clock)
         self.service = StateService(
             ArchiveFootage(self.archive), self.clock, self.workers, self.store,
             StatePeriodStore(self.database), masks_of, lambda: self.model,
+            self.rules.state_boxes, self.archive.gaps,
         )  # fmt: skip
 
     async def teach(self, second, state):
@@ -122,11 +127,12 @@ class Yard:
         )
         await self.store.put_example(KEY.tenant, self.box.id, example, view.jpeg)
 
-    async def play(self, from_s, to_s, *, has_person=False):
+    async def play(self, from_s, to_s, step_s=2, *, has_person=False):
         self.service.is_available()
-        for second in range(from_s, to_s, 2):
+        for second in range(from_s, to_s, step_s):
             window, task = window_at(second), GreyPictureTask(key=KEY, footage=footage_at(second))
             self.clock.now = window.end_us
+            await self.rules.of_camera(KEY)
             self.service.looked(AnalysisSummary(
                 key=KEY, window=window, gop_us=window.start_us, changed=None, has_audio=False,
                 has_moving_object=has_person, objects=(person_at(second),) * has_person,
@@ -134,6 +140,10 @@ class Yard:
             ))  # fmt: skip
             while request := self.service.take_urgent():
                 await self.service.run(request)
+
+    async def execute(self, query, *values):
+        async with self.database.for_tenant(KEY.tenant) as transaction:
+            await transaction.execute(query, *values)
 
     async def store_standing_person(self, second):
         await WindowWriter(self.database, PIPELINE_VERSION).write_all([WindowResult(
@@ -144,7 +154,7 @@ class Yard:
 
     async def work_out(self, from_s=-7200, to_s=160):
         store = OperationStore(self.database)
-        self.clock.now, worker = T0 + 160 * S, OperationWorker(store, "analyst")
+        self.clock.now, worker = T0 + max(160, to_s) * S, OperationWorker(store, "analyst")
         history = StateHistory(self.database, self.archive, runner_of(self.service).loops["one"])
         worker.add(OperationKind(HISTORY_KIND, history.step))
         times = {"from_us": T0 + from_s * S, "to_us": T0 + to_s * S}
@@ -200,7 +210,7 @@ async def yard(postgres, tmp_path, workers):
         yield yard
 
 
-STORY = [("closed", 6, False), ("open", 30, True), ("closed", 90, True)]
+STORY = [("closed", 4, False), ("open", 30, True), ("closed", 90, True)]
 
 
 async def test_changes_are_events_and_people_or_strange_looks_are_unknown(yard):
@@ -234,11 +244,46 @@ async def test_a_new_analyst_neither_loses_nor_doubles_a_change(yard):
     assert await yard.present() == "closed"
 
 
-async def test_no_event_covers_a_long_gap(yard):
-    await yard.play(150, 160)
-    await yard.play(AGAIN_S, AGAIN_S + 10)
-    assert await yard.story() == [("closed", 156, False), ("closed", AGAIN_S + 4, False)]
-    assert (await yard.events())[0].end_us <= T0 + 161 * S
+@pytest.mark.parametrize("way", ["live", "restart", "past"])
+async def test_no_event_covers_a_gap_in_the_recordings(yard, way):
+    if way == "past":
+        await yard.work_out(150, AGAIN_S + 18)
+    else:
+        await yard.play(150, 160)
+        if way == "restart":
+            yard.restart()
+        await yard.play(AGAIN_S, AGAIN_S + 18, 4)
+        await yard.teach(12, "closed")  # the next look stores what it has
+        await yard.play(AGAIN_S + 18, AGAIN_S + 20)
+    before, after = await yard.events()
+    assert before.end_us <= T0 + 161 * S
+    assert after.start_us >= T0 + AGAIN_S * S
+    assert (before.state, after.state, is_state_change(after.id)) == ("closed", "closed", False)
+
+
+async def test_a_camera_that_is_seldom_analysed_has_its_states_since_the_teaching(yard):
+    await yard.execute("update state_box set changed = $1", T0 + 4 * S)
+    for second, state in (44, "open"), (110, "closed"):
+        await yard.play(second, second + 1)
+        assert await yard.present() == state
+    assert await yard.story() == STORY
+    assert not any(is_state_history(each.id) for each in await yard.events())
+
+
+async def test_examples_of_another_model_are_embedded_again(yard):
+    await yard.execute("update state_example set model = 'old'")
+    words = StateWords(state="open", model="old", vector=[1])
+    await yard.store.put_words(KEY.tenant, yard.box.id, [words])
+    await yard.play(40, 48)
+    assert await yard.present() == "open"
+    taught = await yard.store.taught_box(KEY, yard.box.id)
+    assert {each.model for each in taught.examples} == {yard.model}
+    assert any("words" in each.detail for each in current_failures())
+    task_failure("states", tenant=KEY.tenant).clear()
+
+    await yard.store.remove(KEY.tenant, yard.box.id)
+    await yard.play(48, 50)
+    assert not yard.service.needs_pictures(KEY)
 
 
 async def test_no_state_without_a_model_or_with_a_mask_or_a_fault(yard):
@@ -270,7 +315,7 @@ async def test_no_state_without_a_model_or_with_a_mask_or_a_fault(yard):
 
 
 async def test_the_past_is_worked_out_and_corrected_beside_live_events(yard):
-    await yard.play(150, 160)
+    await yard.play(152, 160)
     [live], past = await yard.events(), [("closed", 0, False), *STORY[1:]]
     assert await yard.work_out() is None
     first = await yard.events()
