@@ -32,8 +32,11 @@ from unnest($2::text[]::uuid[], $3::timestamptz[]) asked (event, start), lateral
 ) moved;
 
 -- name: heard_cameras
--- The cameras whose sound is being analysed, and the time that is done without a break.
-select camera, start as since_us, until as until_us from hearing where tenant = $1 and ends is null;
+-- The cameras with audio, and the time that was searched for sounds without a break. Without the
+-- model only speech has a live range.
+select camera, coalesce(sounds.start, now()) as since_us, sounds.until as until_us
+from (select camera, start, until from sound_progress where tenant = $1 and ends is null) sounds
+full join (select camera from hearing where tenant = $1 and ends is null) speech using (camera);
 
 -- name: queue
 -- Lets events without an alert wait up to $2 seconds for a check. One with a better picture waits again:

@@ -31,7 +31,8 @@ from kilocam.core.languages import (
     translate_noun,
 )
 from kilocam.core.spans import merge_spans
-from kilocam.core.types.analysis_results import SPEECH, TEXT
+from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT
+from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.backfill.requests import DisabledClassSpan
@@ -39,7 +40,9 @@ from kilocam.events.backfill.requests import DisabledClassSpan
 AUDIO_CLASSES = frozenset({"speech", "sound"})
 """Classes that come from sound."""
 _WORD_CLASSES = frozenset({SPEECH, TEXT})
-"""Classes that have words; a backfill cannot find them."""
+"""Classes that have words."""
+_LIVE_CLASSES = _WORD_CLASSES | {SOUND, PACKAGE}
+"""A backfill cannot find them."""
 NORMAL_LAG_US = 15_000_000
 """Analysis is normally no further behind than this."""
 _NORMAL_LOOK_LAG_US = NORMAL_LAG_US + 12_000_000
@@ -234,7 +237,7 @@ def describe_disabled_classes(
     labels = _WORD_CLASSES if labels is None else labels
     for each in disabled:
         label, start, end = each.label, each.start_us, each.end_us
-        is_asked = label in labels if labels else label != UNKNOWN
+        is_asked = label in labels if labels else label not in (UNKNOWN, SOUND, PACKAGE)
         if not is_asked or start >= to_us or end <= from_us:
             continue
         first, last = times.get(label, (start, end))
@@ -251,7 +254,7 @@ def describe_disabled_classes(
         range=format_range(start, end),
     )
     remedy = translate("the operation look_again does it now")
-    return f"{text}; {remedy}" if _WORD_CLASSES.isdisjoint(names) else text
+    return f"{text}; {remedy}" if _LIVE_CLASSES.isdisjoint(names) else text
 
 
 def _find_disabled_times(

@@ -19,7 +19,13 @@ from pathlib import Path
 
 from kilocam.analysis.errors import ModelError, SetupError
 from kilocam.analysis.models.install_state import InstallFiles
-from kilocam.analysis.models.manifest import ModelManifest, is_installed, load_manifest, load_model
+from kilocam.analysis.models.manifest import (
+    SOUND_MODEL,
+    ModelManifest,
+    is_installed,
+    load_manifest,
+    load_model,
+)
 from kilocam.core.files import sync_directory, write_atomic
 from kilocam.core.types.model_states import INTERRUPTED
 from kilocam.model_catalogue import preparation
@@ -113,6 +119,8 @@ class ModelInstaller:
                 note_removal(self._name, self._directory)
                 self._delete_model(self._name)
                 self._delete_work()
+                if self._name == SOUND_MODEL:  # that is the switch for sounds
+                    self._files.file("unwanted").touch()
         except OSError as error:
             raise SetupError(f"{self._name} could not be removed: {_describe(error)}") from None
         return was_there
@@ -259,7 +267,7 @@ class ModelInstaller:
 
     def _delete_work(self) -> None:
         shutil.rmtree(self._files.work, ignore_errors=True)
-        for kind in ("problem", "earlier", "progress"):
+        for kind in ("problem", "earlier", "progress", "unwanted"):
             self._files.file(kind).unlink(missing_ok=True)
 
     def _report(

@@ -29,11 +29,11 @@ async def watch(dock, **conditions):
         await dock.watch(name, BY, classes=[], cameras=[], **condition)
 
 
-async def set_up_long_ago(api):
+async def set_up_long_ago(api, progress="sound_progress"):
     await set_up_gate(api)
     await sql(api, "update rule set updated = updated - interval '1 day'")
     await sql(
-        api, "insert into hearing values ('default', 'gate', now() - interval '1 day', now())"
+        api, f"insert into {progress} values ('default', 'gate', now() - interval '1 day', now())"
     )
 
 
@@ -69,3 +69,10 @@ async def test_what_was_switched_off_could_not_see(dock):
     await know_people(dock.api.stores.fleet.documents, "default", [], {})
     await dock.skip()
     assert await dock.told(_LATE_S) == [(name, "blind", "gate") for name in _MISSED]
+
+
+async def test_progress_of_speech_says_nothing_about_sounds(dock):
+    await set_up_long_ago(dock.api, "hearing")
+    await watch(dock, dog={"sounds": ["barking"]})
+    await dock.skip()
+    assert await dock.told(_LATE_S) == [("dog", "blind", "gate")]

@@ -44,6 +44,13 @@ def test_answer_about_words_says_that_speech_was_off(labels: list[str] | None) -
     assert not describe_disabled_classes(off, ["person"], NOW_US - MINUTE, NOW_US)
 
 
+@pytest.mark.parametrize("label", ["sound", "package"])
+def test_answer_offers_no_backfill_for_sounds_or_parcels(label: str) -> None:
+    off = [DisabledClassSpan(camera="gate", label=label, start_us=0, end_us=NOW_US)]
+    assert describe_disabled_classes(off, [label], 0, NOW_US).endswith("switched off then")
+    assert not describe_disabled_classes(off, [], 0, NOW_US)
+
+
 @pytest.mark.asyncio
 async def test_enrichments_go_with_the_footage_of_their_camera(
     env: EventsFixture, tmp_path: Path

@@ -6,6 +6,7 @@
     .install/NAME.earlier   the same, while the next attempt runs
     .install/NAME.cancel    asks that process to stop
     .install/NAME.removed   the folder of a built-in model that is not wanted
+    .install/NAME.unwanted  the model for sounds was removed, and has not been installed since
     .install/NAME/          downloads, and the model until it has passed its trial
 
 The system releases the lock when its process dies, so no state needs repair after a crash.

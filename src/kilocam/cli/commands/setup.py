@@ -5,6 +5,7 @@ from pathlib import Path
 import click
 
 from kilocam.analysis.errors import SetupError
+from kilocam.analysis.models.install_state import InstallFiles
 from kilocam.analysis.models.manifest import (
     SOUND_MODEL,
     SPEECH_MODELS,
@@ -45,7 +46,9 @@ def setup(*, cache: Path | None, sounds: bool, no_footage: bool) -> None:
                 progress.say(_success(entry, models, is_new=is_new))
         speech_model = SpeechModelChoice(models).name
         for entry in CATALOGUE.values():
-            if entry.is_default or entry.name == speech_model:
+            if entry.name == SOUND_MODEL and not sounds and _are_sounds_off(models):
+                progress.say(f"{SOUND_MODEL}: stays removed; kilocam setup --sounds adds it")
+            elif entry.is_default or entry.name == speech_model:
                 progress.say(_add_if_possible(entry, models, progress.show))
         if not no_footage:
             progress.show(SetupProgress("footage", "fetching"))
@@ -53,6 +56,12 @@ def setup(*, cache: Path | None, sounds: bool, no_footage: bool) -> None:
         if sounds and not has_sound_model(models):  # again, with more patience
             ModelInstaller(CATALOGUE[SOUND_MODEL], models, progress.show).add()
             progress.say(_success(CATALOGUE[SOUND_MODEL], models, is_new=True))
+
+
+def _are_sounds_off(models: Path) -> bool:
+    """Removing the model switches them off, and `./start` must not undo that."""
+    was_removed = InstallFiles(SOUND_MODEL, models).file("unwanted").exists()
+    return was_removed and not has_sound_model(models)
 
 
 def _add_if_possible(entry: CatalogueEntry, directory: Path, show: ShowProgress) -> str:

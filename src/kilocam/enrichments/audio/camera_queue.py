@@ -21,6 +21,8 @@ class AudioQueueOptions:
     interval_us: int = 2 * _S
     quiet_interval_us: int = 6 * _S
     """Between two requests for a live range, after loud audio and after quiet audio."""
+    interval_per_camera_us: int = 0
+    """With many cameras the interval grows, because a turn also costs time outside the share."""
     arrival_delay_us: int = 1 * _S
     """Newer audio may not have arrived yet."""
     max_length_us: int = 20 * _S
@@ -143,8 +145,10 @@ class AudioQueue:
         """Return audio of the most overdue live range, otherwise of the newest backlog range."""
         arrived_us = now_us - self._options.arrival_delay_us
         due = sorted((e for e in self._live() if e.due_us <= now_us), key=lambda each: each.due_us)
+        crowded_us = len(self._cameras) * self._options.interval_per_camera_us
+        interval_us = max(self._options.interval_us, min(crowded_us, self._options.max_length_us))
         for live in due:
-            live.due_us = now_us + self._options.interval_us
+            live.due_us = now_us + interval_us
             if live.until_us < arrived_us:
                 return self._request(live, arrived_us)
         waiting = (

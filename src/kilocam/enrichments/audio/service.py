@@ -52,7 +52,12 @@ class AudioServiceOptions:
 
 
 SOUND_OPTIONS = AudioServiceOptions(
-    queue=AudioQueueOptions(interval_us=1_500_000, quiet_interval_us=1_500_000, arrival_delay_us=0)
+    queue=AudioQueueOptions(
+        interval_us=1_500_000,
+        quiet_interval_us=1_500_000,
+        interval_per_camera_us=10_000,
+        arrival_delay_us=0,
+    )
 )
 """Glass breaks in a quiet night, so quiet cameras get as many turns as loud ones."""
 

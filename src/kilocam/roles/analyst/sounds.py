@@ -1,13 +1,17 @@
 """Declares the enrichment that recognises sounds."""
 
-import asyncio
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from typing_extensions import override
+
 from kilocam.analysis import PieceSource, WorkerPool, models_directory
+from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.models.install_state import install_problem
 from kilocam.analysis.models.manifest import FORMER_SOUND_MODEL, SOUND_MODEL, has_sound_model
 from kilocam.core import CameraKey, Clock
 from kilocam.core.failures import task_failure
+from kilocam.core.types.analysis_results import SOUND
 from kilocam.database import TenantDatabase
 from kilocam.enrichments.audio.service import SOUND_OPTIONS, AudioService
 from kilocam.enrichments.audio.types import AudioOutcome, AudioTask
@@ -18,6 +22,49 @@ _TITLE = "sound recognition"
 _FAILURE_VALID_S = 30.0
 
 
+@dataclass(eq=False, kw_only=True)
+class SoundService(AudioService):
+    """Without its model no camera gets turns, and answers say that nobody listened."""
+
+    models: Path
+    _has_model: bool = field(init=False, default=False)
+    _audible: set[CameraKey] = field(init=False, default_factory=set)
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        self.is_wanted = self._can_listen
+
+    async def _can_listen(self, _key: CameraKey) -> bool:
+        return self._has_model
+
+    @override
+    def is_available(self) -> bool:
+        """A failed installation shows in Health. A model that was removed is not wanted."""
+        self._has_model = has_sound_model(self.models)
+        is_missed = self._audible and not self._has_model
+        if is_missed and (problem := install_problem(SOUND_MODEL, self.models)):
+            task_failure(_TITLE, "models").report(problem, valid_s=_FAILURE_VALID_S)
+        return True
+
+    @override
+    def looked(self, summary: AnalysisSummary) -> None:
+        if summary.has_audio:
+            self._audible.add(summary.key)
+            summary = replace(summary, has_audio=self._has_model)
+        else:
+            self._audible.discard(summary.key)
+        super().looked(summary)
+
+    @override
+    def dropped(self, partition: int) -> None:
+        super().dropped(partition)
+        self._audible = {each for each in self._audible if not each.is_in(partition)}
+
+    @override
+    def disabled_of(self, key: CameraKey) -> frozenset[str]:
+        return frozenset([SOUND] if key in self._audible and not self._has_model else ())
+
+
 def sound_enrichment(
     footage: PieceSource,
     database: TenantDatabase,
@@ -25,21 +72,9 @@ def sound_enrichment(
     pool: WorkerPool[AudioTask, AudioOutcome],
 ) -> Enrichment:
     """It runs for each camera with audio, also if its speech is not transcribed."""
-    models = models_directory()
-
-    async def has_model(_key: CameraKey) -> bool:
-        if not (is_installed := has_sound_model(models)):
-            await asyncio.to_thread(_report_missing_model, models)
-        return is_installed
-
-    service = AudioService(footage, clock, pool, SoundStore(database), SOUND_OPTIONS, has_model)
+    store, models = SoundStore(database), models_directory()
+    service = SoundService(footage, clock, pool, store, SOUND_OPTIONS, models=models)
     return Enrichment(
         name="sounds", title=_TITLE, service=service, share=lambda shares: shares.speech / 2,
         models=lambda: [SOUND_MODEL, FORMER_SOUND_MODEL], workers=pool,
     )  # fmt: skip
-
-
-def _report_missing_model(models: Path) -> None:
-    """A failed installation shows in Health. A model that was removed is not wanted."""
-    if problem := install_problem(SOUND_MODEL, models):
-        task_failure(_TITLE, "models").report(problem, valid_s=_FAILURE_VALID_S)

@@ -1,6 +1,7 @@
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import AudioProgress
 from kilocam.enrichments.audio.camera_queue import AudioQueue, AudioQueueOptions, AudioRequest
+from kilocam.enrichments.audio.service import SOUND_OPTIONS
 
 S = 1_000_000
 GATE, YARD = CameraKey("default", "gate"), CameraKey("default", "yard")
@@ -201,3 +202,13 @@ def test_camera_that_talks_does_not_leave_a_silent_one_behind() -> None:
             lags_us.append(now_us - request.to_us)
     assert len(lags_us) < 25
     assert max(lags_us) < 45 * S
+
+
+def test_many_cameras_get_fewer_turns_for_sounds() -> None:
+    for cameras, interval_s in (100, 1.5), (1000, 10), (5000, 20):
+        queue = AudioQueue(SOUND_OPTIONS.queue)
+        for number in range(cameras):
+            queue.set_ranges(CameraKey("default", f"c{number}"), [_live(NOW - 2)])
+        request = queue.next_request(NOW * S)
+        assert request is not None
+        assert request.audio_range.due_us == (NOW + interval_s) * S
