@@ -39,7 +39,6 @@ _Item = TypeVar("_Item", Event, SearchMatch, SimilarEvent)
 _TEXT = "text"
 _HIDE_DIGITS = {"plates", "vehicles"}
 """If these are blurred, plates are hidden, and all texts with a digit: any of them may be one."""
-_HIDE_FACES = {"heads", "people"}
 
 
 class RecordedCameraSource(Protocol):
@@ -90,15 +89,13 @@ class CameraLookup:
     @cached_property
     def people(self) -> PeopleDirectory:
         """The known people of all tenants."""
-        return PeopleDirectory(self._fleet.documents)
+        return PeopleDirectory(self._fleet.documents, rules=self._fleet.rules)
 
     async def known_names(self, caller: Caller) -> KnownNames:
         """The known plates, and the people and cameras whose faces the caller may be told."""
         people = await self._permitted_people(caller)
         hidden = await self._hidden(caller, () if sees_unmasked(caller) else people.cameras)
-        blurred = {camera for camera, parts in hidden.items() if _HIDE_FACES.intersection(parts)}
-        plates = await self.plates.load(caller.tenant)
-        return KnownNames(people.only_at(people.cameras - blurred), plates)
+        return KnownNames(people.behind(hidden), await self.plates.load(caller.tenant))
 
     async def _permitted_people(self, caller: Caller) -> KnownPeople:
         load = self.people.load_for_central if caller.is_forwarded else self.people.load
@@ -190,8 +187,8 @@ class CameraLookup:
         with_face = {each.camera for each in events if each.face}
         hidden = await self._hidden(caller, with_text | with_face)
         if with_face:
-            people = await self._permitted_people(caller)
-            events = [_redact_face(each, hidden.get(each.camera, ()), people) for each in events]
+            people = (await self._permitted_people(caller)).behind(hidden)
+            events = [disclose_face(each, people) for each in events]
         known = await load_for_events(self.plates.load, caller.tenant, events)
         redacted = (_redact_event(event, hidden.get(event.camera, ()), known) for event in events)
         return tuple(event for event in redacted if event is not None)
@@ -274,11 +271,6 @@ def _redact_event(event: Event, hidden: Redactions, known: KnownPlates | None) -
         event, known = replace(event, tags=()), None
     shown = replace(event, description="", described_by="") if hidden else event
     return disclose_plate(shown, known)
-
-
-def _redact_face(event: Event, hidden: Redactions, people: KnownPeople) -> Event:
-    hides = (e in _HIDE_FACES if isinstance(e, str) else overlaps(e, event.box) for e in hidden)
-    return disclose_face(event, NO_PEOPLE if any(hides) else people)
 
 
 def _is_found_by_hidden_tag(result: object, shown: Event) -> bool:

@@ -59,7 +59,7 @@ class TenantHome:
         self._events = EventQueries(database)
         self._sites = SiteDirectory(database)
         self._faults = CameraFaultStore(database)
-        self._people = PeopleDirectory(self._fleet.documents)
+        self._people = PeopleDirectory(self._fleet.documents, rules=self._fleet.rules)
 
     async def load_state(self) -> HomeState:
         """Read cameras, mode and problems."""

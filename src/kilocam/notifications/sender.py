@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 
 from kilocam.accounts import UserDirectory
+from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core import KilocamError, now_us
 from kilocam.core.background import cancel_tasks
 from kilocam.core.failures import TASK_FAILING
@@ -16,6 +17,7 @@ from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.retry import backoff
 from kilocam.core.types.analysis_results import SOUND
 from kilocam.core.types.event_attributes import PACKAGE, STATE
+from kilocam.core.types.known_names import KnownNames
 from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.database import TenantDatabase
 from kilocam.events import Event, stored_labels
@@ -58,6 +60,8 @@ class NotificationSender:
     cipher: AddressCipher
     picture: Callable[[Principal, str, int], Awaitable[bytes]]
     public_url: str
+    searches: SavedSearchStore
+    known_names: Callable[[Principal], Awaitable[KnownNames]]
     event: Callable[[Principal, str, str], Awaitable[Event]] | None = None
     path: Callable[[Principal, Event], Awaitable[ObjectPath]] | None = None
     """How an object has moved so far."""
@@ -166,7 +170,7 @@ class NotificationSender:
         camera_name = (details.name if details else "") or notification.camera
         zone = self.users.zone(user.tenant)
         sent, event = await self._read_event(user, notification)
-        if event and not rule.accepts_name(event):  # its title would tell what is hidden by now
+        if sent.event and await self._tells_hidden_face(user, rule, sent.camera, event):
             return replace(sent, problem="")
         language = rule.other_language or rule.language
         story = await self._tell_story(user, event, language) if event else ""
@@ -187,6 +191,22 @@ class NotificationSender:
             *(send_to(id_, each) for id_, each in receivers if id_ not in notification.reached)
         )
         return replace(sent, problem="; ".join(sorted(set(problems) - {""})))
+
+    async def _tells_hidden_face(
+        self, user: Principal, rule: NotificationRule, camera: str, event: Event | None
+    ) -> bool:
+        """The title of a message tells who was there, and a permission may have ended meanwhile."""
+        searches = await self.searches.list_searches(user.tenant) if rule.search else ()
+        rule = next((rule.for_search(e.condition) for e in searches if e.name == rule.search), rule)
+        if not rule.asks_who:
+            return False
+        if event is not None:
+            return not rule.accepts_name(event)
+        known = await self.known_names(user)  # the event's region is away
+        if rule.faces:
+            return camera not in known.people.cameras
+        here = replace(known, people=known.people.only_at(frozenset([camera])))
+        return not any(map(here.find, rule.names))
 
     def _receivers(
         self, user: Principal, rule: NotificationRule, notification: Notification,

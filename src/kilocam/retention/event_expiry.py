@@ -16,6 +16,7 @@ from kilocam.database import ControlDatabase, delete_in_batches
 from kilocam.database.named_queries import load_queries
 from kilocam.events import create_partitions, drop_partitions
 from kilocam.events.partitions import drop_old_pictures
+from kilocam.events.state_boxes.expiry import drop_abandoned_boxes
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.record import BootTimeClock, OldestFootage, RetentionClock
 
@@ -24,6 +25,8 @@ _SQL = load_queries("kilocam.events")
 _EVERY_US = HOUR_US
 _ALERTS_US = 30 * DAY_US
 """How long alerts are listed."""
+_BOXES_US = 7 * DAY_US
+"""How long the state boxes of a removed camera wait for it to be restored."""
 _FILE_US = HOUR_US
 """Longest time range of a footage file; its footage may begin this long before its end."""
 
@@ -82,6 +85,7 @@ class EventRetention:
         oldest_us = min([expired_us, *(each - _FILE_US for each in stored if each is not None)])
         dropped = await drop_partitions(self._control, max(0, oldest_us))
         await drop_old_pictures(self._control, min(now_us, age_clock_us))
+        await drop_abandoned_boxes(self._control, min(now_us, age_clock_us) - _BOXES_US)
         before_us = age_clock_us - _ALERTS_US
         await delete_in_batches(self._control.all_tenants, _SQL["drop_old_alerts"], before_us)
         self._done_us = now_us

@@ -75,7 +75,8 @@ class OutputRunner:
         self._networks = TenantNetworks(allowed, self._fleet.camera_hosts)
         self._tasks: dict[tuple[str, StoredOutput], asyncio.Task[None]] = {}
         self._plates = PlateDirectory(self._fleet.documents).load
-        self._people = PeopleDirectory(self._fleet.documents).load_for_outputs
+        people = PeopleDirectory(self._fleet.documents, rules=self._fleet.rules)
+        self._people = people.load_for_outputs
         store = OperationStore(database)
         self._worker = OperationWorker(store, f"{installation.machine_name}/streams")
         resend = partial(resend_dead_letters, store, self._second_output, self._plates)

@@ -54,7 +54,9 @@ async def add_visit(api, **settings):
 
 
 async def sent(api):
-    people = PeopleDirectory(DocumentStore(api.stores.database)).load_for_outputs
+    people = PeopleDirectory(
+        api.stores.fleet.documents, rules=api.stores.fleet.rules
+    ).load_for_outputs
     source = EventChangeSource(api.stores.events, "default", people=people)
     async with asyncio.timeout(60):  # changes wait until older transactions have ended
         while len(items := (await source.read("", 99)).items) < 6:

@@ -40,6 +40,8 @@ ROWS = r"""
   select tenant, 'gate', at, at, 'v', 'analysed', 1, 1, 1, at, '{"detector": [1, 1, 1]}'
   from unnest(array['default', 'acme']) tenant, (select '2020-01-02 12:00Z'::timestamptz) t(at);
   insert into clip_part values ('acme', 'clip', 0, '\x000a5c2e0aff');
+  insert into state_box values ('acme', 'b', 'gate', 'Tür', '[0, 0, 1, 1]', '[{"name": "auf"}]');
+  insert into state_example values ('acme', 'b', now(), 'auf', 'm', '\x00', '\xffd8');
   insert into audit_log values ('acme', gen_random_uuid(), now(), E'\\.\n\tü', '', '', '', '', '');
 """
 

@@ -141,7 +141,9 @@ async def test_stranger_is_known_after_enrolment_from_the_event(postgres, call, 
         )
         window = replace(result.window, start_us=at_us, end_us=at_us + S)
         await WindowWriter(database, PIPELINE_VERSION).write_all([replace(result, window=window)])
-        declared = face_enrichment(footage, database, keyring, SystemClock(), worker.pool)
+        declared = face_enrichment(
+            footage, database, keyring, SystemClock(), worker.pool, models=models
+        )
         runner = EnrichmentRunner([declared], models, SystemClock())
         async with in_background(runner.run()), asyncio.timeout(120):
             runner.add_objects(window, result.objects)

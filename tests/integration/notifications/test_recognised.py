@@ -189,7 +189,8 @@ async def test_faces_and_names_need_the_permission_and_obey_masks(api, ida):
     await show_face(api, await see(api, 3), "known", BOB)
     assert (await told(api, vic), await found(vic)) == ({"own": 1, "search": 1}, {})
     assert await found(ida) == {"bob": 4, "known": 4}
-    for is_allowed, count in ((False, 0), (True, 8)):
+    ok(await ida.delete("/v1/cameras/gate/rules/heads"))
+    for is_allowed, count in ((False, 0), (True, 6)):  # one event is behind the mask
         await know_people(documents, "default", ["gate"], PEOPLE, outputs_get_names=is_allowed)
         output = AlertSource(
             api.stores.searches, "default", people=api.stores.cameras.people.load_for_outputs

@@ -7,10 +7,13 @@ from functools import cached_property
 from typing import Self
 from unicodedata import normalize
 
+from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.plates import KnownPlate, KnownPlates, PlateFilter, name_words
 
 PERSON_KIND, FACE_SETTINGS_KIND = "known person", "face settings"
 """Of the tenant's documents."""
+_FACE_BLURS = frozenset({"heads", "people"})
+"""Each of these blurs hides all faces of its camera."""
 _SPELT_OUT = str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue", "ø": "oe", "å": "aa"})
 _WITHOUT_STROKE = str.maketrans({"ø": "o", "ł": "l", "đ": "d", "\u0131": "i", "æ": "ae"})
 """Unicode has no accent to take from these."""
@@ -47,6 +50,15 @@ class KnownPeople:
     cameras: frozenset[str] = frozenset()
     viewer_cameras: frozenset[str] = frozenset()
     """Those of `cameras` whose faces viewers may be told, too."""
+    masks: Mapping[str, Redactions] = field(default_factory=dict)
+    """By camera: the masks that apply to this reader."""
+
+    def behind(self, masks: Mapping[str, Redactions]) -> Self:
+        """For somebody to whom these masks and blurs apply."""
+        if not any(masks.values()):
+            return self
+        blurred = {camera for camera, parts in masks.items() if _FACE_BLURS.intersection(parts)}
+        return replace(self.only_at(self.cameras - blurred), masks=masks)
 
     def only_at(self, cameras: frozenset[str]) -> Self:
         """For somebody who may be told the faces of these cameras. Without any, nobody is known."""

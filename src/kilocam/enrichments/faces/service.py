@@ -1,22 +1,31 @@
 """Looks at the faces of people in the main stream, and stores who they are."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Protocol
 
 from typing_extensions import override
 
 from kilocam.analysis.errors import FootageAwayError, FootageError, WorkerError, WorkerStartError
-from kilocam.analysis.interfaces import TaskWorkers
+from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.analysis.retry import read_footage
-from kilocam.core import CameraKey, Window
+from kilocam.core import CameraKey, KilocamError, Window
 from kilocam.core.cache import Cache
+from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_STRANGER
 from kilocam.core.types.stored_analysis import StoredAnalysis
 from kilocam.core.units import SECOND_US
-from kilocam.enrichments.declaration import TIMEOUT_S, EnrichmentService, Failure
+from kilocam.enrichments.declaration import (
+    TIMEOUT_S,
+    CameraSwitch,
+    DatabaseAway,
+    EnrichmentService,
+    Failure,
+    always_on,
+)
 from kilocam.enrichments.faces.matching import FaceGallery, FaceVerdict
 from kilocam.enrichments.faces.person_pictures import (
     FOLLOWING_US,
@@ -30,6 +39,7 @@ from kilocam.enrichments.faces.types import FaceOutcome, FaceTask
 from kilocam.enrichments.faces.vote import FaceVote
 from kilocam.enrichments.work_queue import WorkQueue
 
+TITLE = "recognising faces"
 MAX_WAITING = 2_000
 MAX_REMEMBERED = 10_000
 RETRY_US = 5 * SECOND_US
@@ -39,6 +49,14 @@ _SIZE_US = 300 * SECOND_US
 """The size of a camera's pictures is remembered for so long; its owner may raise it."""
 _OFF_US = 3 * SECOND_US
 """A camera that is switched off gets no requests for so long."""
+_MAX_LAG_US = 5 * SECOND_US
+"""People are found in the sub stream, and the main stream may arrive so much later."""
+_CHECK_US = 10 * SECOND_US
+"""Without the model, the switches of the analysed cameras are read so often."""
+_NO_MODEL = (
+    "faces are switched on, but their model is missing: add it under Settings, or run "
+    "`kilocam models add faces`"
+)
 
 
 class FaceStorage(Protocol):
@@ -74,6 +92,8 @@ class FaceService(EnrichmentService[FaceVote]):
 
     workers: TaskWorkers[FaceTask, FaceOutcome]
     storage: FaceStorage
+    switch: CameraSwitch = always_on
+    is_installed: Callable[[], bool] = lambda: True
 
     def __post_init__(self) -> None:
         self._queue = WorkQueue[FaceVote](self.counts, lambda e: e.event_id, max_size=MAX_WAITING)
@@ -81,6 +101,21 @@ class FaceService(EnrichmentService[FaceVote]):
         self._votes = Cache[str, FaceVote](MAX_REMEMBERED)
         self._sizes = Cache[CameraKey, tuple[int, int]](MAX_REMEMBERED, self.clock)
         self._off = Cache[CameraKey, bool](MAX_REMEMBERED, self.clock)
+        self._has_model = True
+        self._unchecked: set[CameraKey] = set()
+        self._reported: set[str] = set()
+        self._check_us = 0
+
+    @override
+    def is_available(self) -> bool:
+        """Also without the model, so that Health tells of it and people wait for it."""
+        self._has_model = self.is_installed()
+        return True
+
+    @override
+    def looked(self, summary: AnalysisSummary) -> None:
+        if not self._has_model:
+            self._unchecked.add(summary.key)
 
     @override
     def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
@@ -95,6 +130,10 @@ class FaceService(EnrichmentService[FaceVote]):
 
     @override
     async def take(self) -> FaceVote | None:
+        while self._has_model and self._reported:
+            _model_failure(self._reported.pop()).clear()
+        if not self._has_model and self.clock.monotonic_us() >= self._check_us:
+            await self._check_switches()
         return self.take_urgent()
 
     @override
@@ -115,6 +154,10 @@ class FaceService(EnrichmentService[FaceVote]):
 
     @override
     async def run(self, request: FaceVote) -> None:
+        if not self._has_model:
+            self._report_model(request.key.tenant)
+            request.retry_us = self.clock.monotonic_us() + RETRY_US
+            return
         if request.stored is None:
             loading = self.storage.load_face(request.key, request.event_id)
             request.stored = await self.load("loading a person", loading)
@@ -143,6 +186,21 @@ class FaceService(EnrichmentService[FaceVote]):
         if failure != "away":
             super().fail(request, failure)
 
+    async def _check_switches(self) -> None:
+        keys, self._unchecked = self._unchecked, set()
+        self._check_us = self.clock.monotonic_us() + _CHECK_US
+        for key in keys:
+            try:
+                with suppress(KilocamError):  # for example, its tenant is being erased
+                    if await self.load("reading options", self.switch(key)):
+                        self._report_model(key.tenant)
+            except DatabaseAway:
+                return
+
+    def _report_model(self, tenant: str) -> None:
+        self._reported.add(tenant)
+        _model_failure(tenant).report(_NO_MODEL, valid_s=60)
+
     def _add(self, key: CameraKey, person: Contribution) -> bool:
         if person.label != PERSON or key in self._off:
             return False
@@ -168,6 +226,10 @@ class FaceService(EnrichmentService[FaceVote]):
         try:
             outcome = await self.compute(self.workers, await self._make_task(vote, boxes))
         except (FootageError, WorkerError) as error:
+            is_recent = abs(self.clock.wall_us() - boxes[0].at_us) < _MAX_LAG_US
+            if is_recent and isinstance(error, FootageError):
+                vote.retry_us = self.clock.monotonic_us() + SECOND_US // 2
+                return
             if not isinstance(error, FootageAwayError | WorkerStartError):
                 vote.end_task(boxes, self.clock.monotonic_us())  # these pictures are the cause
             raise
@@ -197,3 +259,7 @@ class FaceService(EnrichmentService[FaceVote]):
         else:
             vote.forget_votes()
             vote.retry_us = self.clock.monotonic_us() + RETRY_US
+
+
+def _model_failure(tenant: str) -> LastingFailure:
+    return LastingFailure(TASK_FAILING, "models", TITLE, tenant=tenant, after_s=0)

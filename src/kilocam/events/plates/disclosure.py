@@ -3,6 +3,7 @@
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
+from kilocam.core.types.geometry import overlaps
 from kilocam.core.types.known_names import NO_PEOPLE, KnownPeople
 from kilocam.core.types.plates import KnownPlates
 from kilocam.events.types import Event
@@ -32,13 +33,16 @@ async def load_for_events(
 
 
 def disclose_face(event: Event, known: KnownPeople) -> Event:
-    """The event with the name for its face, or without its face if `known` lacks its camera.
+    """The event with the name for its face, or without its face if `known` hides that.
 
     Whoever has selected events by their faces must compare the results again.
     """
     if not event.face:
         return event
-    if event.camera not in known.cameras or event.label != "person":  # a corrected class
+    masks = known.masks.get(event.camera, ())
+    is_masked = any(overlaps(each, event.box) for each in masks if not isinstance(each, str))
+    is_corrected = event.label != "person"
+    if event.camera not in known.cameras or is_masked or is_corrected:
         return replace(event, face="", person_id="", name="")
     if event.person_id in known.names:
         return replace(event, name=known.names[event.person_id])

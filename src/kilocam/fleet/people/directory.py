@@ -1,14 +1,17 @@
 """Tells who is enrolled, and for which cameras faces are switched on. It needs no key."""
 
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import NamedTuple
 
 from kilocam.core import CameraKey, Clock, SystemClock
 from kilocam.core.cache import Cache
+from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.known_names import NO_PEOPLE, KnownPeople
 from kilocam.fleet.documents import DocumentStore
 from kilocam.fleet.errors import FleetNotFound
 from kilocam.fleet.people.types import CENTRAL_SETTINGS, FaceSettings, KnownPerson
+from kilocam.fleet.rules import CameraRuleStore
 
 _FRESH_US = 2_000_000
 """Other processes use a change after this time at the latest."""
@@ -22,11 +25,19 @@ class _Views(NamedTuple):
 
 
 class PeopleDirectory:
-    """The known people of all tenants; methods raise `FleetUnavailable` without the database."""
+    """The known people of all tenants; methods raise `FleetUnavailable` without the database.
 
-    def __init__(self, documents: DocumentStore, clock: Clock | None = None) -> None:
+    Outputs get faces only with `rules`, which has the masks.
+    """
+
+    def __init__(
+        self, documents: DocumentStore, clock: Clock | None = None, *,
+        rules: CameraRuleStore | None = None,
+    ) -> None:  # fmt: skip
         self._documents = documents
+        self._rules = rules
         self._fresh = Cache[str, _Views](_MAX_TENANTS, clock or SystemClock())
+        self._masks = Cache[str, Mapping[str, Redactions]](_MAX_TENANTS, clock or SystemClock())
         self._change_count = 0
 
     async def is_on(self, key: CameraKey) -> bool:
@@ -38,8 +49,14 @@ class PeopleDirectory:
         return (await self._views(tenant)).whole
 
     async def load_for_outputs(self, tenant: str) -> KnownPeople:
-        """What outputs may send."""
-        return (await self._views(tenant)).of_outputs
+        """What outputs may send. Masks and blurs hide faces from them, as from viewers."""
+        people = (await self._views(tenant)).of_outputs
+        if self._rules is None or not people.cameras:
+            return NO_PEOPLE
+        if (masks := self._masks.get(tenant)) is None:
+            masks = await self._rules.masks_by_camera(tenant)
+            self._masks.put(tenant, masks, lifetime_us=_FRESH_US)
+        return people.behind(masks)
 
     async def load_for_central(self, tenant: str) -> KnownPeople:
         """At a site: the people and cameras that its central server has chosen."""

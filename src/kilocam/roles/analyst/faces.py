@@ -2,8 +2,11 @@
 
 from collections import defaultdict
 from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
 
-from kilocam.analysis import PieceSource, WorkerPool
+from kilocam.analysis import PieceSource, WorkerPool, models_directory
+from kilocam.analysis.models.manifest import is_installed
 from kilocam.core import CameraKey, Clock
 from kilocam.core.cache import Cache
 from kilocam.core.failures import TASK_FAILING, LastingFailure
@@ -13,7 +16,7 @@ from kilocam.core.types.faces import FACE_MODEL
 from kilocam.database import TenantDatabase
 from kilocam.enrichments.declaration import Enrichment
 from kilocam.enrichments.faces.matching import FaceGallery
-from kilocam.enrichments.faces.service import FaceService
+from kilocam.enrichments.faces.service import TITLE, FaceService
 from kilocam.enrichments.faces.types import FaceOutcome, FaceTask
 from kilocam.events.backfill.skipped_windows import load_objects
 from kilocam.events.store.faces import EventFaceStore
@@ -23,7 +26,6 @@ from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.fleet.rules import CameraRuleStore
 
-_TITLE = "recognising faces"
 _MAX_TENANTS = 256
 
 
@@ -37,7 +39,7 @@ class StoredFaces(EventFaceStore):
 
     async def load_gallery(self, tenant: str) -> FaceGallery:
         """The people who are enrolled now. A lost key shows in the tenant's Health."""
-        failure = LastingFailure(TASK_FAILING, "models", _TITLE, tenant=tenant, after_s=0)
+        failure = LastingFailure(TASK_FAILING, "models", TITLE, tenant=tenant, after_s=0)
         try:
             enrolled = await self._people.load_vectors(tenant)
         except DecryptionFailed as error:
@@ -67,11 +69,15 @@ def face_enrichment(
     keyring: Keyring,
     clock: Clock,
     pool: WorkerPool[FaceTask, FaceOutcome],
+    *,
+    models: Path | None = None,
 ) -> Enrichment:
     """Without its model it fails instead of being off, because somebody has switched it on."""
+    switch = PeopleDirectory(DocumentStore(database), clock).is_on
+    has_model = partial(is_installed, FACE_MODEL, models or models_directory())
+    service = FaceService(footage, clock, pool, StoredFaces(database, keyring), switch, has_model)
     return Enrichment(
-        name="faces", title=_TITLE, models=lambda: [FACE_MODEL], workers=pool,
-        service=FaceService(footage, clock, pool, StoredFaces(database, keyring)),
-        switch=PeopleDirectory(DocumentStore(database), clock).is_on,
+        name="faces", title=TITLE, models=lambda: [FACE_MODEL], workers=pool,
+        service=service, switch=switch,
         share=lambda shares: shares.faces, overload_share=0.05, advance_s=20.0, max_failures=2,
     )  # fmt: skip

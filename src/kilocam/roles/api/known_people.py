@@ -10,6 +10,7 @@ from kilocam.api.operations.people.face_settings import FaceSettingOperations
 from kilocam.api.operations.people.people import NameCopies, PeopleOperations
 from kilocam.api.operations.people.site_copies import PeopleStores, SitePeople
 from kilocam.api.regions.event_lookup import EventLookup
+from kilocam.core.settings import EdgeSettings
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import Keyring
 from kilocam.fleet.people.store import PeopleStore
@@ -36,3 +37,8 @@ async def people_operations(
         FaceSettingOperations(stores.fleet, cameras, sites, sampler.is_installed),
         PeopleOperations(kept, sampler, lookup=lookup, faces=faces, sites=sites, copies=copies),
     ), sites
+
+
+def forbids_copies(edge: EdgeSettings, *, is_shared: bool) -> bool:
+    """Whether the people of a central server must go. Of several machines only one has `[edge]`."""
+    return edge.allow != "admin" if edge.centre else not is_shared

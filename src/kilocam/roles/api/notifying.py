@@ -146,7 +146,7 @@ def _notification_service(
         picture=share_calls(notified.picture), event=actions.event, actions=actions.receivers,
         push=PushSender(keyring, settings.push), cipher=AddressCipher(keyring),
         services=ServiceSender(networks.service_rule), path=share_calls(path),
-        public_url=settings.http.public_url,
+        public_url=settings.http.public_url, searches=stores.searches, known_names=known_names,
     )  # fmt: skip
     lock = ExclusiveLock(installation.database_url, installation.database_secrets, "health checks")
     hits = RuleHitStore(stores.database, load_camera_rules)

@@ -67,6 +67,9 @@ def enrol_and_remove(owner, url):
     page.goto(f"{url}/#/review?day={format_time(T0)[:10]}")
     expect(page.get_by_test_id("incident").first).to_contain_text(NAME)
     owner.check("names-review")
+    page.goto(f"{url}/#/camera/gate?at={format_time(T0 + 5_000_000)}")
+    expect(page.get_by_test_id("player-event").first).to_contain_text(NAME)
+    owner.check("names-player")
 
     page.goto(f"{url}/#/settings/names")
     owner.click(f"Change {NAME}")

@@ -4,6 +4,7 @@ import asyncio
 import base64
 import struct
 
+import httpx
 import pytest
 from tests.fakes.known_people import (
     SAMPLE,
@@ -16,6 +17,7 @@ from tests.fakes.known_people import (
     tables_with,
     who,
 )
+from tests.fakes.linked_sites import serving
 from tests.fakes.whole_api import GATE, SPAN, T0, YARD, ok, refused_field
 from tests.integration.api.test_plates import drive_by, put_rule
 
@@ -23,13 +25,21 @@ from kilocam.core import format_time
 from kilocam.events import ChangeCursor
 from kilocam.events.store import faces
 from kilocam.events.store.faces import EventFaceStore
-from kilocam.fleet import DecryptionFailed, Keyring
+from kilocam.fleet import DecryptionFailed, Keyring, Role
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.outputs.interfaces import BEGINNING
 from kilocam.outputs.sources import EventChangeSource
 
 pytestmark = pytest.mark.asyncio
 ANNA = "Anna Müller"
+RULES = (
+    ({"kind": "blur", "hides": ["plates"]}, True),
+    ({"kind": "blur", "hides": ["heads"]}, False),
+    ({"kind": "blur", "hides": ["people"]}, False),
+    ({"kind": "mask", "polygon": [[0.97, 0], [1, 0], [1, 0.03]]}, True),
+    ({"kind": "mask", "polygon": [[0, 0], [1, 0], [1, 1], [0, 1]]}, False),
+)
+"""Each with whether the name is still told."""
 
 
 @pytest.fixture(autouse=True)
@@ -175,22 +185,64 @@ async def test_names_need_the_permission_and_obey_masks_and_blurs(api):
 
     assert (await learns(viewer), await learns(porter)) == ({False}, {True})
     ok(await admin.put("/v1/faces", json={"viewers_see_names": True}))
-    for rule, is_told in (
-        ({"kind": "blur", "hides": ["plates"]}, True),
-        ({"kind": "blur", "hides": ["heads"]}, False),
-        ({"kind": "blur", "hides": ["people"]}, False),
-        ({"kind": "mask", "polygon": [[0.97, 0], [1, 0], [1, 0.03]]}, True),
-        ({"kind": "mask", "polygon": [[0, 0], [1, 0], [1, 1], [0, 1]]}, False),
-    ):
+    for rule, is_told in RULES:
         ok(await admin.put("/v1/cameras/gate/rules/hide", json=rule))
         assert await learns(viewer) == {is_told}, rule
     assert await learns(porter) == {True}
 
+    ok(await admin.delete("/v1/cameras/gate/rules/hide"))
     load = api.stores.cameras.people.load_for_outputs
     source = EventChangeSource(api.stores.events, "default", ("person",), people=load)
     assert who(each.body for each in (await source.read(BEGINNING, 9)).items) == [""]
     ok(await admin.put("/v1/faces", json={"outputs_get_names": True}))
     assert who(each.body for each in (await source.read(BEGINNING, 9)).items) == [ANNA]
+
+
+async def test_names_in_outputs_obey_later_masks_and_blurs(api, monkeypatch):
+    monkeypatch.setattr("kilocam.fleet.people.directory._FRESH_US", 0)
+    admin = api.admin()
+    await pass_by(api, 1, "known", await know_anna(api))
+    await api.see(GATE, 4, "dog")  # waits until changes can be read
+    ok(await admin.put("/v1/faces", json={"outputs_get_names": True}))
+    load = api.stores.cameras.people.load_for_outputs
+    source = EventChangeSource(api.stores.events, "default", ("person",), people=load)
+    for rule, is_told in RULES:
+        ok(await admin.put("/v1/cameras/gate/rules/hide", json=rule))
+        [sent] = (await source.read(BEGINNING, 9)).items
+        assert {bool(sent.body[each]) for each in ("face", "person_id", "name")} == {is_told}, rule
+
+
+async def test_stream_and_mcp_tell_names_as_their_token_may(api):
+    admin, anna = api.admin(), await know_anna(api)
+    event = await pass_by(api, 1, "known", anna)
+    await api.see(GATE, 4, "dog")  # waits until changes can be read
+    token = await api.stores.fleet.tokens.create("default", Role.VIEWER, actor="test")
+    headers = {"Authorization": f"Bearer {token.secret}", "Accept": "application/json"}
+    tools = {
+        "list_events": {}, "get_event": {"id": event}, "search": {"query": "person"},
+        "ask": {"question": f"Who was at the gate on {format_time(T0)[:10]}?"},
+    }  # fmt: skip
+
+    async def learns() -> set[bool]:
+        after = {"after": str(ChangeCursor.before(0))}
+        async with client.stream("GET", "/v1/events/stream", params=after) as stream:
+            answers = [await anext(e async for e in stream.aiter_lines() if event in e)]
+        for name, arguments in tools.items():
+            params = {"name": name, "arguments": arguments}
+            call = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params}
+            answers.append((await client.post("/mcp", json=call)).text)
+            assert event in answers[-1]
+        return {"Anna" in each or anna in each for each in answers}
+
+    async with (
+        serving(api.application.app) as url,
+        httpx.AsyncClient(base_url=url, headers=headers, timeout=60) as client,
+    ):
+        assert await learns() == {False}
+        ok(await admin.put("/v1/faces", json={"viewers_see_names": True}))
+        for rule, is_told in RULES:
+            ok(await admin.put("/v1/cameras/gate/rules/hide", json=rule))
+            assert await learns() == {is_told}, rule
 
 
 async def test_removal_leaves_the_name_in_no_table(api, monkeypatch):

@@ -15,8 +15,10 @@ from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import GATE, YARD, ok
 
 from kilocam.api.sites import links, regions
+from kilocam.core.settings import EdgeSettings
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.outputs.interfaces import BEGINNING
+from kilocam.roles.api.known_people import forbids_copies
 from kilocam.roles.edge import SiteEventSource
 
 pytestmark = pytest.mark.asyncio
@@ -113,3 +115,11 @@ async def test_site_sends_faces_only_as_far_as_both_allow(postgres, tmp_path, te
         await shop.api.application.site_people.drop_copies("default", 0)
         assert await tables_with(shop.api, anna) == {"audit_log"}
         assert not await cameras.people.is_on(GATE)
+
+
+@pytest.mark.parametrize("is_shared", [False, True])
+async def test_machine_with_the_link_decides_on_the_copies(is_shared):
+    for allow in ("none", "view", "operate", "admin"):
+        edge = EdgeSettings.model_construct(centre="https://centre.test", allow=allow)
+        assert forbids_copies(edge, is_shared=is_shared) == (allow != "admin")
+    assert forbids_copies(EdgeSettings(), is_shared=is_shared) != is_shared

@@ -3,7 +3,7 @@
 import asyncio
 import math
 from dataclasses import replace
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 from bench.harness.clock import FakeClock
@@ -13,6 +13,7 @@ from tests.fakes.enrichments import runner_of
 from kilocam.analysis import PoolOptions, WorkerPool
 from kilocam.analysis.errors import FootageError, ModelError
 from kilocam.core.background import in_background
+from kilocam.core.failures import current_failures
 from kilocam.core.types.stored_analysis import StoredAnalysis, StoredEvent
 from kilocam.enrichments.faces.matching import NOT_SEEN, STRANGER, FaceGallery, FaceVerdict
 from kilocam.enrichments.faces.person_pictures import with_neighbours
@@ -154,3 +155,32 @@ async def test_missing_model_is_reported_and_gives_no_verdict(tmp_path):
     await pool.__aexit__()
     assert "kilocam models add faces" in runner.problem
     scene.parts.save_face.assert_not_awaited()
+
+
+@pytest.mark.asyncio
+async def test_missing_model_shows_in_health_before_anybody_passes():
+    scene = Scene(0)
+
+    async def failures(*, is_on, has_model):
+        scene.service.switch = AsyncMock(return_value=is_on)
+        scene.service.is_installed = lambda: has_model
+        scene.service.is_available()
+        scene.service.looked(Mock(key=GATE))
+        await scene.play(12, is_present=False)
+        return [each.tenant for each in current_failures() if each.subject == "recognising faces"]
+
+    assert await failures(is_on=False, has_model=False) == []
+    assert await failures(is_on=True, has_model=False) == [GATE.tenant]
+    assert await scene.play(30) == []
+    assert await failures(is_on=True, has_model=True) == []
+    assert await scene.play(0) == [ANNA]
+
+
+@pytest.mark.asyncio
+async def test_pictures_wait_for_a_main_stream_that_is_later_than_the_sub_stream():
+    scene = Scene(0)
+    scene.clock.now = window_at(1).start_us
+    scene.parts.do.side_effect = FootageError
+    await scene.play(2)
+    scene.parts.do.side_effect = scene.do
+    assert await scene.play(2, is_present=False) == [ANNA]

@@ -5,6 +5,7 @@ import { CorrectButtons } from "../corrections/CorrectButtons";
 import { EventPicture } from "../events/EventPicture";
 import { formatClock, formatDate, formatDay, humanise } from "../format";
 import { language, t } from "../i18n";
+import { FaceLabel } from "../people/FaceLabel";
 import { useSilentRegions } from "../regions/silentRegions";
 import { useCameraName } from "../session";
 import { IconButton } from "../ui/IconButton";
@@ -137,6 +138,7 @@ function EventItem({ event, player: { playback, jumps, several } }: { event: Lis
           <span class="caption">
             <i style={{ color: `var(--${colourOf(label)})` }} /> <b>{formatClock(at)}</b> {label === "state" ? event.title : nameOfClass(label)}
           </span>
+          <FaceLabel id={event.id} face={event.face} name={event.name} />
           {formatDay(at) !== formatDay(Date.now()) && <small class="caption">{formatDate(at)}</small>}
           {several && <small class="caption">{nameOf(event.camera)}</small>}
         </button>

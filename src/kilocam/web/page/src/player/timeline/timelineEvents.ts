@@ -4,6 +4,7 @@ import { api, iso } from "../../api";
 import { Pictured } from "../../events/EventPicture";
 import { formatWhen, shownZone } from "../../format";
 import { t } from "../../i18n";
+import { FaceFields } from "../../people/FaceLabel";
 import { classFamily, className } from "../../ui/classes";
 import { announce, attempt } from "../../ui/Dialog";
 import { Period, Selection } from "../address";
@@ -17,7 +18,7 @@ const LEAD_MS = 1000; // video begins so long before an event
 const SAME_EVENT_MS = 4000; // so long after a jump, the next one counts from its event
 
 export type Mark = Period & { camera: string; label: string; events: number };
-export type ListedEvent = Pictured & { id: string; at: string; end: string; class: string };
+export type ListedEvent = Pictured & FaceFields & { at: string; end: string; class: string };
 type Target = Pick<ListedEvent, "id" | "at">;
 type Hits = { items: ListedEvent[]; note: string };
 
