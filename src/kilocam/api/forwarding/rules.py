@@ -58,7 +58,7 @@ class SiteRules:
             if changes_copy:
                 await self._change_original(operation, caller, site, given)
             elif operation.method != "GET" and site.allow == "admin":
-                await self._copy_parcel_area(operation, caller, site, given)
+                await self._copy_package_zone(operation, caller, site, given)
             return await operation.call(caller, given)
         is_mask = isinstance(given, PutRule) and given.kind in _HIDING
         is_here = given.name in await self._own_masks(caller, given.id)
@@ -80,16 +80,16 @@ class SiteRules:
                 names = {"name": rule.name} | ({"title": ""} if isinstance(given, PutRule) else {})
                 await self._calls.call(caller, site, operation, given.model_copy(update=names))
 
-    async def _copy_parcel_area(
+    async def _copy_package_zone(
         self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: _NamedRule
     ) -> None:
         """The copy has another name, so that it replaces none of the site's own rules."""
         name = f"central-{crc32(given.name.encode()):08x}"
-        if isinstance(given, PutRule) and _is_parcel_area(given):
+        if isinstance(given, PutRule) and _is_package_zone(given):
             copy = given.model_copy(update={"name": name, "title": ""})
             await self._calls.call(caller, site, operation, copy)
         elif any(
-            e.name == given.name and _is_parcel_area(e) for e in await self._here(caller, given.id)
+            e.name == given.name and _is_package_zone(e) for e in await self._here(caller, given.id)
         ):
             try:
                 await self._calls.call(caller, site, self._removal, OneRule(id=given.id, name=name))
@@ -113,5 +113,5 @@ def _shape(rule: RuleOut) -> dict[str, object]:
     return rule.model_dump(include=set(Definition.model_fields))
 
 
-def _is_parcel_area(rule: Definition) -> bool:
+def _is_package_zone(rule: Definition) -> bool:
     return rule.kind == "zone" and PACKAGE in rule.classes
