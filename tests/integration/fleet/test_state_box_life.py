@@ -13,6 +13,7 @@ from kilocam.fleet import CameraInput, Fleet, Keyring
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.installation.installation import MIGRATION_PACKAGES
 from kilocam.retention.event_expiry import EventRetention
+from kilocam.visual_search.states.encrypted_examples import EncryptedStateBoxStore
 
 LOOK = {"model": "test", "appearance": b"\0\xff"}
 ROWS = """select (select count(*) from state_box) + (select count(*) from state_example)
@@ -34,8 +35,8 @@ async def test_boxes_move_expire_and_are_erased(postgres, tmp_path):
     await home.prepare(partitions=True)
     await home.add_shard("far")
     async with moving_tenant(home) as it:
-        store = StateBoxStore(it.database)
-        fleet = Fleet(it.database, Keyring.open(tmp_path / "keys"))
+        keyring = Keyring.open(tmp_path / "keys")
+        store, fleet = EncryptedStateBoxStore(it.database, keyring), Fleet(it.database, keyring)
         for each in cameras:
             camera = CameraInput(id=each, url=f"rtsp://127.0.0.1:9/{each}")
             await fleet.add_camera("acme", camera, actor="test")
@@ -44,10 +45,14 @@ async def test_boxes_move_expire_and_are_erased(postgres, tmp_path):
             await fleet.remove_camera("acme", each, actor="test")
         await fleet.restore_camera("acme", "restored", 1, actor="test")
 
-        taught = await store.taught("acme")
+        key, box_id = CameraKey("acme", "kept"), (await store.boxes("acme"))[0].id
+        taught = await store.taught_box(key, box_id)
         assert (await it.move("far")).state == "succeeded"
-        assert await store.taught("acme") == taught
-        assert await store.picture("acme", taught[0].box.id, 0) == b"\xff\xd8"
+        assert await store.taught_box(key, box_id) == taught
+        assert await store.picture("acme", box_id, 0) == b"\xff\xd8"
+        assert b"\xff\xd8" not in await StateBoxStore(it.database).picture("acme", box_id, 0)
+        thief = EncryptedStateBoxStore(it.database, Keyring.open(tmp_path / "other-keys"))
+        assert await thief.picture("acme", box_id, 0) is None
 
         clock = FakeClock(now_us())
         retention = EventRetention(it.control, [tmp_path], lambda: DAY_US, clock)

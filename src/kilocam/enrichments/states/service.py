@@ -188,7 +188,7 @@ class StateService(EnrichmentService[_FollowedBox]):
     ) -> StateExample:
         loading = self.boxes.picture(key.tenant, box_id, example.at_us)
         if not (jpeg := await self.load("loading examples", loading)):
-            return example  # it has just been removed
+            return example  # it has just been removed, or its key is lost
         seen = await view(BoxViewTask(key=key, at_us=0, box=WHOLE_PICTURE, footage=(), jpeg=jpeg))
         assert seen.appearance is not None
         grey = BoxAppearance.from_bytes(example.appearance).grey

@@ -156,7 +156,7 @@ def _parcels(parts: EnrichmentParts, embedder: WorkerPool[Any, Any]) -> Enrichme
 def _states(parts: EnrichmentParts, pool: WorkerPool[Any, Any]) -> Enrichment:
     return state_enrichment(
         parts.footage, parts.database, parts.clock, parts.switches.masks, pool,
-        boxes_of=parts.state_boxes, gaps_of=parts.recording_gaps,
+        keyring=parts.keyring, boxes_of=parts.state_boxes, gaps_of=parts.recording_gaps,
     )  # fmt: skip
 
 

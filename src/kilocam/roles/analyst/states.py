@@ -14,7 +14,8 @@ from kilocam.database import TenantDatabase
 from kilocam.enrichments.declaration import Enrichment
 from kilocam.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.enrichments.states.service import StateService
-from kilocam.events.state_boxes.store import StateBoxStore
+from kilocam.fleet import Keyring
+from kilocam.visual_search.states.encrypted_examples import EncryptedStateBoxStore
 from kilocam.visual_search.states.period_store import StatePeriodStore
 
 STATES = "states"
@@ -27,12 +28,14 @@ def state_enrichment(
     masks_of: Callable[[CameraKey], Awaitable[Redactions]],
     pool: WorkerPool[BoxViewTask, BoxView],
     *,
+    keyring: Keyring,
     boxes_of: Callable[[CameraKey], Sequence[StateBox]],
     gaps_of: Callable[[CameraKey, int, int], Sequence[Gap]],
 ) -> Enrichment:
     """`pool` is the worker that holds SigLIP2."""
+    boxes = EncryptedStateBoxStore(database, keyring)
     service = StateService(
-        footage, clock, pool, StateBoxStore(database), StatePeriodStore(database), masks_of,
+        footage, clock, pool, boxes, StatePeriodStore(database), masks_of,
         partial(_find_model, models_directory()), boxes_of, gaps_of,
     )  # fmt: skip
     return Enrichment(

@@ -25,7 +25,6 @@ from kilocam.api.sites.regions import Regions
 from kilocam.api.stream_choice import StreamChooser
 from kilocam.database import TenantDatabase
 from kilocam.events import ChangeFeed, ChangeNotifications, EventQueries
-from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.stored_classes import StoredClasses
 from kilocam.fleet import AuditLog, Fleet, Keyring, KeyUse, load_zone_names
 from kilocam.fleet.linked_sites import SiteDirectory
@@ -38,6 +37,7 @@ from kilocam.operations import OperationStore, OperationWorker
 from kilocam.playback import MediaUrlKeys, Playback
 from kilocam.playback.worker_threads import PlaybackLimits
 from kilocam.roles.api.stream_reports import StreamReports
+from kilocam.visual_search.states.encrypted_examples import EncryptedStateBoxStore
 
 
 class _Secrets(Mapping[str, bytes]):
@@ -162,7 +162,9 @@ async def open_stores(
         operations=LongCalls(operations, worker, users, fleet.tokens, audit_log),
         site_links=site_links,
         regions=regions,
-        state_boxes=StateBoxLookup(StateBoxStore(database), fleet, regions),
+        state_boxes=StateBoxLookup(
+            EncryptedStateBoxStore(database, installation.keyring), fleet, regions
+        ),
     )
 
 
