@@ -3,7 +3,7 @@
     sudo python -m bench.image
 
 It needs root, `debootstrap` and the package registries, and no container engine. Without GitHub,
-put the default detector into `deploy/models`. Kilocam runs as the image's user, with a read-only
+put yolox-nano and yamnet into `deploy/models`. Kilocam runs as the image's user, with a read-only
 root folder and a key file as Kubernetes mounts it. It gets two simulated cameras, one through
 GStreamer. The exit status is 1 if it finds no people on either, or does not stop cleanly.
 """
@@ -30,7 +30,7 @@ from kilocam.simulate import CameraGroup
 ROOT = Path(__file__).resolve().parent.parent
 USER_ID = 10001
 EXTRAS = "import aiomqtt, confluent_kafka, pyarrow"
-_ALWAYS = sorted({*REQUIRED_MODELS, "yolox-nano"})
+_ALWAYS = sorted({*REQUIRED_MODELS, "yolox-nano", "yamnet"})
 MODELS = [sorted([*_ALWAYS, "whisper-base"]), _ALWAYS, sorted([*_ALWAYS, "whisper-base"])]
 
 
@@ -76,7 +76,6 @@ def use(image: Image, work: Path) -> list[Check]:
 
     def installed_models() -> list[str]:
         found = json.loads(execute("kilocam", "models", "list", "--json"))["items"]
-        found = [each for each in found if each["name"] != "yamnet"]  # only where GitHub answers
         return sorted(each["name"] for each in found if each["state"] == "installed")
 
     execute("kilocam", "keys", "create", "/data/new-keys.json")
