@@ -218,7 +218,9 @@ async def _answer_without_setup(
     reply = await run(plain)
     if plan.intent is Intent.ANY and not (reply.citations or further.faces or plan.labels):
         reply = replace(reply, verdict="cannot tell")
-    return _add_note(reply, Doubt.GUESS if reply.refused else Doubt.MODEL, note)
+    # What is doubtful about a find comes first, but nobody is a stranger without faces.
+    weight = Doubt.METHOD if reply.citations and not further.faces else Doubt.MODEL
+    return _add_note(reply, Doubt.GUESS if reply.refused else weight, note)
 
 
 async def _answer_unknown_name(
