@@ -8,6 +8,7 @@ from tests.integration.events.conftest import EventsFixture
 
 from kilocam.api.operations.sites.sites import _site_event
 from kilocam.core.types.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES, attributes_of
+from kilocam.core.types.known_names import PERSON_KIND
 from kilocam.events import Event, EventFilter, SiteEventStore
 from kilocam.events.columns import load_event_queries
 from kilocam.events.public_event import TaggedSiteEventIn, event_out, site_event_body
@@ -59,6 +60,9 @@ async def test_each_attribute_reaches_search_api_and_central_server(
     shown = event_out(event).model_dump(by_alias=True)
     positions = await env.queries.object_positions("default", event.id)
     sent = TaggedSiteEventIn.model_validate(site_event_body(shown, positions))
+    async with env.database.for_tenant("other") as transaction:  # it keeps only enrolled people
+        enrol = "insert into document values ('other', $1, $2, '{}')"
+        await transaction.execute(enrol, PERSON_KIND, values["person_id"])
     await SiteEventStore(env.database).save("other", [_site_event("north-gate", sent)])
     [copy] = (await env.queries.events("other", words)).items
     assert attributes_of(copy) == values

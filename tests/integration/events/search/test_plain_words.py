@@ -61,7 +61,7 @@ async def test_alert_that_cannot_fire_is_refused_or_has_a_note(env):
         with pytest.raises(InvalidEventRequest, match=reason):
             await save_sentence(searches, "default", text, text)
     for text, note in (
-        ("let me know when the dog barks", "--sounds"), ("smoke", "a sign, speech"),
+        ("let me know when the dog barks", "add yamnet"), ("smoke", "a sign, speech"),
         ("package", "Only cameras that report"), ("van", "class alone"),
     ):  # fmt: skip
         assert note in (await save_sentence(searches, "default", text, text)).note
