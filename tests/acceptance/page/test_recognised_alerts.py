@@ -34,13 +34,18 @@ def mia(new_page, system):
     system.write(set_up)
     faults = []
     person = Person(new_page(signed_in=False).context, "Mia", faults)
-    made = person.page.request.post(
-        f"{system.url}/v1/users?tenant={DOOR.tenant}", data={"name": "Mia", "role": "operator"},
-        headers={"Authorization": f"Bearer {system.token}"},
-    )  # fmt: skip
+    users, admin = f"{system.url}/v1/users", new_page(signed_in=False).request
+    how = {
+        "params": {"tenant": DOOR.tenant},
+        "headers": {"Authorization": f"Bearer {system.token}"},
+    }
+    made = admin.post(users, data={"name": "Mia", "role": "operator"}, **how)
     given = {"invitation": made.json()["link"].rpartition("/")[2], "password": PASSWORD}
     assert person.page.request.put(f"{system.url}/v1/session/invitation", data=given).ok
     yield person
+    person.page.close()
+    [user] = admin.get(users, **how).json()["items"]
+    assert admin.delete(f"{users}/{user['id']}", **how).ok  # a user changes the sign-in page
     system.set_cameras(DOOR.tenant, [])
     assert faults == []
 
