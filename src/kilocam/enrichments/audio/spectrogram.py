@@ -43,7 +43,8 @@ def compute_spectra(pcm: Waveform) -> Spectra:
 
 def log_mel(spectra: Spectra) -> Spectra:
     """Return the logarithms of the `BANDS` mel bands."""
-    mel: Spectra = np.log(spectra @ _MEL + _OFFSET).astype(np.float32)
+    # Not `@`: it wakes the threads of BLAS, which then spin on all other cores.
+    mel: Spectra = np.log(np.einsum("...f,fb->...b", spectra, _MEL) + _OFFSET).astype(np.float32)
     return mel
 
 
