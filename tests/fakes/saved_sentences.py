@@ -5,13 +5,19 @@ from types import SimpleNamespace
 
 from tests.unit.ask.test_service import FakeData
 
+from kilocam.alerts.abilities import CameraAbility
 from kilocam.api.operations.alerts.saved_searches import SavedSearchOperations, SaveSearch
 from kilocam.ask import AskService
+from kilocam.ask.recognition_setup import RecognitionSetup
 
 
 class _Gate(FakeData):
     async def cameras(self):
         return [replace(each, id="gate", name="Große Tür") for each in await super().cameras()]
+
+    async def recognition_setup(self):
+        microphone = CameraAbility(camera="gate", label="sound", missing_model="yamnet")
+        return RecognitionSetup(abilities=[microphone])
 
 
 async def read_at_gate(_caller, question, _times):
