@@ -14,11 +14,13 @@ from zoneinfo import ZoneInfo
 from kilocam.core.errors import ConfigError
 from kilocam.core.ids import check_id
 from kilocam.core.types.geometry import (
+    Box,
     Homography,
     Point,
     area,
     edges,
     is_convex,
+    overlaps,
     segments_touch,
     side_of_line,
 )
@@ -263,6 +265,11 @@ def check_references(rule: Rule, others: Collection[Rule]) -> None:
             f"rule {rule.name!r} is the zone of {', '.join(users)} and must stay a zone: remove "
             "those rules or give them another zone first"
         )
+
+
+def touches_mask(box: Box, redactions: Redactions) -> bool:
+    """Whether a mask overlaps a box; blurs have no area, and do not count."""
+    return any(overlaps(each, box) for each in redactions if not isinstance(each, str))
 
 
 def rules_using_zone(zone: str, rules: Collection[Rule]) -> list[str]:

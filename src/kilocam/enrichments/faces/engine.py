@@ -11,9 +11,9 @@ import numpy as np
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.pictures import TOLERANCE_US, Picture, PictureSource, box_slices
-from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.camera_rules import Redactions, touches_mask
 from kilocam.core.types.faces import MAX_PHOTO_PIXELS, FaceProblem
-from kilocam.core.types.geometry import Box, middle_of, overlaps
+from kilocam.core.types.geometry import Box, middle_of
 from kilocam.enrichments.faces.detector import FaceDetector, FoundFace
 from kilocam.enrichments.faces.recogniser import CLEAR, MIN_FACE_SCORE, USABLE, FaceRecogniser
 from kilocam.enrichments.faces.types import (
@@ -115,7 +115,7 @@ class FaceEngine:
         if not own:
             return "no_face"
         face, box = own[0]
-        if any(overlaps(each, _grow(box, 0.5)) for each in masks if not isinstance(each, str)):
+        if touches_mask(_grow(box, 0.5), masks):
             return "no_face"  # the margin covers the chip
         if len(own) > 1 or any(_could_be_face_of(box, each) for each in person.neighbours):
             return "several"

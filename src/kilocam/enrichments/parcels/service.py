@@ -12,9 +12,9 @@ from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.core import CameraKey, Detection
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.analysis_results import Contribution, EmbeddingOutcome
-from kilocam.core.types.camera_rules import ParcelArea, Redactions
+from kilocam.core.types.camera_rules import ParcelArea, Redactions, touches_mask
 from kilocam.core.types.event_attributes import PACKAGE
-from kilocam.core.types.geometry import Box, overlaps
+from kilocam.core.types.geometry import Box
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.units import SECOND_US
 from kilocam.enrichments.declaration import EnrichmentService, Failure
@@ -163,7 +163,7 @@ class ParcelService(EnrichmentService[CameraWatch]):
             each: box
             for each in places
             if (box := box_in_area(each, watch.areas)) is not None
-            and not any(not isinstance(mask, str) and overlaps(mask, each.box) for mask in masks)
+            and not touches_mask(each.box, masks)
             and not corrections.ignores(
                 Detection(label=PACKAGE, score=1, box=box, at_us=each.at_us)
             )

@@ -7,8 +7,6 @@ from dataclasses import replace
 import numpy as np
 
 from kilocam.core import CameraKey
-from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.geometry import Box, overlaps
 from kilocam.core.types.state_boxes import StateDoubt, TaughtBox
 from kilocam.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.visual_search.states.appearance import Floats, look_vector
@@ -17,11 +15,6 @@ from kilocam.visual_search.states.classifier import StateClassifier, StateVerdic
 _MAX_LOOKS, _MAX_DOUBTS = 32, 3
 
 ViewBox = Callable[[BoxViewTask], Awaitable[BoxView]]
-
-
-def is_masked(box: Box, masks: Redactions) -> bool:
-    """Whether a mask touches a box, whose state would then tell what the mask hides."""
-    return any(not isinstance(each, str) and overlaps(each, box) for each in masks)
 
 
 class BoxReader:

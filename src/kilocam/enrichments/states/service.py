@@ -10,7 +10,7 @@ from typing_extensions import override
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.core import CameraKey, Gap, Span
 from kilocam.core.failures import TASK_FAILING, LastingFailure
-from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.camera_rules import Redactions, touches_mask
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.state_boxes import (
@@ -28,7 +28,7 @@ from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.enrichments.declaration import EnrichmentService, Failure
 from kilocam.enrichments.lasting_changes.detector import LastingChangeDetector
 from kilocam.enrichments.lasting_changes.obstacles import STILL_US
-from kilocam.enrichments.states.box_reader import BoxReader, ViewBox, is_masked
+from kilocam.enrichments.states.box_reader import BoxReader, ViewBox
 from kilocam.enrichments.states.box_watch import BoxWatch
 from kilocam.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.enrichments.states.footage_scan import FootageScan, is_hidden
@@ -223,7 +223,7 @@ class StateService(EnrichmentService[_FollowedBox]):
     async def _load_reader(self, followed: _FollowedBox) -> BoxReader | None:
         """None if the box cannot be read; its watch then has the reason."""
         key, watch, model = followed.key, followed.watch, self._model
-        if is_masked(watch.box.box, await self.load("loading masks", self.masks_of(key))):
+        if touches_mask(watch.box.box, await self.load("loading masks", self.masks_of(key))):
             watch.suspend(MASKED)
             followed.caught_up_us = watch.first_us
             return None

@@ -9,8 +9,7 @@ from typing_extensions import override
 from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import Contribution
-from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.geometry import overlaps
+from kilocam.core.types.camera_rules import Redactions, touches_mask
 from kilocam.enrichments.best_pictures import BestPicture, BestPictureService
 from kilocam.enrichments.tags.engine import TaggerOptions, TagTask
 
@@ -43,7 +42,7 @@ class TagService(BestPictureService):
     async def enrich(self, request: BestPicture) -> None:
         key, found, best = request.key, request.contribution, request.contribution.best
         masks = await self.load("loading masks", self.masks_of(key))
-        if any(not isinstance(each, str) and overlaps(each, best.box) for each in masks):
+        if touches_mask(best.box, masks):
             self.counts["masked"] += 1
             return
         footage = await self.read_picture(key, best.at_us)

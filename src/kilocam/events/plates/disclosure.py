@@ -3,7 +3,7 @@
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
-from kilocam.core.types.geometry import overlaps
+from kilocam.core.types.camera_rules import touches_mask
 from kilocam.core.types.known_names import NO_PEOPLE, KnownPeople
 from kilocam.core.types.plates import KnownPlates
 from kilocam.events.types import Event
@@ -40,7 +40,7 @@ def disclose_face(event: Event, known: KnownPeople) -> Event:
     if not event.face:
         return event
     masks = known.masks.get(event.camera, ())
-    is_masked = any(overlaps(each, event.box) for each in masks if not isinstance(each, str))
+    is_masked = touches_mask(event.box, masks)
     is_corrected = event.label != "person"
     if event.camera not in known.cameras or is_masked or is_corrected:
         return replace(event, face="", person_id="", name="")

@@ -11,11 +11,12 @@ from kilocam.analysis.throttled_service import throttle
 from kilocam.core import CameraKey, Span
 from kilocam.core.cache import Cache
 from kilocam.core.spans import uncovered_parts
+from kilocam.core.types.camera_rules import touches_mask
 from kilocam.core.types.state_boxes import STALE_US, StateBox
 from kilocam.core.units import HOUR_US
 from kilocam.database import NoPartition, TenantDatabase
 from kilocam.enrichments.enrichment_loop import EnrichmentLoop
-from kilocam.enrichments.states.box_reader import BoxReader, is_masked
+from kilocam.enrichments.states.box_reader import BoxReader
 from kilocam.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.enrichments.states.footage_scan import FootageScan
 from kilocam.enrichments.states.service import MISSING_MODEL, StateService
@@ -71,7 +72,7 @@ class StateHistory:
         return uncovered_parts(hour, [*uncovered_parts(hour, recorded), *live])
 
     async def _load_reader(self, key: CameraKey, box: StateBox) -> BoxReader:
-        if is_masked(box.box, await self._live.masks_of(key)):
+        if touches_mask(box.box, await self._live.masks_of(key)):
             raise OperationFailed(f"a mask touches the box {box.name}: move the mask")
         model = await asyncio.to_thread(self._live.find_model)
         if (reader := self._readers.get((box.id, box.changed_us, model))) is None:

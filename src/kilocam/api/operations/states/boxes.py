@@ -17,7 +17,8 @@ from kilocam.api.regions.state_boxes import StateBoxLookup
 from kilocam.api.sites.links import SiteLinks
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.geometry import Box, overlaps
+from kilocam.core.types.camera_rules import touches_mask
+from kilocam.core.types.geometry import Box
 from kilocam.core.types.state_boxes import UNKNOWN_STATE, BoxState, StateBox
 from kilocam.core.units import SECOND_US
 from kilocam.events import EventQueries
@@ -162,7 +163,7 @@ class StateBoxOperations(OperationSet):
         box, states = _check_box(given.box), _check_states(given.states)
         _check_name("name", given.name)
         masks = await self._fleet.rules.masks(caller.tenant, given.id)
-        if any(overlaps(each, box) for each in masks if not isinstance(each, str)):
+        if touches_mask(box, masks):
             raise InvalidField(
                 "box", "it touches a mask, where no state is read: draw it elsewhere"
             )
