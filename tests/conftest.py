@@ -17,7 +17,9 @@ if TYPE_CHECKING:
 pytest_plugins = ["tests.missing_requirements"]
 
 # Machines are shared, and no test asserts on time.
-settings.register_profile("kilocam", deadline=None, suppress_health_check=[HealthCheck.too_slow])
+UNTIMED = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile("kilocam", UNTIMED, derandomize=True, database=None)
+settings.register_profile("explore", UNTIMED, derandomize=False, max_examples=2000)
 settings.load_profile("kilocam")
 
 SHARED_WORKER = {

@@ -25,7 +25,7 @@ def _noise(random, contrast, size=HEIGHT * WIDTH):
     return values.clip(0, 255).astype(np.uint8).tobytes()
 
 
-@settings(derandomize=True, max_examples=60)
+@settings(max_examples=60)
 @given(seed=SEEDS, contrast=CONTRASTS, step=st.integers(0, 255))
 def test_measures_of_a_picture(seed, contrast, step):
     random = np.random.default_rng(seed)
@@ -42,7 +42,7 @@ def test_measures_of_a_picture(seed, contrast, step):
     assert MEASURES.count_changed(grey, other, step) == count_changed(grey, other, step)
 
 
-@settings(derandomize=True, max_examples=60)
+@settings(max_examples=60)
 @given(seed=SEEDS, contrast=CONTRASTS, blocks=st.integers(1, 600), pictures=st.integers(0, 24))
 def test_measures_of_blocks(seed, contrast, blocks, pictures):
     random = np.random.default_rng(seed)

@@ -27,7 +27,7 @@ finite = st.floats(allow_nan=False, allow_infinity=False)
 refs = st.builds(GopRef, complexity=finite, onset=finite)
 
 
-@settings(max_examples=40, derandomize=True, deadline=None)
+@settings(max_examples=40, deadline=None)
 @given(st.lists(refs, max_size=3))
 def test_both_codecs_have_the_same_json_values(some: list[GopRef]) -> None:
     value = GopRefs(refs=tuple(some))

@@ -2,7 +2,7 @@
 
 import json
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from kilocam.cli.planning import costs, quantities
@@ -43,7 +43,6 @@ HARDWARE = st.builds(
 )
 
 
-@settings(derandomize=True)
 @given(DEMANDS, HARDWARE)
 def test_plan_fits_without_its_spare_machines(demand, hardware):
     plan = make_plan(demand, hardware)
@@ -64,7 +63,6 @@ def test_plan_fits_without_its_spare_machines(demand, hardware):
     assert "e+" not in plan_text(demand, hardware, plan).partition("object store")[0]
 
 
-@settings(derandomize=True)
 @given(DEMANDS, HARDWARE)
 def test_one_kilocam_up_starts_the_planned_processes(demand, hardware):
     for group in make_plan(demand, hardware).machines:

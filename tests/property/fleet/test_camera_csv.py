@@ -4,7 +4,7 @@ import csv
 import io
 from contextlib import suppress
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from kilocam.core import check_id, parse_duration
@@ -16,7 +16,6 @@ NAMES = st.text(st.sampled_from("'=+-@\",; ") | st.characters(exclude_categories
 )
 
 
-@settings(derandomize=True)
 @given(st.lists(NAMES, max_size=5))
 def test_names_come_back_and_are_no_formulas(names):
     data = write_camera_csv({"id": "gate", "name": name} for name in names)
@@ -25,14 +24,12 @@ def test_names_come_back_and_are_no_formulas(names):
     assert not any(cell.startswith(tuple("=+-@")) for cell in cells)
 
 
-@settings(derandomize=True)
 @given(NAMES)
 def test_every_name_gives_a_valid_id(name):
     assert check_id("camera", id_from_name(name))
     assert id_from_name(f"{name}北") != id_from_name(f"{name}南")
 
 
-@settings(derandomize=True)
 @given(st.text("0123456789.,+-eE mMhHdDwWsy", max_size=12) | st.text(max_size=5))
 def test_retention_is_refused_or_comes_back_from_an_export(cell):
     with suppress(InvalidFleetRequest):

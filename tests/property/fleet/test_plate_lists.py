@@ -27,7 +27,7 @@ ENDS = st.sampled_from(["Expiry date", "Gültig bis", "Fecha de fin", "Päättyy
 FORMATS = st.sampled_from(["%Y-%m-%d", "%d.%m.%Y", "%m/%d/%Y", "%d/%m/%y", "%y-%m-%d", "%d %b %Y"])
 
 
-@settings(derandomize=True, max_examples=300, deadline=None)
+@settings(max_examples=300, deadline=None)
 @given(
     ROWS, STATES, ENDS, FORMATS, st.permutations(range(4)), st.sampled_from(",;\t"), st.booleans()
 )
@@ -50,7 +50,6 @@ def test_sheet_is_read_as_meant_or_refused(rows, states, end, form, order, delim
     }
 
 
-@settings(derandomize=True)
 @given(st.integers(86_400, 10**10), st.booleans())
 def test_limit_is_read_as_it_is_shown(seconds, is_end):
     for limit_us in (seconds * 10**6, (seconds // 86_400 * 86_400 + 23 * 3600) * 10**6):

@@ -63,7 +63,7 @@ def stamped(seed: int, *, is_compiled: bool) -> object:
     return vars(sink), states
 
 
-@settings(derandomize=True, max_examples=40)
+@settings(max_examples=40)
 @given(seed=st.integers(0, 2**32))
 def test_both_versions_give_the_same_pieces(seed: int) -> None:
     assert stamped(seed, is_compiled=True) == stamped(seed, is_compiled=False)

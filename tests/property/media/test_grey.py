@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from av import VideoFrame
 from av.video.reformatter import ColorRange
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from kilocam.media import DecodedPicture, grey, video_decoder
@@ -15,7 +15,6 @@ pytestmark = pytest.mark.skipif(grey.COMPILED is None, reason="the compiled modu
 SIZES = st.tuples(st.integers(1, 200), st.integers(1, 200))
 
 
-@settings(derandomize=True)
 @given(st.integers(0, 2**32), SIZES, SIZES, st.booleans())
 def test_compiled_code_agrees_with_numpy(seed, shape, size, full_range):
     luma = np.random.default_rng(seed).integers(0, 256, (200, 200), np.uint8)[

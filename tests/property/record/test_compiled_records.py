@@ -84,7 +84,7 @@ def written(seed: int) -> object:
         return file.path.read_bytes(), tail, [camera.stored_us for camera in cameras]
 
 
-@settings(derandomize=True, max_examples=60)
+@settings(max_examples=60)
 @given(seed=st.integers(0, 2**32))
 def test_both_versions_write_the_same_file(seed: int) -> None:
     with (

@@ -19,7 +19,7 @@ CODECS = (
 )
 
 
-@settings(derandomize=True, max_examples=300)
+@settings(max_examples=300)
 @given(st.sampled_from(CODECS), st.integers(), st.integers(0, 4), st.sampled_from([9000, 1 << 20]))
 def test_any_damage_of_headers(codec, seed, faults, max_bytes):
     track, packetize, depacketizer, head = codec

@@ -142,7 +142,7 @@ def lengthen(content: PacketLoop, repeats: int, size: int) -> PacketLoop:
     )
 
 
-@settings(max_examples=40, deadline=None, derandomize=True)
+@settings(max_examples=40, deadline=None)
 @given(
     content=contents() | st.builds(lengthen, contents(), st.integers(1, 4), st.integers(0, 6000)),
     seed=st.integers(0, 1 << 32),

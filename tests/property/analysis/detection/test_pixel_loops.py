@@ -24,7 +24,7 @@ SEEDS = st.integers(0, 2**32)
 RATES = st.floats(0, 1)
 
 
-@settings(derandomize=True, max_examples=200)
+@settings(max_examples=200)
 @given(
     seed=SEEDS,
     contrast=st.sampled_from([0, 1, 3, 40, 400]),
@@ -50,7 +50,7 @@ def test_comparison_with_the_background(seed, contrast, noise, gain, object_size
         assert absorb_change(*change) == absorbed
 
 
-@settings(derandomize=True, max_examples=40)
+@settings(max_examples=40)
 @given(seed=SEEDS, rows=st.integers(1, 30), columns=st.integers(1, 30))
 def test_colours(seed, rows, columns):
     random = np.random.default_rng(seed)
@@ -60,7 +60,6 @@ def test_colours(seed, rows, columns):
     assert PIXEL_LOOPS.count_colours(part, table) == count_colours(part, table)
 
 
-@settings(derandomize=True)
 @given(
     seed=SEEDS, size=st.tuples(*[st.integers(1, 30)] * 2), steps=st.tuples(*[st.integers(1, 9)] * 2)
 )
