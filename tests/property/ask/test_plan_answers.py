@@ -33,6 +33,7 @@ PLANS = st.fixed_dictionaries(
         "unit": st.sampled_from(SCHEMA["unit"]["enum"]), "event": st.just(HAT.id),
         "hours": st.just({"start": "22:00"}), "min_seconds": st.just(10),
         "action": st.booleans(), "ever": st.booleans(),
+        "route": st.sampled_from(["after", "before"]),
     },
 )  # fmt: skip
 
@@ -40,7 +41,7 @@ PLANS = st.fixed_dictionaries(
 @given(PLANS, st.sampled_from([None, [], [HAT]]))
 def test_any_plan_gets_an_answer(fields, shown):
     data = House(HAT, PLAIN, at("bike", -3, "bicycle"), said("hello", 50), shown=shown)
-    reply = ask("", data, plan=Plan.model_validate({**fields, "route": "after"}))
+    reply = ask("", data, plan=Plan.model_validate(fields))
     assert reply.answer
     assert {each.event_id for each in reply.citations} <= {each.id for each in data.found}
 

@@ -1,6 +1,6 @@
 """Any plan about sounds, states, parcels and faces is answered, with any names of boxes."""
 
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 from tests.property.ask.test_plan_answers import PLANS
 from tests.unit.ask.recognising_home import DAYS, Home, box
@@ -19,6 +19,7 @@ NAMES = st.text("as(.*\\{ -é2門", min_size=1, max_size=6).map(str.strip).filte
 
 
 @given(PLANS, st.lists(SUBJECTS, min_size=1, max_size=2), st.booleans())
+@example(fields={"intent": "similar", "event": HAT.id}, subjects=[{"sounds": ["x"]}], changes=False)
 def test_any_plan_gets_an_answer(fields, subjects, changes):
     further = {name: value for each in subjects for name, value in each.items()}
     plan = {**fields, "cameras": [], "classes": [], "further": further, "changes": changes}

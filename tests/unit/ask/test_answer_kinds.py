@@ -11,6 +11,7 @@ from kilocam.ask import CameraRule, Plan, RecordedFootage
 from kilocam.core import Gap, GapCause
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import matches_filter
+from kilocam.events.types import SimilarEvent
 from kilocam.reports.digest.anomalies import Anomaly, AnomalyKind, EventCountSeries, PartOfDay
 from kilocam.reports.digest.daily_digest import DigestAnomaly
 from kilocam.visual_search.picture_checks.types import ActionCaption, PictureModels, PictureResult
@@ -49,6 +50,9 @@ class House(FakeData):
 
     async def event(self, id_):
         return next(each for each in self.found if each.id == id_)
+
+    async def similar_events(self, id_, limit):
+        return [SimilarEvent(event=e, likeness=0.8) for e in self.found if e.id != id_][:limit]
 
     async def route(self, id_):
         return [each for each in self.found[::-1] if each.label == "person"], 0
