@@ -38,6 +38,12 @@ def test_edges_tell_open_from_closed_by_day_and_night(kind):
     assert tuple(classifier.classify(seen).state for _, seen in doors(kind, 1)) == STATES * 4
 
 
+def test_a_third_state_is_told_apart():
+    raised = [("raised", seen) for state, seen in doors("barrier") if state == "open"]
+    verdicts = StateClassifier([*doors(), *raised]).leave_one_out()
+    assert tuple(each.state for each in verdicts) == STATES * 4 + ("raised",) * 4
+
+
 def test_a_state_between_two_others_is_told_apart():
     dice = np.random.default_rng(3)
     canvas = draw_door("garage", GROUND, is_open=True, dice=dice)

@@ -12,6 +12,8 @@ from numpy.typing import NDArray
 
 GREY_SIDE = 56
 _CELL, _DIRECTIONS = 7, 8
+_SHADE_CELL, _SHADE_REACH = 4, 3
+"""In pixels, and in such cells."""
 _NOISE = 0.02
 """An edge of this contrast counts half; weaker ones are mostly noise."""
 _BLACK = 16.0
@@ -66,19 +68,34 @@ def edge_vector(grey: bytes) -> Floats:
 def middle_edge_vector(grey: bytes) -> Floats:
     """The same with less weight on the border, where neighbours reach into a box."""
     weights = np.sin(np.linspace(0, np.pi, GREY_SIDE // _CELL + 2)[1:-1])
-    cells = (edge_cells(grey) * np.outer(weights, weights).reshape(-1, 1)).ravel()
-    return np.asarray(cells / np.linalg.norm(cells), np.float32)
+    return _unit_vector(edge_cells(grey) * np.outer(weights, weights).reshape(-1, 1))
 
 
 def layout_vector(grey: bytes) -> Floats:
     """Only the directions that stand out, so the product of unrelated pictures is near 0."""
     cells = edge_cells(grey)[:, :_DIRECTIONS]
-    apart = (cells - cells.mean(1, keepdims=True)).ravel()
-    return np.asarray(apart / max(1e-6, float(np.linalg.norm(apart))), np.float32)
+    return _unit_vector(cells - cells.mean(1, keepdims=True))
+
+
+def shade_vector(grey: bytes) -> Floats:
+    """The cells that are darker or brighter than those around them; edges do not tell which."""
+    cells, side = _log_brightness(grey, _SHADE_CELL), 2 * _SHADE_REACH + 1
+    padded = np.pad(cells, _SHADE_REACH, mode="edge")
+    around = np.lib.stride_tricks.sliding_window_view(padded, (side, side))
+    return _unit_vector(cells - np.median(around, (2, 3)))
 
 
 def look_vector(grey: bytes) -> Floats:
     """Edges and brightness; if two pictures are near in these, one run of the model serves both."""
-    count = GREY_SIDE // _CELL
-    cells = np.frombuffer(grey, np.uint8).reshape(count, _CELL, count, _CELL).mean((1, 3))
-    return np.append(edge_vector(grey), np.log(cells + _BLACK) / count).astype(np.float32)
+    cells = _log_brightness(grey, _CELL)
+    return np.append(edge_vector(grey), cells / len(cells)).astype(np.float32)
+
+
+def _log_brightness(grey: bytes, cell: int) -> Floats:
+    count = GREY_SIDE // cell
+    cells = np.frombuffer(grey, np.uint8).reshape(count, cell, count, cell).mean((1, 3))
+    return np.asarray(np.log(cells + _BLACK), np.float32)
+
+
+def _unit_vector(values: Floats) -> Floats:
+    return np.asarray(values.ravel() / max(1e-6, float(np.linalg.norm(values))), np.float32)

@@ -19,6 +19,7 @@ from kilocam.visual_search.states.appearance import (
     layout_vector,
     look_vector,
     middle_edge_vector,
+    shade_vector,
 )
 
 MIN_LEAD, SURE_LEAD = 0.1, 0.4
@@ -29,6 +30,8 @@ UNRELATED_EMBEDDING, SAME_EMBEDDING = 0.75, 0.97
 """Outside of these similarities to the nearest example, the layout is not asked."""
 UNRELATED_LAYOUT, SAME_LAYOUT = 0.2, 0.5
 """A rigid thing keeps its layout in any light. Two cars in one bay lie between these."""
+SAME_SHADE = 0.5
+"""The examples of a gate agree so well in their shades. Those of cars in a bay do not."""
 _USUAL_LAYOUT_SHARE = 0.7
 _RIDGE = 0.3
 _TRUST = (1, 2, 4)
@@ -58,10 +61,12 @@ class _Features(NamedTuple):
     embedding: Floats
     edges: Floats
     layout: Floats
+    shade: Floats
 
     @classmethod
     def of(cls, seen: BoxAppearance) -> "_Features":
-        return cls(seen.vector, middle_edge_vector(seen.grey), layout_vector(seen.grey))
+        grey = seen.grey
+        return cls(seen.vector, middle_edge_vector(grey), layout_vector(grey), shade_vector(grey))
 
 
 class _Vote:
@@ -94,7 +99,8 @@ class _StatePair:
         self.uses_words = bool(gap >= MIN_WORD_GAP)
         self._votes = list(map(_Vote, self._voters(one), self._voters(other)))
         self._weights = [e.weight * trust for e, trust in zip(self._votes, _TRUST, strict=False)]
-        self._layouts = one.layout, other.layout
+        self._one, self._other = one, other
+        self._uses_shade = _has_steady_shade(one) and _has_steady_shade(other)
 
     def _voters(self, seen: _Features) -> list[Floats]:
         by_words = [seen.embedding @ self._words] if self.uses_words else []
@@ -102,9 +108,17 @@ class _StatePair:
 
     def lead(self, seen: _Features) -> float:
         leads = list(map(_Vote.lead, self._votes, self._voters(seen)))
+        lead, one, other = np.average(leads, weights=self._weights), self._one, self._other
         # A regression takes a faint car for an empty bay, but the bay's own lines are then gone.
-        one, other = ((each @ seen.layout).max() for each in self._layouts)
-        return float(np.average(leads, weights=self._weights) + one - other)
+        lead += (one.layout @ seen.layout).max() - (other.layout @ seen.layout).max()
+        if self._uses_shade:
+            lead += (one.shade @ seen.shade).max() - (other.shade @ seen.shade).max()
+        return float(lead)
+
+
+def _has_steady_shade(examples: _Features) -> bool:
+    pairs = (examples.shade @ examples.shade.T)[np.triu_indices(len(examples.shade), 1)]
+    return bool(len(pairs) and pairs.mean() >= SAME_SHADE)
 
 
 class _Fit:
