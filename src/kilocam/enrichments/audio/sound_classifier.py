@@ -14,12 +14,14 @@ from kilocam.core.types.sounds import INCLUDED_SOUNDS
 from kilocam.enrichments.audio.loudness import SAMPLE_RATE, Waveform
 from kilocam.enrichments.audio.sound_rules import (
     BANG,
+    CAR_ALARM,
     GENERAL_SOUNDS,
     GLASS,
     GLASS_RIVALS,
     SMOKE_ALARM,
     SOUND_RULES,
     SUDDEN_GLASS,
+    SWEEPING_ALARM,
     ClassScores,
 )
 from kilocam.enrichments.audio.spectrogram import (
@@ -28,6 +30,7 @@ from kilocam.enrichments.audio.spectrogram import (
     STEP,
     Spectra,
     compute_spectra,
+    ends_with_quick_sweeps,
     ends_with_three_beeps,
     extend_bandwidth,
     is_bright,
@@ -107,6 +110,9 @@ def _name_sounds(
         if is_narrow:  # the model knows glass by tones that such a microphone lacks
             scores = (scores + mean_scores(is_extended=True)) / 2
         found[GLASS] = SUDDEN_GLASS.score(scores, is_narrow=is_narrow)
+    alarm_score = SWEEPING_ALARM.score(scores, is_narrow=is_narrow)
+    if alarm_score > found[CAR_ALARM] and ends_with_quick_sweeps(spectra):
+        found[CAR_ALARM] = alarm_score
     if ends_with_three_beeps(spectra):
         found[SMOKE_ALARM] = _RHYTHM_SCORE
     for name in GENERAL_SOUNDS:

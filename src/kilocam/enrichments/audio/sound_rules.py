@@ -6,7 +6,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-BANG, GLASS, SMOKE_ALARM = "bang", "breaking glass", "smoke alarm"
+BANG, CAR_ALARM, GLASS, SMOKE_ALARM = "bang", "car alarm", "breaking glass", "smoke alarm"
 GENERAL_SOUNDS = ("alarm", BANG, "breaking", "crying")
 """They are reported only without a sound that they include."""
 
@@ -39,7 +39,7 @@ SOUND_RULES: Mapping[str, SoundRule] = {
     "bell": SoundRule((196,)),
     "breaking": SoundRule((464,)),
     GLASS: SoundRule(_GLASS, 0.8, 0.6),
-    "car alarm": SoundRule((304,), 0.3, 0.15),
+    CAR_ALARM: SoundRule((304,), 0.3, 0.15),
     "crash": SoundRule((463,)),
     "crying": SoundRule((19,)),
     "doorbell": SoundRule((349,)),
@@ -73,3 +73,5 @@ SUDDEN_GLASS = SoundRule(_GLASS, 0.2, 0.1)
 """For a sudden noise with high tones. Few other sounds are like that, so less is needed."""
 GLASS_RIVALS = SoundRule((106, 438), 0.3, 0.3)  # bird, liquid
 """`SUDDEN_GLASS` does not count beside these."""
+SWEEPING_ALARM = SoundRule((304, 382, 390), 0.3, 0.3)  # car alarm, alarm, siren
+"""For a tone with quick, even sweeps. The model often hears only some kind of alarm in it."""

@@ -29,6 +29,14 @@ _ALARM_TONES_HZ = ((470, 570), (2500, 4000))
 _MIN_BEEP_CONTRAST, _MIN_TONE_CONTRAST = 2.5, 5.0
 _MIN_STEADY_SHARE = 0.7
 """For so much of the beeps, the pitch stays within 2 %. A baby may cry in the same rhythm."""
+_SWEEP_SPECTRA, _SWEEP_PERIODS = 200, range(12, 61)
+"""In spectra: the sirens of car alarms sweep about two to eight times a second."""
+_SWEEP_HZ = 600, _NARROW_HZ
+_MIN_SWEEP_REPEAT = 0.7
+"""Correlation with the period before. The siren of a moving vehicle repeats less exactly."""
+_MIN_SWEEP_RANGE = 1.3
+_MAX_PITCH_SHARE = 0.3
+"""Beeps and two-tone horns stay longer at one pitch."""
 
 Spectra = NDArray[np.float32]
 """One row for each frame."""
@@ -104,6 +112,27 @@ def _has_three_beeps(spectra: Spectra) -> bool:
         and beep[tone] > _MIN_TONE_CONTRAST * np.median(beep[around])
         and (np.abs(pitches - tone) <= tone // 50).mean() >= _MIN_STEADY_SHARE
     )
+
+
+def ends_with_quick_sweeps(spectra: Spectra) -> bool:
+    """Whether a tone has risen and fallen quickly and evenly for 2 s, as that of a car alarm."""
+    low, high = map(_bin, _SWEEP_HZ)
+    band = spectra[-_SWEEP_SPECTRA:, low:high]
+    pitches = band.argmax(axis=1) + low
+    lowest, highest = np.percentile(pitches, (10, 90))
+    stays = np.bincount(pitches).max() > _MAX_PITCH_SHARE * len(pitches)
+    if stays or highest < _MIN_SWEEP_RANGE * lowest:
+        return False
+    shapes = band / (np.linalg.norm(band, axis=1, keepdims=True) + 1e-9)
+    shapes -= shapes.mean(axis=0)
+
+    def covariance(lag: int) -> float:
+        return float((shapes[lag:] * shapes[: len(shapes) - lag]).mean())
+
+    period = max(_SWEEP_PERIODS, key=covariance)
+    # A slow wail also resembles itself a moment later, but does not differ in between.
+    differs = any(covariance(lag) < 0 for lag in range(1, period))
+    return differs and covariance(period) >= _MIN_SWEEP_REPEAT * covariance(0)
 
 
 def _median(values: Spectra) -> Spectra:

@@ -42,17 +42,17 @@ def test_smoke_alarm_with_an_echo_is_heard_through_g711(recogniser, hertz, peak)
 
 @pytest.mark.parametrize("transmit", [pass_g711, np.copy])
 @pytest.mark.parametrize(("name", "make"), [
-    ("siren", lambda: wail(4, 1050)), ("bang", bang), ("breaking glass", shattering),
+    ("siren", lambda: wail(4, 1050)), ("car alarm", lambda: wail(0.25, 1500)),
+    ("bang", bang), ("breaking glass", shattering),
 ])  # fmt: skip
 def test_sound_is_named_with_both_bandwidths(recogniser, name, make, transmit):
     assert heard(recogniser, transmit(np.pad(make(), 2 * RATE))) & {*expand_sounds([name])}
 
 
-def test_most_car_alarms_are_heard_and_some_by_their_name(recogniser):
-    made = [wail(period_s, hertz, 4) for period_s in (0.25, 0.35, 0.5) for hertz in (1200, 1800)]
-    found = [heard(recogniser, pass_g711(in_room(each))) for each in made]
-    assert sum(bool(each & {"car alarm", "alarm", "siren"}) for each in found) > len(made) / 2
-    assert any("car alarm" in each for each in found)
+@pytest.mark.parametrize("period_s", [0.25, 0.35, 0.5])
+@pytest.mark.parametrize("hertz", [1200, 1800])
+def test_car_alarm_with_an_echo_is_heard_through_g711(recogniser, period_s, hertz):
+    assert "car alarm" in heard(recogniser, pass_g711(in_room(wail(period_s, hertz, 4))))
 
 
 def test_noise_speech_and_a_reversing_truck_raise_no_alarm(recogniser):
