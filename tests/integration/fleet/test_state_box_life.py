@@ -29,6 +29,11 @@ async def teach(store, camera):
     await store.add_doubt("acme", box.id, StateDoubt(at_us=9, guess="open", **LOOK))
 
 
+async def appearances(store, key, box_id):
+    taught, doubts = await store.taught_box(key, box_id), await store.doubts(key.tenant, box_id)
+    return [each.appearance for each in (*taught.examples, *doubts)]
+
+
 @pytest.mark.asyncio
 async def test_boxes_move_expire_and_are_erased(postgres, tmp_path):
     home, cameras = Installation(postgres, MIGRATION_PACKAGES), ["kept", "restored", "sold"]
@@ -50,9 +55,14 @@ async def test_boxes_move_expire_and_are_erased(postgres, tmp_path):
         assert (await it.move("far")).state == "succeeded"
         assert await store.taught_box(key, box_id) == taught
         assert await store.picture("acme", box_id, 0) == b"\xff\xd8"
-        assert b"\xff\xd8" not in await StateBoxStore(it.database).picture("acme", box_id, 0)
+        await store.renew_example("acme", box_id, taught.examples[0])
+        assert await appearances(store, key, box_id) == [LOOK["appearance"]] * 3
+        rows = StateBoxStore(it.database)
+        assert b"\xff\xd8" not in await rows.picture("acme", box_id, 0)
+        assert LOOK["appearance"] not in b"".join(await appearances(rows, key, box_id))
         thief = EncryptedStateBoxStore(it.database, Keyring.open(tmp_path / "other-keys"))
         assert await thief.picture("acme", box_id, 0) is None
+        assert await appearances(thief, key, box_id) == []
 
         clock = FakeClock(now_us())
         retention = EventRetention(it.control, [tmp_path], lambda: DAY_US, clock)

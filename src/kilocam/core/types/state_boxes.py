@@ -105,6 +105,8 @@ class TaughtBox:
     box: StateBox
     examples: tuple[StateExample, ...]
     words: tuple[StateWords, ...]
+    has_lost_examples: bool = False
+    """Some are left out, because their key is missing."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -23,6 +23,7 @@ class BoxReader:
     def __init__(self, key: CameraKey, taught: TaughtBox, model: str, view: ViewBox) -> None:
         self.key, self.box, self.model, self.view = key, taught.box, model, view
         self.classifier = StateClassifier.of_box(taught, model)
+        self.has_lost_examples = taught.has_lost_examples
         self.has_outdated_words = any(each.model != model for each in taught.words)
         """Only the API has the network that embeds them again."""
         self.doubts = deque[StateDoubt](maxlen=_MAX_DOUBTS)

@@ -43,6 +43,10 @@ from kilocam.visual_search.states.periods import (
 )
 
 MISSING_MODEL = f"states need a model: add it with `kilocam models add {DESCRIPTION_MODEL}`"
+_LOST_EXAMPLES = (
+    "the examples of a state box cannot be decrypted: restore the key file, or remove the box "
+    "and teach it again"
+)
 _OUTDATED_WORDS = "the model has changed, so a state box does not use its words: open its examples"
 MAX_PAUSE_US = MINUTE_US
 """After so long without a picture, the time between is read from the recordings."""
@@ -230,12 +234,12 @@ class StateService(EnrichmentService[_FollowedBox]):
         reader = followed.reader
         if not reader or reader.model != model or reader.box.changed_us < watch.box.changed_us:
             reader = followed.reader = await self.make_reader(key, watch.box.id, model, self._view)
-        if not model or reader.has_outdated_words:
+        if problem := find_problem(reader):
             failure = LastingFailure(TASK_FAILING, "models", "states", tenant=key.tenant, after_s=0)
-            failure.report(_OUTDATED_WORDS if model else MISSING_MODEL, valid_s=_PROBLEM_VALID_S)
+            failure.report(problem, valid_s=_PROBLEM_VALID_S)
         if reader.classifier.is_ready:
             return reader
-        watch.suspend(NO_MODEL)
+        watch.suspend(NOT_ANALYSED if model else NO_MODEL)
         return None
 
     async def _view(self, task: BoxViewTask) -> BoxView:
@@ -293,3 +297,12 @@ class StateService(EnrichmentService[_FollowedBox]):
             watch.suspend(CAMERA_FAULT)
             _, present = watch.results()
         watch.mark_saved(present)
+
+
+def find_problem(reader: BoxReader) -> str:
+    """Why a taught box is read badly or not at all; empty if all is well."""
+    if not reader.model:
+        return MISSING_MODEL
+    if reader.has_lost_examples:
+        return _LOST_EXAMPLES
+    return _OUTDATED_WORDS if reader.has_outdated_words else ""

@@ -1,4 +1,4 @@
-"""Encryption of camera addresses, which contain credentials, with AES-256-GCM.
+"""Encryption of camera addresses, which contain credentials, and other secrets with AES-256-GCM.
 
 An encrypted text is `key id . base64url(nonce, ciphertext, tag)`. Its context (`tenant/camera`) is
 authenticated, so the text of one camera does not decrypt for another.
@@ -24,13 +24,21 @@ class AddressCipher:
 
     def seal(self, text: str, context: str) -> str:
         """Encrypt `text` for `context`."""
-        key = self._keyring.newest(KeyUse.CAMERA)
-        nonce = os.urandom(_NONCE_BYTES)
-        sealed = AESGCM(key.secret).encrypt(nonce, text.encode(), context.encode())
-        return f"{key.id}.{base64.urlsafe_b64encode(nonce + sealed).decode()}"
+        return self.seal_bytes(text.encode(), context)
 
     def unseal(self, sealed: str, context: str) -> str:
-        """Decrypt a text of `context`.
+        """Decrypt a text of `context`; raises `DecryptionFailed`."""
+        return self.unseal_bytes(sealed, context).decode()
+
+    def seal_bytes(self, data: bytes, context: str) -> str:
+        """Encrypt `data` for `context`."""
+        key = self._keyring.newest(KeyUse.CAMERA)
+        nonce = os.urandom(_NONCE_BYTES)
+        sealed = AESGCM(key.secret).encrypt(nonce, data, context.encode())
+        return f"{key.id}.{base64.urlsafe_b64encode(nonce + sealed).decode()}"
+
+    def unseal_bytes(self, sealed: str, context: str) -> bytes:
+        """Decrypt the data of `context`.
 
         Raises:
             DecryptionFailed: the key is missing, or the text belongs to another context.
@@ -47,7 +55,7 @@ class AddressCipher:
             # Refuse other texts that decode to the same bytes.
             if base64.urlsafe_b64encode(raw).decode() != body:
                 raise ValueError("not canonical base64")
-            decrypted = AESGCM(key.secret).decrypt(
+            return AESGCM(key.secret).decrypt(
                 raw[:_NONCE_BYTES], raw[_NONCE_BYTES:], context.encode()
             )
         except (ValueError, InvalidTag):
@@ -55,4 +63,3 @@ class AddressCipher:
                 f"the encrypted address of {context} is damaged or belongs to another camera: "
                 "set the address again"
             ) from None
-        return decrypted.decode()

@@ -1,6 +1,5 @@
 """Stores known people with their encrypted vectors and photos."""
 
-import base64
 import struct
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
@@ -152,12 +151,12 @@ class PeopleStore:
         self, tenant: str, person_id: str, photo_id: str, kind: type[SealedFacePart], data: bytes
     ) -> SealedFacePart:
         context = f"{tenant}/{kind.KIND}/{person_id}/{photo_id}"
-        return kind(id=photo_id, sealed=self._cipher.seal(base64.b64encode(data).decode(), context))
+        return kind(id=photo_id, sealed=self._cipher.seal_bytes(data, context))
 
     def _unseal(self, tenant: str, person_id: str, part: SealedFacePart) -> bytes:
         context = f"{tenant}/{part.KIND}/{person_id}/{part.id}"
         try:
-            return base64.b64decode(self._cipher.unseal(part.sealed, context))
+            return self._cipher.unseal_bytes(part.sealed, context)
         except DecryptionFailed:
             raise DecryptionFailed(
                 "a photo of a known person cannot be decrypted: restore the key file, or remove "

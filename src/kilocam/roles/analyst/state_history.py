@@ -19,7 +19,7 @@ from kilocam.enrichments.enrichment_loop import EnrichmentLoop
 from kilocam.enrichments.states.box_reader import BoxReader
 from kilocam.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.enrichments.states.footage_scan import FootageScan
-from kilocam.enrichments.states.service import MISSING_MODEL, StateService
+from kilocam.enrichments.states.service import MISSING_MODEL, StateService, find_problem
 from kilocam.events.partitions import day_of, request_partitions
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.operations import Finished, NextStep, OperationFailed, OperationRefused, OperationRun
@@ -78,7 +78,7 @@ class StateHistory:
         if (reader := self._readers.get((box.id, box.changed_us, model))) is None:
             reader = await self._live.make_reader(key, box.id, model, self._view)
         if not reader.classifier.is_ready:
-            raise OperationFailed(MISSING_MODEL)
+            raise OperationFailed(find_problem(reader) or MISSING_MODEL)
         return self._readers.put((box.id, box.changed_us, model), reader)
 
     async def _rewrite(

@@ -37,13 +37,14 @@ from kilocam.events import (
     WindowWriter,
     create_partitions,
 )
-from kilocam.events.state_boxes.store import StateBoxStore
+from kilocam.fleet import Keyring
 from kilocam.installation.archive_footage import ArchiveFootage
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.operations import NewOperation, OperationKind, OperationStore, OperationWorker
 from kilocam.record import Archive
 from kilocam.roles.analyst.corrections import CorrectionCache
 from kilocam.roles.analyst.state_history import StateHistory
+from kilocam.visual_search.states.encrypted_examples import EncryptedStateBoxStore
 from kilocam.visual_search.states.period_store import StatePeriodStore
 from kilocam.visual_search.states.periods import is_state_change, is_state_history
 
@@ -102,9 +103,9 @@ def person_at(second, *, still=False):
 
 
 class Yard:
-    def __init__(self, database, archive, workers):
+    def __init__(self, database, archive, workers, keyring):
         self.database, self.archive, self.workers = database, archive, workers
-        self.store, self.clock = StateBoxStore(database), FakeClock(T0)
+        self.store, self.clock = EncryptedStateBoxStore(database, keyring), FakeClock(T0)
         self.model, self.masks = workers.model, ()
         self.restart()
 
@@ -202,7 +203,7 @@ async def yard(postgres, tmp_path, workers):
     await installation.prepare()
     async with installation.control() as control, installation.database() as database:
         await create_partitions(control, T0)
-        yard = Yard(database, Archive([tmp_path]), workers)
+        yard = Yard(database, Archive([tmp_path]), workers, Keyring.open(tmp_path / "keys.json"))
         states = [BoxState(name="open"), BoxState(name="closed")]
         yard.box = await yard.store.add(KEY, "gate", BOX, states)
         await yard.teach(10, "closed")
@@ -284,6 +285,15 @@ async def test_examples_of_another_model_are_embedded_again(yard):
     await yard.store.remove(KEY.tenant, yard.box.id)
     await yard.play(48, 50)
     assert not yard.service.needs_pictures(KEY)
+
+
+async def test_lost_key_gives_no_state_and_shows_in_health(yard, tmp_path):
+    yard.store = EncryptedStateBoxStore(yard.database, Keyring.open(tmp_path / "other.json"))
+    yard.restart()
+    await yard.play(40, 48)
+    assert not await yard.events()
+    assert any("key file" in each.detail for each in current_failures())
+    task_failure("states", tenant=KEY.tenant).clear()
 
 
 async def test_no_state_without_a_model_or_with_a_mask_or_a_fault(yard):
