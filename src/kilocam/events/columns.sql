@@ -13,6 +13,10 @@ id::text as id, start as start_us, ends as end_us, camera, class as label, score
 -- The class from a group of contributions, as `final_label` chooses it.
 (array_agg(label order by label = 'unknown', label in ('vehicle', 'animal'), start desc))[1]
 
+-- name: label_synonym
+-- A second search word for the class of a contribution, or null.
+case label when 'package' then 'parcel' end
+
 -- name: insert_contributions
 -- Adds contributions of one kind ($2) from many windows of a tenant.
 insert into contribution (tenant, camera, start, sense, event, label, still, first, last, best, score,

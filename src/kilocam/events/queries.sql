@@ -102,8 +102,7 @@ with added as (
   insert into event (tenant, id, start, ends, camera, class, still, score, box, best, {{attributes}},
     text, words)
   select $1, event, first, last, camera, label, still, score, box, best, {{attributes}}, text,
-    concat_ws(' ', {{attribute_words}}, label, camera, nullif(text, ''),
-      case when label = 'package' then 'parcel' end)
+    concat_ws(' ', {{attribute_words}}, label, camera, {{label_synonym}}, nullif(text, ''))
   from added
   returning id, start, ends, camera, class, score, box, best, text
 )
@@ -136,8 +135,7 @@ select tenant, event, min(first), max(last), camera, {{event_class}},
   (array_agg(best order by label = 'unknown', quality desc, score desc, best))[1],
   {{newest_attributes}},
   (array_agg(text order by score desc, best))[1], coalesce(said, ''), coalesce(by, ''),
-  concat_ws(' ', {{newest_attribute_words}}, {{event_class}}, camera,
-    case when bool_or(label = 'package') then 'parcel' end,
+  concat_ws(' ', {{newest_attribute_words}}, {{event_class}}, camera, max({{label_synonym}}),
     nullif((array_agg(text order by score desc, best))[1], ''), nullif(said, '')),
   array(select distinct h.rule from rule_hit h
     where h.tenant = $1 and h.event = contribution.event and h.kind = 'zone'
