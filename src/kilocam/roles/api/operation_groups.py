@@ -52,6 +52,7 @@ from kilocam.api.operations.system.models import ModelOperations
 from kilocam.api.operations.system.operation_states import StateOperations
 from kilocam.api.operations.system.privacy import PrivacyOperations
 from kilocam.api.operations.system.time_zone import TimeZoneOperations
+from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.regions.object_paths import PathLookup
 from kilocam.api.regions.questions.queries import SharedQueries
@@ -166,8 +167,6 @@ async def event_operations(
     )
     backfills = BackfillRequestStore(database, installation.limits.shares.divide(1).backfill)
     hits = RuleHitStore(database, load_camera_rules)
-    corrections = CorrectionStore(database, load_camera_rules)
-    importer = site_footage_receiver(installation)
     answers = await stack.enter_async_context(
         question_service(installation, is_first=server.is_first)
     )
@@ -199,39 +198,20 @@ async def event_operations(
             ChartService(database, SystemClock()), fleet, cameras, zone_of, stores.regions
         ),
         SearchOperations(events, cameras, hybrid, zone_of, queries),
-        SavedSearchOperations(
-            stores.searches,
-            cameras,
-            asking.read_alert,
-            remove_rules=notifications.rules.remove_alert_rules,
-            regions=stores.regions,
-            targets=(
-                targets := ConditionTargets(notifications, fleet.rules, cameras, stores.regions)
-            ),
-            conditions=conditions,
-            has_captions=settings.llm.describes,
-        ),
-        AlertPlanOperations(
-            notifications,
-            fleet.rules,
-            asking.read_alert,
+        *_alert_operations(
+            installation,
+            stores,
+            asking,
             pictures,
-            stores.regions,
+            notifications=notifications,
             conditions=conditions,
-            targets=targets,
         ),
         similarity,
         AnalysisOperations(events, cameras, backfills, stores.regions),
         backfill := BackfillOperations(backfills, cameras),
         StateOperations(stores.operations, backfill),
         digests,
-        IncidentOperations(
-            ReviewService(database), fleet, cameras, stores.users, digests, regions=stores.regions
-        ),
-        CropOperations(stores.playback, cameras),
-        SeenEventOperations(ReviewService(database), stores.users, stores.regions),
-        CorrectionOperations(corrections, events, stores.playback, cameras, stores.users),
-        IgnoredAreaOperations(fleet),
+        *_review_operations(stores, digests),
         *state_box_operations(stores, workers),
         RuleOperations(fleet, hits, cameras),
         RuleEvaluation(fleet, hits, stores.operations),
@@ -240,19 +220,66 @@ async def event_operations(
         ExternalEventOperations(ReportedEventStore(database), events, fleet, stores.regions),
         stores.classes,
         OutputOperations(OutputStatusReader(database, settings.stream), stores.operations),
+        *_site_operations(installation, stores, server),
+        SkippedWindowOperations(stores.operations, fleet),
+        asking,
+    ), pictures
+
+
+def _alert_operations(
+    installation: Installation,
+    stores: ApiStores,
+    asking: AskOperations,
+    pictures: PictureChecks,
+    *,
+    notifications: NotificationService,
+    conditions: RegionConditions,
+) -> Sequence[OperationGroup]:
+    rules, regions = stores.fleet.rules, stores.regions
+    targets = ConditionTargets(notifications, rules, stores.cameras, regions)
+    return (
+        SavedSearchOperations(
+            stores.searches, stores.cameras, asking.read_alert,
+            remove_rules=notifications.rules.remove_alert_rules, regions=regions, targets=targets,
+            conditions=conditions, has_captions=installation.settings.llm.describes,
+        ),
+        AlertPlanOperations(
+            notifications, rules, asking.read_alert, pictures, regions, conditions=conditions,
+            targets=targets,
+        ),
+    )  # fmt: skip
+
+
+def _review_operations(stores: ApiStores, digests: DigestOperations) -> Sequence[OperationGroup]:
+    database, fleet, cameras = stores.database, stores.fleet, stores.cameras
+    corrections = CorrectionStore(database, load_camera_rules)
+    return (
+        IncidentOperations(
+            ReviewService(database), fleet, cameras, stores.users, digests, regions=stores.regions
+        ),
+        CropOperations(stores.playback, cameras),
+        SeenEventOperations(ReviewService(database), stores.users, stores.regions),
+        CorrectionOperations(corrections, stores.events, stores.playback, cameras, stores.users),
+        IgnoredAreaOperations(fleet),
+    )
+
+
+def _site_operations(
+    installation: Installation, stores: ApiStores, server: ApiServer
+) -> Sequence[OperationGroup]:
+    database, fleet = stores.database, stores.fleet
+    return (
         SiteOperations(
             SiteCameras(database, fleet),
             SiteEventStore(database, load_camera_rules),
-            importer,
+            site_footage_receiver(installation),
             stores.statuses,
-            partial(load_default_keep_us, fleet.documents, settings.storage),
+            partial(load_default_keep_us, fleet.documents, installation.settings.storage),
             peers=server.peers,
             directory=stores.site_links.directory,
         ),
         FetchOperations(stores.operations, SiteCameras(database, fleet), stores.regions),
-        SkippedWindowOperations(stores.operations, fleet),
-        asking,
-    ), pictures
+    )
 
 
 async def read_model_status(run_dir: Path, of_any_machine: Callable[[], str | None]) -> str | None:
