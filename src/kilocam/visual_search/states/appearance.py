@@ -97,5 +97,5 @@ def _log_brightness(grey: bytes, cell: int) -> Floats:
     return np.asarray(np.log(cells + _BLACK), np.float32)
 
 
-def _unit_vector(values: Floats) -> Floats:
+def _unit_vector(values: NDArray[np.floating]) -> Floats:
     return np.asarray(values.ravel() / max(1e-6, float(np.linalg.norm(values))), np.float32)
