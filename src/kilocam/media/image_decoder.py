@@ -48,11 +48,13 @@ def decode_image(data: bytes, *, max_pixels: int) -> DecodedPicture:
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("error", Image.DecompressionBombWarning)
+            # Pillow skips damaged EXIF tags, and the picture is still good.
+            warnings.filterwarnings("ignore", module="PIL.TiffImagePlugin")
             opened = Image.open(io.BytesIO(data), formats=_FORMATS)
-        with opened:
             if opened.width * opened.height > max_pixels:
                 raise too_large
             ImageOps.exif_transpose(opened, in_place=True)
+        with opened:
             # Avoid a copy, which takes 100 MB for a large picture.
             pixels = np.asarray(opened if opened.mode == "RGB" else _grey(opened).convert("RGB"))
     except (Image.DecompressionBombWarning, Image.DecompressionBombError):

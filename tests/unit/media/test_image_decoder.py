@@ -79,6 +79,12 @@ def test_damaged_heic_gives_a_picture_or_a_decode_error(heic: bytes, at: int, pu
         assert decode_image(heic[:at] + put + heic[at + len(put) :], max_pixels=MOST).rgb().size
 
 
+def test_damaged_exif_data_gives_the_picture_without_a_warning(heic: bytes) -> None:
+    at = heic.index(b"MM\x00*") + 4  # where the tags begin
+    damaged = heic[:at] + b"\x01" + heic[at + 1 :]
+    assert decode_image(damaged, max_pixels=MOST).rgb().size == 16 * three_colour_picture().size
+
+
 @pytest.mark.parametrize("side", [1001, 12_000, 30_000])
 def test_oversized_picture_is_refused_before_decoding(side: int) -> None:
     with pytest.raises(DecodeError, match="pixels"):
