@@ -17,12 +17,13 @@ from bench.harness.sample_windows import GATE, T0, VERSION, S, make_contribution
 from prometheus_client import CollectorRegistry
 
 from kilocam.api.authentication import SESSION_COOKIE
-from kilocam.core import CameraKey, format_time
+from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.data_dir import DataDir
 from kilocam.core.metrics import Metrics
 from kilocam.core.settings import Settings
 from kilocam.database import TenantDatabase
 from kilocam.events import WindowWriter
+from kilocam.events.partitions import create_partitions, day_of
 from kilocam.fleet import SYSTEM, Principal, Role, load_camera_rules
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.roles.api.application import ApiApplication, build_application
@@ -119,6 +120,9 @@ def store_ten_seconds(folder):
 async def whole_api(postgres, folder, footage, **settings) -> AsyncIterator[WholeApi]:
     database = Database(postgres, MIGRATION_PACKAGES)
     await database.prepare(partitions=True)
+    if day_of(T0) != day_of(now_us()):  # after midnight, tests still use the day before `T0`
+        async with database.control() as control:
+            await create_partitions(control, T0)
     data = DataDir(folder)
     data.open()
     shutil.copytree(footage, data.footage)

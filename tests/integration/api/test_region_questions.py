@@ -158,9 +158,11 @@ async def test_region_without_plates_is_not_silent(twins):
     try:
         text = await post("/v1/search", query="B 4711")
         plate = await post("/v1/search", query="K XY 999")
-        unseen = await post("/v1/ask", question="was M ZZ 7777 here today?")
-        count = await post("/v1/ask", question="how many unknown plates today?")
-        elsewhere = await post("/v1/ask", question="how many unknown plates at Harbour today?")
+        unseen = await post("/v1/ask", question="was M ZZ 7777 here since yesterday?")
+        count = await post("/v1/ask", question="how many unknown plates since yesterday?")
+        elsewhere = await post(
+            "/v1/ask", question="how many unknown plates at Harbour since yesterday?"
+        )
     finally:
         ok(await north.put("/v1/privacy", json={"plates": True}))
     assert sign in str(text["items"])
