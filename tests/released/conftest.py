@@ -50,8 +50,14 @@ def server(release, store):
             os.chown(path, account.uid, account.gid, follow_symlinks=False)
         if (folder / "store").exists():
             _upload(folder, store.result())
+        _switch_off_health(folder / "kilocam.toml")
         with running(folder / "data", folder / "kilocam.toml") as started:
             yield started
+
+
+def _switch_off_health(config):
+    """The cameras are gone: after 30 s each would get a new `offline` event in the stored time."""
+    config.write_text(config.read_text().replace("[[camera]]\n", "[[camera]]\nhealth = false\n"))
 
 
 def _upload(folder, storage):

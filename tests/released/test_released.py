@@ -43,8 +43,18 @@ def test_losses_are_noticed():
     assert [*losses(old, old)] == []
 
 
+def differences(old, new, path=""):
+    """Names what differs, which pytest's own report cuts off."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        for name in sorted(old.keys() | new.keys()):
+            yield from differences(old.get(name), new.get(name), f"{path}/{name}")
+    elif old != new:
+        yield f"{path}: stored {old}, found {new}"
+
+
 def test_stored_data_of_an_earlier_release_is_complete_and_plays(release, server):
     stored = json.loads((release / "data.json").read_text())
-    assert describe(server, stored["start"], stored["end"]) == stored["tenants"]
+    found = describe(server, stored["start"], stored["end"])
+    assert found == stored["tenants"], "\n".join(differences(stored["tenants"], found))
     if "access" in stored:  # the first release had no users and cases
         assert describe_access(server, stored["secrets"]) == stored["access"]
