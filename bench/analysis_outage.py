@@ -26,6 +26,8 @@ from bench.harness.consistency_check import StoredWindow, check_consistency, lon
 from bench.harness.measurements import AnalysisRun, recording_kilocam
 from bench.harness.report import at_most, parse_options, percentile, print_result
 
+from kilocam.core import CameraKey
+
 CURRENT_S = 10.0
 """Maximum time from the analysts' return until the newest window of every camera is analysed."""
 PAUSE_S = 10.0
@@ -161,13 +163,16 @@ def prove(
 
 
 def switch_off(
-    machines: Sequence[AnalystMachine], seconds: float, *, keep_thresholds: bool = True
+    machines: Sequence[AnalystMachine], seconds: float, *, active: Sequence[CameraKey] = ()
 ) -> tuple[int, int]:
-    """Cause an outage, and wait until the machines are ready again; returns its start and end."""
+    """Cause an outage, and wait until the machines are ready again; returns its start and end.
+
+    Afterwards all windows of the cameras in `active` count as windows with activity.
+    """
     for each in machines:
         each.kill()
-        if not keep_thresholds:
-            each.delete_thresholds()
+        if active:
+            each.lower_thresholds(active)
     out_us = time.time_ns() // 1000
     time.sleep(seconds)
     back_us = time.time_ns() // 1000

@@ -12,6 +12,7 @@ is described in docs/reference/log-format.md. For encrypted footage use `kilocam
 import argparse
 import base64
 import json
+import mmap
 import re
 import shutil
 import struct
@@ -118,8 +119,8 @@ class Audio:
 
 
 def extract(file, camera, outputs):
-    """Writes elementary streams; the options ffmpeg needs to read those that are not empty."""
-    readers, video = {}, None
+    """Writes elementary streams; ffmpeg's options for those with data, and the rotation."""
+    readers, video, rotation = {}, None, 0
     with outputs[0].open("wb") as pictures, outputs[1].open("wb") as sound:
         for kind, name, payload in records(file):
             if payload is None:
@@ -129,13 +130,24 @@ def extract(file, camera, outputs):
                 readers = {c: Audio(t, sound) for c, t in tracks.items() if t["codec"] == AAC}
                 for channel in (c for c, t in tracks.items() if t["codec"] == "h264"):
                     readers[channel] = video = video or Video(tracks[channel], pictures)
+                    rotation = json.loads(payload).get("rotation", 0)
             elif name == camera and kind == PIECE:
                 for channel, data, timestamp in rtp_packets(payload):
                     if channel in readers:
                         readers[channel].take(data, timestamp)
     options = (["-r", f"{video.rate():.4f}"] if video else [], [])
     pairs = zip(options, outputs)  # noqa: B905 - Python 3.8
-    return [x for flags, out in pairs if out.stat().st_size for x in (*flags, "-i", str(out))]
+    inputs = [x for flags, out in pairs if out.stat().st_size for x in (*flags, "-i", str(out))]
+    return inputs, rotation
+
+
+def rotate(path, rotation):
+    """Sets the matrix of the first track; ffmpeg's option for it differs between versions."""
+    cos, sin = {90: (0, 0x10000), 180: (-0x10000, 0), 270: (0, -0x10000)}[rotation]
+    with path.open("r+b") as file, mmap.mmap(file.fileno(), 0) as data:
+        header = data.find(b"tkhd", data.rfind(b"moov")) - 4
+        end = header + struct.unpack_from(">I", data, header)[0]
+        struct.pack_into(">5i", data, end - 44, cos, sin, 0, -sin, cos)
 
 
 def main():
@@ -157,10 +169,12 @@ def main():
                 sys.exit(problem)
             print(f"{problem} for the part that is left out", file=sys.stderr)
         file.seek(0)
-        inputs = extract(file, camera, outputs)
+        inputs, rotation = extract(file, camera, outputs)
     if inputs and shutil.which("ffmpeg"):
         command = ["ffmpeg", "-v", "error", "-y", *inputs, "-c", "copy", str(options.output)]
         subprocess.run(command, check=True)
+        if rotation:
+            rotate(options.output, rotation)
     for out in outputs:
         if not out.stat().st_size or shutil.which("ffmpeg"):
             out.unlink()

@@ -10,7 +10,7 @@ import json
 import signal
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 
 import psutil
@@ -18,6 +18,10 @@ from bench.harness.process_tree import ProcessTree, process_family, signal_proce
 from bench.harness.recorder_harness import wait_until
 from bench.harness.running_kilocam import RunningKilocam
 
+from kilocam.analysis.scheduling.activity_threshold import MAX_SAMPLES
+from kilocam.analysis.scheduling.learned_thresholds import save_thresholds
+from kilocam.analysis.scheduling.types import ActivityBaseline
+from kilocam.core import CameraKey
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.installation.installation import RECORDER_NAME, Installation
@@ -60,9 +64,14 @@ class AnalystMachine(ProcessTree):
         self._running = None
         return running.pid
 
-    def delete_thresholds(self) -> None:
-        """Delete the activity thresholds that the stopped analyst may have saved."""
-        DataDir(self.data).learned_thresholds(ANALYST).unlink(missing_ok=True)
+    def lower_thresholds(self, cameras: Iterable[CameraKey]) -> None:
+        """Give the stopped analyst thresholds that all windows of these cameras exceed.
+
+        They hold for over a minute. Without any, it would learn the real ones from five windows.
+        """
+        lowest = ActivityBaseline(levels=(0.0,) * MAX_SAMPLES)
+        file = DataDir(self.data).learned_thresholds(ANALYST)
+        save_thresholds(file, dict.fromkeys(cameras, lowest))
 
     def pid(self, name: str) -> int:
         """Process ID of a child; 0 if it is not running, even if the status file lists it."""

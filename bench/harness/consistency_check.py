@@ -87,7 +87,8 @@ def check_consistency(
         return int(it.get_json("/v1/analysis")["offered"]) >= len(recorded)
 
     try:
-        wait_until(all_processed, settle_s, "all windows processed")
+        # The API has priority over the workers that this waits for.
+        wait_until(all_processed, settle_s, "all windows processed", every_s=0.5)
     except TimeoutError as error:
         report.faults.append(str(error))
     asyncio.run(_compare(it, report, recorded))

@@ -13,6 +13,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from bench.harness.accessibility import find_serious_faults
+from bench.harness.process_tree import with_own_cpu_share
 from bench.harness.recorder_harness import wait_until
 from bench.harness.requirements import find_chromium, require
 from playwright.sync_api import Browser, expect, sync_playwright
@@ -43,16 +44,17 @@ def launch_chromium() -> Iterator[Browser]:
 class KilocamProcess:
     """A program that says line by line how far it is."""
 
-    def __init__(self, arguments: list[str], log: Path) -> None:
+    def __init__(self, arguments: list[str], log: Path, *, own_cpu_share: bool = False) -> None:
+        command = [*_KILOCAM, *arguments]
+        if own_cpu_share:
+            command = with_own_cpu_share(command)
         self._log = log
         # Only a terminal outside of a pod gets a sign-in link.
         self._screen, terminal = os.openpty()
         tty.setraw(terminal)
         env = {name: each for name, each in os.environ.items() if name != "KUBERNETES_SERVICE_HOST"}
         with log.open("wb") as errors, os.fdopen(terminal, "wb") as output:
-            self._process = subprocess.Popen(
-                [*_KILOCAM, *arguments], stdout=output, stderr=errors, env=env
-            )
+            self._process = subprocess.Popen(command, stdout=output, stderr=errors, env=env)
         self._lines: list[str] = []
         self._reader = threading.Thread(target=self._read)
         self._reader.start()

@@ -127,6 +127,15 @@ def _can_run(pid: int) -> bool:
     return bool(states & {"R", "S"})
 
 
+def with_own_cpu_share(command: list[str]) -> list[str]:
+    """A command that runs like a service, in its own session, and still ends with this thread.
+
+    Linux shares the CPUs among sessions first (sched(7), "autogroup"). An import takes only free
+    time, and in the session of the other tests there is none.
+    """
+    return ["setsid", "setpriv", "--pdeathsig", "TERM", *command]
+
+
 def process_family(pid: int) -> set[int]:
     """A process and all its descendants; nobody's when there is none."""
     if not pid:

@@ -13,6 +13,7 @@ The data directory lies where every user may enter: started by root, Postgres ru
 import asyncio
 import json
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -27,7 +28,12 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from bench.harness.process_tree import ProcessTree, process_family
+from bench.harness.process_tree import (
+    ProcessTree,
+    process_family,
+    signal_processes,
+    with_own_cpu_share,
+)
 from bench.harness.recorder_harness import (
     EVER,
     SimulatedCameras,
@@ -69,6 +75,7 @@ class RunningKilocam(ProcessTree):
         self.names = names or [f"cam{n}" for n in range(played.count)]
         self.folder = folder
         self.python = sys.executable
+        self.own_cpu_share = False
         self.output = folder / "up.out"
         self._played = played
         self._ledger: Ledger | None = None
@@ -91,6 +98,8 @@ class RunningKilocam(ProcessTree):
         argv = [self.python, "-m", "kilocam", "up", "--config", str(self.config),
                 "--data", str(self.data), "--http", "127.0.0.1:0",
                 *(["--roles", roles] if roles else [])]  # fmt: skip
+        if self.own_cpu_share:
+            argv = with_own_cpu_share(argv)
         with self.log.open("ab") as log, self.output.open("wb") as output:
             self._running = subprocess.Popen(argv, stdout=output, stderr=log)
 
@@ -109,6 +118,15 @@ class RunningKilocam(ProcessTree):
                 running.wait(10)
                 raise
         return status
+
+    def kill_all(self) -> None:
+        """`kill -9` of all processes at once; the cameras go on."""
+        assert self._running is not None
+        running, self._running = self._running, None
+        signal_processes([running.pid, *process_family(running.pid)], signal.SIGKILL)
+        running.wait()
+        for file in (self._address, self.data / "run" / "status.json"):
+            file.unlink(missing_ok=True)
 
     def end_cameras(self) -> None:
         """Let everything that was sent arrive and be read; the ledger is whole then."""
@@ -327,6 +345,7 @@ def running_kilocam(
     roles: str = "",
     gather_s: float = 0.0,
     python: str = sys.executable,
+    own_cpu_share: bool = False,
 ) -> Iterator[RunningKilocam]:
     """Cameras that play, and Kilocam that was just started on them.
 
@@ -339,6 +358,7 @@ def running_kilocam(
         roles: Which roles run; all when none is named.
         gather_s: See `run_simulator`.
         python: Runs Kilocam; that of another checkout runs its code.
+        own_cpu_share: For imports; see `with_own_cpu_share`.
     """
     folder = Path(tempfile.mkdtemp(prefix="kilocam-test-"))
     folder.chmod(0o755)
@@ -346,7 +366,7 @@ def running_kilocam(
     try:
         with simulated(played, folder, gather_s=gather_s) as playing:
             it = RunningKilocam(folder, playing, names)
-            it.python = python
+            it.python, it.own_cpu_share = python, own_cpu_share
             it.data.mkdir()
             if prepare is not None:
                 prepare(it.data)

@@ -1,7 +1,6 @@
 """Analysis while its processes are killed and frozen: each window counts once, newest first."""
 
 import signal
-import time
 from typing import Any
 
 import pytest
@@ -19,7 +18,7 @@ from bench.harness.process_tree import signal_processes
 from bench.harness.recorder_harness import wait_until
 from bench.harness.running_kilocam import RunningKilocam
 
-from kilocam.core import now_us
+from kilocam.core import CameraKey, now_us
 
 CAMERAS = 14
 """One of them shows a street. Partitions are leased at random, and each machine needs a camera."""
@@ -35,11 +34,11 @@ def wait_analysing(machine: AnalystMachine) -> None:
 
 def wait_live(it: RunningKilocam, from_us: int) -> None:
     def are_all_live() -> bool:
-        time.sleep(0.2)  # each look opens the database
         live = analysis_outage.live_windows(stored_windows(it), from_us)
         return len({row.camera for row in live}) == CAMERAS
 
-    wait_until(are_all_live, 120, "new windows of all cameras analysed")
+    # Each call opens the database.
+    wait_until(are_all_live, 120, "new windows of all cameras analysed", every_s=0.25)
 
 
 def kill_and_freeze(frozen: AnalystMachine, other: AnalystMachine) -> None:
@@ -72,8 +71,9 @@ def result(people: list[dict[str, Any]]) -> analysis_outage.Result:
         recorder = it.pid("recorder-0")
         with analyst_machines(it, 2) as machines:
             kill_and_freeze(*machines)
-            # With thresholds, which are saved after a minute, few windows would need catch-up.
-            out_us, back_us = analysis_outage.switch_off(machines, OUTAGE_S, keep_thresholds=False)
+            # Only windows with activity need catch-up; quiet ones are checked after them.
+            keys = [CameraKey("default", f"cam{n}") for n in range(CAMERAS)]
+            out_us, back_us = analysis_outage.switch_off(machines, OUTAGE_S, active=keys)
             wait_live(it, back_us)
             to_us = now_us()
             report = check_consistency(it)

@@ -10,6 +10,7 @@ from bench.harness.event_times import FakeEventTimes
 from tests.fakes.pieces import GATE, START_US, YARD, piece, session
 
 from kilocam.core import CameraKey
+from kilocam.core.erasure_list import ErasureList
 from kilocam.core.settings import StorageSettings
 from kilocam.object_store import (
     Bucket,
@@ -35,6 +36,7 @@ class CopyingMachine:
         self.path = folder / "footage"
         self.policy: RetentionPolicy | None = RetentionPolicy()
         self.events = FakeEventTimes()
+        self.erasures = ErasureList(folder / "erasures.json")
         self.restart()
 
     def restart(self) -> None:
@@ -50,6 +52,7 @@ class CopyingMachine:
             state_dir=self.folder / "state",
             policy=lambda: self.policy,
             thinning=thinning,
+            erasures=self.erasures,
         )
         self.service = StoreService(self.storage, machine, self.clock, retries=0)
 

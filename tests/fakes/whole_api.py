@@ -49,6 +49,7 @@ class WholeApi:
     installation: Installation
     stores: ApiStores
     application: ApiApplication
+    database: Database | None = None
 
     def client(self, principal: Principal | None = None) -> httpx.AsyncClient:
         cookies = {SESSION_COOKIE: self.stores.sessions.issue(principal)} if principal else {}
@@ -128,6 +129,7 @@ async def whole_api(postgres, folder, footage, **settings) -> AsyncIterator[Whol
     shutil.copytree(footage, data.footage)
     installation = Installation(data, Settings(analysis={"likeness": ""}, **settings))
     async with open_api(installation, database.database()) as api:
+        api.database = database
         for tenant, camera in (GATE, YARD, VAULT):
             groups = ["Front"] if camera == "gate" else []
             given = {

@@ -99,6 +99,7 @@ ingress:
   # Secret with the certificate. Without it, the page is served by http.
   tlsSecret: ""
   # Requests have up to 8 MiB. For ingress-nginx: nginx.ingress.kubernetes.io/proxy-body-size: 10m
+  # To import larger video files, set it to "0", and .../proxy-request-buffering to "off".
   annotations: {}
 
 # Closes the ports for footage and metrics to other pods. The lists take peers of a NetworkPolicy.

@@ -88,6 +88,8 @@ async def _load_microphones(
     transaction: Transaction, tenant: str, *, has_model: bool
 ) -> list[CameraAbility]:
     heard = await transaction.fetch(_SQL["heard_cameras" if has_model else "all_cameras"], tenant)
+    if has_model:
+        heard += await transaction.fetch(_SQL["imported_microphones"], tenant)
     rows = await transaction.fetch(_SQL["first_sound_ranges"], tenant)
     first = {row["camera"]: row["start_us"] for row in rows}
     found = (CameraAbility(label=SOUND, **row) for row in heard)

@@ -1,6 +1,7 @@
 """Applies conditions to events, for notification rules, saved searches, previews and regions.
 
 It has no cursor and stores nothing. `description` is left to the caller, who has the queue.
+Events of imported footage match nothing.
 """
 
 import asyncio
@@ -21,6 +22,7 @@ from kilocam.core.units import MINUTE_US
 from kilocam.database import DatabaseUnavailable, StatementTimeout, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events import Event
+from kilocam.events.imported_ranges import load_event_ranges
 from kilocam.events.plates.disclosure import LoadPlates
 from kilocam.events.transactions import event_transaction
 from kilocam.fleet import CameraDetails, DocumentStore, FleetUnavailable
@@ -106,6 +108,8 @@ class Matcher:
             await asyncio.sleep(0)  # thousands of conditions may watch every camera
         if not matches:
             return []
+        imported = await load_event_ranges(transaction, tenant, events)
+        matches = [each for each in matches if each.event.id not in imported]
         scope = MatchScope(
             transaction=transaction, tenant=tenant, zone=await self._zone(transaction, tenant),
             plates=self._plates, from_us=from_us, is_past=at_first_sight,

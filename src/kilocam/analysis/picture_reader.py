@@ -174,6 +174,21 @@ class PictureReader:
         except DecodeError:
             return None
 
+    def residuals(
+        self, footage: Iterable[tuple[CameraSession, Piece]], every_us: int
+    ) -> Iterator[tuple[int, NDArray[np.uint8]]]:
+        """Times and residuals at an interval; of no B-frames, as those hold too little."""
+        due_us = newest_us = 0
+        for sample, entry in _encoded_pictures(footage):
+            is_due, newest_us = sample.pts >= max(due_us, newest_us), max(newest_us, sample.pts)
+            if is_due and not sample.key and isinstance(entry, H264Format | H265Format):
+                try:
+                    yield sample.pts, self._residuals.decode(sample, entry).luma()
+                except DecodeError:
+                    continue
+            if is_due or sample.key:
+                due_us = sample.pts + every_us
+
     def _read(
         self,
         footage: StoredPieces,
@@ -235,7 +250,8 @@ def usual_key_frame(footage: StoredPieces) -> EncodedPicture | None:
     if (found := read_key_frame(video, payloads, first.key_offset, ts)) is None:
         return None
     data, parameter_sets = found
-    if not parameter_sets or not (picture_format := rtp_picture_format("h264", parameter_sets)):
+    picture_format = parameter_sets and rtp_picture_format("h264", parameter_sets, session.rotation)
+    if not picture_format:
         return None
     at_us = last.wall_us + (ts - last.media_ts) * 1_000_000 // video.clock_rate
     return Sample(track=1, pts=at_us, dts=at_us, duration=0, key=True, data=data), picture_format
@@ -273,7 +289,12 @@ def _decode(encoded: Iterable[EncodedPicture], *, deblocking: bool) -> Iterator[
             yield StoredPicture(picture.pts, picture)
 
 
-def _encoded_pictures(footage: StoredPieces) -> Iterator[EncodedPicture]:
+def decode_pieces(footage: Iterable[tuple[CameraSession, Piece]]) -> Iterator[StoredPicture]:
+    """All pictures in presentation order, without deblocking; pieces are read on demand."""
+    return _decode(_encoded_pictures(footage), deblocking=False)
+
+
+def _encoded_pictures(footage: Iterable[tuple[CameraSession, Piece]]) -> Iterator[EncodedPicture]:
     """Encoded pictures from the first key frame on, in the order sent."""
     for _, pieces in groupby(footage, key=lambda each: (each[0].epoch, each[0].session)):
         reader: SessionReader | None = None
@@ -287,7 +308,7 @@ class SessionReader:
 
     def __init__(self, session: CameraSession) -> None:
         self._reader: FootageReader[AccessUnit] | None = None
-        self._codec = ""
+        self._codec, self._rotation = "", session.rotation
         self._format: PictureFormat | None = None
         if (video := _video_track(session)) is not None:
             packets = AccessUnitReader((video,), decodable_only=True)
@@ -303,7 +324,8 @@ class SessionReader:
                 self._reader = None
                 return
             if unit.key and unit.parameter_sets:
-                self._format = rtp_picture_format(self._codec, unit.parameter_sets) or self._format
+                found = rtp_picture_format(self._codec, unit.parameter_sets, self._rotation)
+                self._format = found or self._format
             if self._format is not None:
                 at_us, data = reader.wall_us(unit.ts), unit.data
                 sample = Sample(track=1, pts=at_us, dts=at_us, duration=0, key=unit.key, data=data)

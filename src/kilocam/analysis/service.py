@@ -345,7 +345,7 @@ class AnalysisService:
         """
         checkpoint = lease.checkpoint
         assert checkpoint is not None
-        self._scheduler.pause_backlog(partition)
+        self._scheduler.pause_backlog(partition, end)
         await asyncio.sleep(self._options.backlog_delay_s)
         async with aclosing(self._read(partition, resume.position)) as messages:
             async for refs, position in messages:

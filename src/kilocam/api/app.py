@@ -3,6 +3,7 @@
 import asyncio
 import logging
 import re
+import sys
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, tzinfo
@@ -37,6 +38,7 @@ from kilocam.api.middleware import (
 from kilocam.api.openapi import PROBLEM_RESPONSE, OpenApiDocument
 from kilocam.api.operations.cameras.camera_controls import CONTROL_PROBLEMS
 from kilocam.api.operations.events.events import EVENT_PROBLEMS
+from kilocam.api.operations.footage.uploads import IMPORT_PROBLEMS
 from kilocam.api.operations.outputs.outputs import OUTPUT_PROBLEMS
 from kilocam.api.operations.sites.sites import SITE_PROBLEMS
 from kilocam.api.peers import ApiPeers
@@ -107,6 +109,7 @@ PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     **OPERATION_PROBLEMS,
     **CONTROL_PROBLEMS,
     **EVENT_PROBLEMS,
+    **IMPORT_PROBLEMS,
     **OUTPUT_PROBLEMS,
     **SITE_PROBLEMS,
 }
@@ -201,6 +204,7 @@ def make_app(services: ApiServices, sites: SiteCalls | None = None) -> FastAPI:
     identity = services.identity
     install_error_handlers(app, translator)
     large = {each.path: each.body_bytes for each in services.catalogue if each.accepts}
+    large |= {each.path: sys.maxsize for each in services.catalogue if each.streams_body}
     large[CALL_PATH + "{name}"] = 16 << 20  # a picture in Base64, or all lists of plates
     app.add_middleware(BodyLimitMiddleware, others=large)
     app.add_middleware(GzipRequestMiddleware)

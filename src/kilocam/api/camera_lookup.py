@@ -20,6 +20,7 @@ from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Box, overlaps
 from kilocam.core.types.known_names import NO_PEOPLE, KnownNames, KnownPeople
 from kilocam.core.types.plates import KnownPlates
+from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
 from kilocam.events import (
     AccessFilter,
     EditingFilter,
@@ -28,8 +29,9 @@ from kilocam.events import (
     SearchMatch,
     SimilarEvent,
 )
+from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.plates.disclosure import disclose_face, disclose_plate, load_for_events
-from kilocam.fleet import Fleet, FleetNotFound
+from kilocam.fleet import Fleet, FleetNotFound, FleetUnavailable
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.playback import ViewOptions
@@ -37,6 +39,8 @@ from kilocam.playback import ViewOptions
 _Result = TypeVar("_Result", Alert, SimilarEvent, SearchMatch)
 _Item = TypeVar("_Item", Event, SearchMatch, SimilarEvent)
 _TEXT = "text"
+_DATABASE_S = 2.0
+"""Live view and snapshots go on without an answer after this time."""
 _HIDE_DIGITS = {"plates", "vehicles"}
 """If these are blurred, plates are hidden, and all texts with a digit: any of them may be one."""
 
@@ -44,7 +48,7 @@ _HIDE_DIGITS = {"plates", "vehicles"}
 class RecordedCameraSource(Protocol):
     """Cameras that recorders report."""
 
-    async def figures(self) -> Mapping[CameraKey, object]:
+    async def figures(self) -> Mapping[CameraKey, ReportedCameraStatus]:
         """The status of each camera."""
         ...
 
@@ -60,6 +64,7 @@ class CameraLookup:
         views: the masks that apply to callers.
         streams: chooses between main and sub stream; without it only main streams are shown.
         stored_classes: which of some classes stored events may have.
+        imported: the times of footage from files.
     """
 
     def __init__(
@@ -72,7 +77,9 @@ class CameraLookup:
         *,
         streams: StreamChooser | None = None,
         stored_classes: Callable[[Caller, Sequence[str]], Awaitable[Collection[str]]] | None = None,
+        imported: ImportedRanges | None = None,
     ) -> None:
+        self._imported = imported
         self._stored_classes = stored_classes
         self._streams = streams
         self._views = views or MaskAccess(fleet.rules.masks)
@@ -140,6 +147,39 @@ class CameraLookup:
         except FleetNotFound:
             return False
         return True
+
+    async def without_address(self, tenant: str) -> frozenset[str]:
+        """The cameras that only have imported footage, here or at their site."""
+        figures = (await self._recorded.figures()).items()
+        at_sites = {
+            k.camera for k, e in figures if k.tenant == tenant and e.state == IMPORTED_STATE
+        }
+        return await self._fleet.cameras_without_address(tenant) | at_sites
+
+    async def _lacks_address(self, key: CameraKey) -> bool:
+        if key not in await self._recorded.figures():
+            with suppress(FleetNotFound, FleetUnavailable, TimeoutError):
+                async with asyncio.timeout(_DATABASE_S):
+                    return not (await self._fleet.camera(key.tenant, key.camera)).has_address
+        return False
+
+    async def check_live(self, key: CameraKey) -> None:
+        """Refuse the live view of a camera without an address."""
+        if await self._lacks_address(key):
+            text = f"camera {key.camera!r} has no live view: {IMPORTED_REASON}; play that instead"
+            raise Problem(404, "not-found", text)
+
+    async def cover_moment(self, caller: Caller, key: CameraKey) -> int | None:
+        """The moment whose picture stands for a camera without an address; else None.
+
+        It is in the middle of the last footage, because films often begin and end in black.
+        """
+        if not self._imported or caller.principal.live_only or not await self._lacks_address(key):
+            return None
+        if not (extent := (await self._imported.extents(key.tenant, [key.camera])).get(key.camera)):
+            return None
+        spans = await self._imported.spans(key, extent.last_start_us, extent.end_us)
+        return (spans[-1].start_us + spans[-1].end_us) // 2 if spans else None
 
     async def query_context(self, caller: Caller, zone: tzinfo | None = None) -> QueryContext:
         """The names that the caller's searches can contain; those of hidden cameras are words."""

@@ -222,6 +222,8 @@ async def close_body(body: AsyncIterable[object]) -> None:
 
 Body = Callable[[], Awaitable[bytes]]
 """Reads the body of a request, when the operation needs it."""
+BodyStream = Callable[[], tuple[int, AsyncIterator[bytes]]]
+"""Gives the size of a large body, and its bytes as they arrive."""
 In = TypeVar("In", bound=BaseModel)
 Out = TypeVar("Out")
 
@@ -244,10 +246,12 @@ class Operation(Generic[In, Out]):
         tool: Whether MCP offers it to language models.
         writes: The tool adds something; a repeated call adds nothing. Other tools only read.
         repeats: Clients call it all the time, so the audit log notes it once in ten minutes.
+        audits_itself: It stores its entry of the audit log in the transaction of its change.
         in_header: Fields of the input that REST takes as headers, by their alias.
         accepts: Media types of the request body if it is not JSON. The input's field `body` reads
             it; all other fields are in the query.
         body_bytes: The largest size of such a body.
+        streams_body: The field `body` is a `BodyStream`, and the operation limits its size.
         location: The header `Location` of the created object.
         subject: The name of what the input only identifies, for the audit log.
         stream: Like `call`, as server-sent events for slow operations: pairs of a name and JSON,
@@ -271,9 +275,11 @@ class Operation(Generic[In, Out]):
     tool: bool = False
     writes: bool = False
     repeats: bool = False
+    audits_itself: bool = False
     in_header: tuple[str, ...] = ()
     accepts: tuple[str, ...] = ()
     body_bytes: int = MAX_BODY_BYTES
+    streams_body: bool = False
     location: Callable[[Out], str] | None = None
     subject: Callable[[Out], str] | None = None
     stream: Callable[[Caller, In], AsyncGenerator[tuple[str, str], None]] | None = None
@@ -301,6 +307,8 @@ class Operation(Generic[In, Out]):
 
         `title` is the name of the changed object, whose id may tell a reader nothing.
         """
+        if self.audits_itself:
+            return
         reads = self.method == "GET"
         if self.needs is Role.SITE or (reads and self.gives is not BinaryAnswer):
             return
@@ -369,6 +377,8 @@ class _Declaration(TypedDict, total=False):
     in_header: tuple[str, ...]
     accepts: tuple[str, ...]
     body_bytes: int
+    streams_body: bool
+    audits_itself: bool
     location: Callable[[Any], str]
     subject: Callable[[Any], str]
     stream: Callable[[Any], Callable[..., AsyncGenerator[tuple[str, str], None]]]

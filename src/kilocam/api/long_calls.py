@@ -13,6 +13,8 @@ from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, KilocamError, format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.erasures import ERASE_KIND
+from kilocam.core.types.late_footage import IMPORT_KIND
 from kilocam.core.types.state_boxes import HISTORY_KIND
 from kilocam.fleet import AuditLog, Principal, Role, TokenStore
 from kilocam.operations import (
@@ -36,7 +38,12 @@ KINDS = (
     "look_again", "keep_footage", "export", "fetch_footage", "apply_rule", "import_cameras",
     "add_model", "resend_dead_letters", "analyse_windows", "erase_tenant", "move_tenant",
 )  # fmt: skip
-_SHOWN_KINDS = {HISTORY_KIND: "apply_rule"}
+_SHOWN_KINDS = {
+    HISTORY_KIND: "apply_rule",
+    IMPORT_KIND: "fetch_footage",
+    ERASE_KIND: "apply_rule",
+    "analyse_import": "analyse_windows",
+}
 """Released clients accept only `KINDS`, so a later kind is shown as the nearest of them."""
 OPERATION_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     OperationNotFound: (404, "not-found"),
@@ -70,6 +77,9 @@ class OperationStatus(ApiModel):
     ]
     created: str
     updated: str
+    exact_kind: Annotated[
+        str, Field(description="Like `kind`, with newer kinds too, such as `import_footage`.")
+    ] = ""
 
 
 class _CentralActor(BaseModel):
@@ -86,7 +96,7 @@ def _central_actor(record: OperationRecord) -> _CentralActor:
 def operation_status(record: OperationRecord) -> OperationStatus:
     """An operation as clients see it."""
     return OperationStatus(
-        id=record.id, kind=_SHOWN_KINDS.get(record.kind, record.kind),
+        id=record.id, kind=_SHOWN_KINDS.get(record.kind, record.kind), exact_kind=record.kind,
         title=record.title, state=record.state,
         progress=round(record.progress, 4), cameras=list(record.cameras),
         cancellable=record.is_open and not (record.is_final or record.ending),
@@ -146,7 +156,7 @@ class LongCalls:
     async def run(self, caller: Caller, given: In, prepare: Prepare[In]) -> OperationRecord:
         """The operation after its success; its first failure is raised as a `Problem`."""
         record = await self._order(caller, given, prepare, waits=True)
-        record = await self.worker.finish(record.tenant, record.id)
+        record = await self.worker.finish(record.tenant, record.id, failures=3)
         if record.state is not OperationState.SUCCEEDED:
             raise _problem(record)
         return record
@@ -207,5 +217,7 @@ def _problem(record: OperationRecord) -> Problem:
     if record.error is None:
         return Problem(409, "cancelled", f"operation {record.id} was cancelled")
     facts = {name: value for name, value in record.error.items() if name != "title"}
+    if record.is_open and record.is_final:
+        facts["detail"] += f"; operation {record.id} goes on by itself"
     kind = facts.pop("type", "failed").rpartition(":")[2]
     return Problem(facts.pop("status"), kind, facts.pop("detail"), **facts)

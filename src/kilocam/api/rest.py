@@ -1,5 +1,6 @@
 """REST: each operation of the catalogue becomes a FastAPI route, which OpenAPI describes."""
 
+import asyncio
 import inspect
 import logging
 import string
@@ -39,6 +40,7 @@ from kilocam.api.long_requests import (
     status_content,
     with_key,
 )
+from kilocam.api.problems import Problem
 from kilocam.api.sse import (
     SSE_CONTENT,
     ClientDisconnected,
@@ -52,6 +54,7 @@ _Op = Operation[BaseModel, object]
 _AccessCheck = Callable[[], Awaitable[None]]
 """Raises when the caller's access has ended."""
 _log = logging.getLogger(__name__)
+_MAX_BODY_PAUSE_S = 120
 _GONE = 499
 """Only for the log: the client disconnected before the answer."""
 
@@ -179,7 +182,9 @@ def _input(operation: _Op, request: Request, given: dict[str, Any]) -> BaseModel
         fields_set |= sent.model_fields_set
     fields = operation.takes.model_fields
     check_storable_text({fields[name].alias or name: value for name, value in given.items()})
-    if operation.accepts:
+    if operation.streams_body:
+        given["body"] = partial(_stream_body, request)
+    elif operation.accepts:
         given["body"] = _body_reader(request)
     return operation.takes.model_construct(_fields_set=fields_set, **given)
 
@@ -235,6 +240,31 @@ def _body_reader(request: Request) -> ReadBody:
             raise ClientDisconnected from None
 
     return read
+
+
+def _stream_body(request: Request) -> tuple[int, AsyncIterator[bytes]]:
+    async def read() -> AsyncIterator[bytes]:
+        chunks = request.stream()
+        try:
+            while True:
+                async with asyncio.timeout(_MAX_BODY_PAUSE_S):
+                    if not (chunk := await anext(chunks, b"")):
+                        return
+                yield chunk
+        except ClientDisconnect:
+            raise ClientDisconnected from None
+        except TimeoutError:
+            detail = f"the body has paused for {_MAX_BODY_PAUSE_S} s: send it again"
+            raise Problem(408, "timeout", detail) from None
+
+    headers = request.headers
+    if "content-length" not in headers or "transfer-encoding" in headers:
+        detail = "the size of the file is unknown: send it uncompressed, with Content-Length"
+        raise Problem(411, "length-required", detail)
+    if headers.get("content-type", "").startswith("multipart/"):
+        detail = "the body is a form: send the file itself, as `curl -X POST -T FILE` does"
+        raise Problem(415, "unsupported-media-type", detail)
+    return int(headers["content-length"]), read()
 
 
 def _parameter(name: str, field: FieldInfo, place: Callable[..., Any]) -> inspect.Parameter:

@@ -15,6 +15,7 @@ from kilocam.ask.types import Citation, ReportStep
 from kilocam.core import Gap, Span
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.plates import KnownPlates
+from kilocam.core.types.reported_status import IMPORTED_STATE
 from kilocam.core.types.state_boxes import StateBox
 from kilocam.events.backfill.requests import DisabledClassSpan
 from kilocam.events.errors import EventsError
@@ -67,6 +68,13 @@ class CameraState(NamedCamera):
     reason: str = ""
     region: str = ""
     """Sentences name it like a group, so it is among `groups`."""
+    imported: Span | None = None
+    """From the first to the last moment of its footage from files."""
+
+    @property
+    def is_live(self) -> bool:
+        """False without an address: footage is expected only where it was imported."""
+        return self.state != IMPORTED_STATE
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -22,7 +22,7 @@ from kilocam.ask.text_format import (
     join_words,
 )
 from kilocam.ask.types import CameraCoverage, CoverageGap
-from kilocam.core import Gap, Span
+from kilocam.core import Gap, GapCause, Span
 from kilocam.core.languages import (
     ENGLISH,
     current_language,
@@ -100,6 +100,7 @@ async def find_coverage(
     labels: Collection[str] | None = None,
     unanalysed_audio: Sequence[UnanalysedAudio] = (),
     added_us: Mapping[str, int] | None = None,
+    times: Mapping[str, Span] | None = None,
 ) -> tuple[CameraCoverage, ...]:
     """Return the coverage of at most `MAX_CAMERAS` cameras, in their order.
 
@@ -112,6 +113,7 @@ async def find_coverage(
         labels: classes that matter; empty for all, None if none does.
         unanalysed_audio: sound that was not analysed when the events were read, if speech matters.
         added_us: when each camera was added; gaps before that are no outages.
+        times: for cameras of which only a part of the time matters, that part.
     """
     if not cameras or to_us <= from_us:
         return ()
@@ -121,8 +123,9 @@ async def find_coverage(
     uses_pictures = labels is not None and not (labels and set(labels) <= AUDIO_CLASSES)
     found = []
     for camera in cameras:
+        span = (times or {}).get(camera, Span(start_us=from_us, end_us=to_us))
         coverage = await _find_camera_coverage(
-            data, camera, from_us, to_us, (added_us or {}).get(camera, 0)
+            data, camera, span.start_us, span.end_us, (added_us or {}).get(camera, 0)
         )
         problems, unanalysed = [coverage.problem], list[Span]()
         if analysis := analysed.get(camera):
@@ -164,9 +167,13 @@ async def _find_camera_coverage(
     gaps = [
         CoverageGap(start_us=gap.start_us, end_us=gap.end_us, cause=str(gap.cause))
         for gap in footage.gaps
-        if gap.end_us - gap.start_us >= MIN_GAP_US
+        if gap.end_us - gap.start_us >= MIN_GAP_US or gap.cause is GapCause.ERASED
     ]
     problems = [_describe_away(footage.away)]
+    if erased := [gap for gap in footage.gaps if gap.cause is GapCause.ERASED]:
+        problems.append(
+            translate("footage from {ranges} was erased", ranges=describe_ranges(erased))
+        )
     if checked_us > from_us:
         problems.append(
             translate("only footage from {time} on was checked", time=format_clock(checked_us))

@@ -13,6 +13,7 @@ from kilocam.ask.text_format import (
     join_words,
 )
 from kilocam.ask.types import CameraCoverage, CoverageGap
+from kilocam.core import GapCause
 from kilocam.core.languages import capitalise, translate, translate_count, translate_term
 
 MIN_GAP_US = 500_000
@@ -60,6 +61,11 @@ def is_complete(found: Sequence[CameraCoverage], cameras: int) -> bool:
 def is_unrecorded(found: Sequence[CameraCoverage], cameras: int) -> bool:
     """Whether no camera has any footage of the time."""
     return 0 < len(found) == cameras and all(map(_has_no_footage, found))
+
+
+def has_erased_time(found: Sequence[CameraCoverage]) -> bool:
+    """However short it is, it may have held just what was asked for."""
+    return any(gap.cause == GapCause.ERASED for each in found for gap in each.gaps)
 
 
 def is_mostly_unseen(found: Sequence[CameraCoverage]) -> bool:
@@ -150,7 +156,7 @@ def _missing_parts(each: CameraCoverage, *, began_together: bool) -> list[str]:
             else translate("recording at {cameras} began {when}", cameras=_CAMERAS, when=start)
         )
         gaps = gaps[1:]
-    if gaps:
+    if gaps := [gap for gap in gaps if gap.cause != GapCause.ERASED]:  # `problem` names those
         parts.append(
             translate(
                 "nothing was recorded at {cameras} from {ranges}",
@@ -256,11 +262,12 @@ def _describe_gaps(gaps: Sequence[CoverageGap]) -> str:
 
 
 def join_gaps(gaps: Sequence[CoverageGap]) -> list[CoverageGap]:
-    """Join adjacent gaps; the cause is that of the longest."""
+    """Join adjacent gaps; the cause is that of the longest. Erased time stays apart."""
     found: list[CoverageGap] = []
     longest_us = 0
     for gap in gaps:
-        if found and gap.start_us - found[-1].end_us < MIN_GAP_US:
+        is_alike = found and (gap.cause == GapCause.ERASED) == (found[-1].cause == GapCause.ERASED)
+        if is_alike and gap.start_us - found[-1].end_us < MIN_GAP_US:
             cause = gap.cause if _length_us(gap) > longest_us else found[-1].cause
             found[-1] = replace(found[-1], end_us=gap.end_us, cause=cause)
             longest_us = max(longest_us, _length_us(gap))

@@ -4,7 +4,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from kilocam.ask.coverage import UnanalysedAudio
-from kilocam.ask.coverage_text import describe_missing, is_complete, is_mostly_unseen, is_unrecorded
+from kilocam.ask.coverage_text import (
+    describe_missing,
+    has_erased_time,
+    is_complete,
+    is_mostly_unseen,
+    is_unrecorded,
+)
 from kilocam.ask.plan import QuestionPlan
 from kilocam.ask.types import CameraCoverage
 from kilocam.core.languages import translate
@@ -51,8 +57,15 @@ class PlanResult:
         return self.from_us is not None and is_unrecorded(self.coverage, self.cameras)
 
     @property
+    def has_erased_time(self) -> bool:
+        """Whether some of the time was erased."""
+        return has_erased_time(self.coverage)
+
+    @property
     def blind_text(self) -> str:
         """The sentence that comes before a denial if too little was seen for one; else empty."""
+        if self.has_erased_time:
+            return translate("Footage of that time was erased, so I can't tell.")
         if self.is_unrecorded:
             return translate(
                 "Nothing was recorded{where}{when}, so I can't tell.",

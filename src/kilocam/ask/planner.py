@@ -74,7 +74,7 @@ async def run_plan(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -
         UnsupportedQuestion: it cannot be answered after all.
         ToolRefused: data could not be read.
     """
-    plan = await resolve_conditions(finder, plan)
+    plan = await resolve_conditions(finder, finder.imported.with_time(plan))
     if plan.intent is Intent.CAMERAS:
         return answer_camera_status(plan, finder.cameras)
     if plan.intent is Intent.COVERAGE:
@@ -265,10 +265,11 @@ async def _find_in_texts(finder: EventFinder, found: PlanResult) -> PlanResult:
 async def _answer_coverage(finder: EventFinder, plan: QuestionPlan) -> Reply:
     from_us, to_us = finder.search_range(replace(plan, newest=False))
     assert from_us is not None
-    cameras = plan.cameras or tuple(finder.names)
+    cameras = finder.imported.expected_times(plan.cameras or finder.names, from_us, to_us)
     found = await find_coverage(
-        finder.data, cameras, from_us, to_us, finder.now_us, added_us=finder.added_us
-    )
+        finder.data, list(cameras), from_us, to_us, finder.now_us, added_us=finder.added_us,
+        times=cameras,
+    )  # fmt: skip
     span = format_range_with_zone(from_us, min(to_us, finder.now_us))
     parts = [translate("From {range}:", range=span)]
     if incomplete := [each for each in found if each.gaps or each.problem]:

@@ -22,6 +22,7 @@ from kilocam.ask.grammar.recognition.sentences import read_recognised
 from kilocam.ask.grammar.refusals import NO_COMPARISON, TOO_MUCH, check_plan, refusal
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.grammar.sequences import read_sequence
+from kilocam.ask.imported_scope import name_film
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.recognition_setup import NO_SETUP, RecognitionSetup
 from kilocam.core.names import NamedCamera
@@ -73,6 +74,7 @@ def parse_question(
         previous=previous, rules=rules, setup=setup,
     )  # fmt: skip
     asked = remove_politeness(asked)
+    asked = name_film(asked, context.cameras, has_cited=bool(previous and previous.cited))
     plan = read_alert(asked, context, is_alert=is_alert)
     plan = plan or read_recognised(remove_request(asked), context, _read_question)
     plan = apply_remainder(plan, plan.remainder)  # the intent may have changed since

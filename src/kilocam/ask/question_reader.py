@@ -125,6 +125,9 @@ class QuestionReader:
             return self._since_last_visit(plan)
         try:
             plan = await self._parse()
+            if now_us := self._finder.imported.present_for(plan, self._sentence.english):
+                parser.context = replace(parser.context, now_us=now_us)
+                plan = await self._parse()
         except InvalidEventRequest as error:
             self._finder.report_step(Step(did="read", came="the grammar cannot read this"))
             is_final = isinstance(error, ImpossibleQuestion | UnclearQuestion)

@@ -19,13 +19,15 @@ _STOP_S = 60.0
 _T = TypeVar("_T")
 
 
-def wait_until(condition: Callable[[], _T | None], seconds: float, what: str) -> _T:
+def wait_until(
+    condition: Callable[[], _T | None], seconds: float, what: str, *, every_s: float = 0.05
+) -> _T:
     """Poll until `condition` returns a true value."""
     deadline = time.monotonic() + seconds
     while not (found := condition()):
         if time.monotonic() > deadline:
             raise TimeoutError(f"{what}: not within {seconds:g} s")
-        time.sleep(0.05)
+        time.sleep(every_s)
     return found
 
 

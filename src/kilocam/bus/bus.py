@@ -3,7 +3,7 @@
 import asyncio
 import json
 import logging
-from collections.abc import AsyncGenerator, Iterable
+from collections.abc import AsyncGenerator, Callable, Iterable
 from contextlib import suppress
 from typing import TypeVar
 
@@ -26,6 +26,7 @@ from kilocam.bus.key_value import KeyValueStore
 from kilocam.bus.lease_table import LeaseValue
 from kilocam.bus.leases import LeaseSet
 from kilocam.bus.message_codec import SCHEMA_HEADER, MessageCodec, Schema
+from kilocam.bus.message_erasure import erase_stored_messages
 from kilocam.bus.ordered_consumer import (
     DeliveredMessage,
     OrderedConsumer,
@@ -289,6 +290,10 @@ class Bus:
             BusUnavailable: the server cannot be reached.
         """
         return await read_backlog(self._connection, WINDOWS_STREAM, f"gops.{partition}.>", after)
+
+    async def erase(self, stream: str, subject: str, is_erased: Callable[[bytes], bool]) -> None:
+        """Delete stored messages of a subject by their bodies; raises `BusError`."""
+        await erase_stored_messages(self._connection, stream, subject, is_erased)
 
     async def last_check_of_old_release(self) -> StreamPosition | None:
         """Moves every 10 s while a release that knows only one machine uses the server.

@@ -145,7 +145,7 @@ async def add_replicas(client: Client, name: str) -> str:
     answer = await client.request(f"$JS.API.STREAM.UPDATE.{name}", wanted, timeout=_API_S)
     if error := json.loads(answer.data).get("error"):
         return str(error.get("description"))
-    _log.info("stream %s now has %d replicas", name, REPLICAS)
+    _log.info("stream %s is given %d replicas", name, REPLICAS)
     return ""
 
 

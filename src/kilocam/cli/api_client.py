@@ -1,9 +1,11 @@
 """Client of the API for commands, with address and token from options or the data directory."""
 
 import json
+import time
 import urllib.error
 import urllib.request
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from http.client import HTTPException
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode, urlsplit
@@ -14,6 +16,8 @@ from kilocam.core.files import read_text_or_empty
 from kilocam.supervisor.status import running_supervisor
 
 _TIMEOUT_S = 30.0
+_RETRY_S = 0.3
+_MAX_SILENCE_S = 120.0
 
 
 class ServerError(KilocamError):
@@ -86,29 +90,30 @@ class ApiClient:
         *,
         query: Mapping[str, object] | None = None,
         body: Mapping[str, object] | None = None,
-        csv: bytes | None = None,
+        content: bytes | Iterable[bytes] | None = None,
+        headers: Mapping[str, str] | None = None,
         wait_s: float = _TIMEOUT_S,
     ) -> Any:
-        """Send a request with `body` or `csv`; returns the JSON answer, or None if it is empty.
+        """Send a request with JSON `body` or other `content`; returns the JSON answer, if any.
 
         Raises:
             ServerError: the server refused, or cannot be reached.
         """
         wanted = {k: v for k, v in (query or {}).items() if v is not None}
         url = self.address(path) + (f"?{urlencode(wanted, doseq=True)}" if wanted else "")
-        media_type = "application/json" if csv is None else "text/csv"
+        usual = {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"}
         request = urllib.request.Request(  # noqa: S310 - the scheme was checked
             url,
             method=method,
-            data=csv if body is None else json.dumps(body).encode(),
-            headers={"Authorization": f"Bearer {self.token}", "Content-Type": media_type},
+            data=content if body is None else json.dumps(body).encode(),
+            headers={**usual, **(headers or {})},
         )
         try:
             with self._opener.open(request, timeout=wait_s) as answer:
                 text = answer.read()
         except urllib.error.HTTPError as error:
             raise ServerError(_detail(error), error.code) from None
-        except OSError as error:
+        except (OSError, HTTPException) as error:
             reason = getattr(error, "reason", error)
             raise ServerError(
                 f"{self._server} cannot be reached ({reason}); is the server running?"
@@ -124,6 +129,19 @@ class ApiClient:
             cursor = page["next_cursor"]
             if cursor is None:
                 return
+
+
+def call_patiently(call: Callable[[], Any]) -> Any:
+    """Repeat a call while the server is busy or restarts, for up to two minutes."""
+    deadline_s = None
+    while True:
+        try:
+            return call()
+        except ServerError as error:
+            deadline_s = deadline_s or time.monotonic() + _MAX_SILENCE_S
+            if error.status not in (0, 429, 502, 503, 504) or time.monotonic() > deadline_s:
+                raise
+        time.sleep(_RETRY_S)
 
 
 def _is_on_this_machine(server: str, own_address: str) -> bool:

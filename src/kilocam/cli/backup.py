@@ -29,7 +29,9 @@ from kilocam import __version__
 from kilocam.cli.database_backup import DatabaseRestore, plan_database_restore
 from kilocam.cli.shard_backup import MOVE_WAIT_S, back_up_databases, dump_folder
 from kilocam.core import ConfigError, KilocamError
+from kilocam.core.erasure_list import ErasureList
 from kilocam.core.files import write_atomic
+from kilocam.core.types.erasures import Erasure
 from kilocam.database import HOME, DatabaseError
 from kilocam.engines.postgres import EmbeddedPostgres
 from kilocam.engines.postgres_backup import restore_database, running_database
@@ -231,13 +233,17 @@ def restore_backup(
     data.open()
     with DataLock(data.run):
         planned = _plan_databases(installation, backup, replace=replace) if own_database else {}
+        erased = ErasureList(data.erasures).current().erasures
         before = _make_way(installation, replace=replace)
         try:
             if embedded:
                 # No password: the restored database has the one of the backup's keys.
                 restore_database(EmbeddedPostgres(data.postgres, ""), backup.folder / "database")
                 data.restore_marker.touch()
-            _copy_tree(backup.folder / "data", data.root)
+            try:
+                _copy_tree(backup.folder / "data", data.root)
+            finally:
+                ErasureList(data.erasures).add(erased)
             _copy_secret(backup.folder / "keys.json", installation.key_file)
             copy_clips(backup.folder / "evidence", data.evidence)
             _restore_footage(installation, backup)
@@ -251,6 +257,13 @@ def restore_backup(
         schemas = [schema for each in planned.values() for schema in each.run(with_keys)]
     restored = {HOME, *planned} if embedded else {*planned}
     return RestoreResult(restored=restored, old_folder=before, old_schemas=schemas)
+
+
+def erased_since(installation: Installation, backup: Backup) -> list[Erasure]:
+    """The erasures of this machine that a backup does not know."""
+    file = installation.data.erasures
+    known = ErasureList(backup.folder / "data" / file.name).current().erasures
+    return [each for each in ErasureList(file).current().erasures if each not in known]
 
 
 def _plan_databases(
@@ -289,6 +302,7 @@ def _make_way(installation: Installation, *, replace: bool) -> Path | None:
         for path in root.iterdir()
         # The keys of footage stay with the footage, which may be newer than the backup.
         if path.name not in ("run", "footage", "footage-keys", "version", "storage.json")
+        and path != installation.data.erasures
         and not path.name.startswith(_REPLACED)
         and path.suffix not in _TEMPORARY
         and (path.is_file() or any(path.iterdir()))

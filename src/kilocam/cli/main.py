@@ -1,6 +1,7 @@
 """The `kilocam` command: runs the subcommand, and prints errors as one line."""
 
 import importlib
+import keyword
 import logging
 import os
 import sys
@@ -23,6 +24,7 @@ COMMANDS = {
     "demo": "kilocam.cli.commands.demo",
     "doctor": "kilocam.cli.commands.doctor",
     "export": "kilocam.cli.commands.footage",
+    "import": "kilocam.cli.commands.import_footage",
     "keys": "kilocam.cli.commands.keys",
     "link": "kilocam.cli.commands.link",
     "machine": "kilocam.cli.commands.machine",
@@ -80,7 +82,8 @@ class _Commands(click.Group):
         module = COMMANDS.get(cmd_name)
         if module is None:
             return None
-        command = getattr(importlib.import_module(module), cmd_name.replace("-", "_"))
+        function = f"{cmd_name}_" if keyword.iskeyword(cmd_name) else cmd_name.replace("-", "_")
+        command = getattr(importlib.import_module(module), function)
         if not isinstance(command, click.Command):
             raise TypeError(f"{module}.{cmd_name} is not a command")
         return command

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from kilocam.cli.api_client import ApiClient, ServerError, one_line
+from kilocam.cli.api_client import ApiClient, ServerError, call_patiently, one_line
 from kilocam.cli.progress_line import ProgressLine
 from kilocam.core import KilocamError
 
@@ -13,8 +13,6 @@ if TYPE_CHECKING:  # commands that only call the API start faster without the da
     from kilocam.operations import OperationRecord, OperationStore
 
 _POLL_S = 0.3
-_MAX_SILENCE_S = 120.0
-"""A server that restarts continues the operation."""
 _Json = Mapping[str, Any]
 
 
@@ -33,7 +31,8 @@ def wait_for_operation(
                 line.show_share(
                     subject, _step(status["state"], status["problem"]), status["progress"]
                 )
-                status = _next_status(client, place, tenant)
+                time.sleep(_POLL_S)
+                status = call_patiently(lambda: client.call("GET", place, query=tenant))
     except KeyboardInterrupt:
         with suppress(ServerError):
             client.call("DELETE", place, query=tenant)
@@ -52,17 +51,6 @@ async def watch_operation(
             line.show_share(subject, _step(last.state, last.error), last.progress)
     _check_end(subject, last.state, last.error)
     return last
-
-
-def _next_status(client: ApiClient, place: str, query: _Json) -> _Json:
-    deadline_s = time.monotonic() + _MAX_SILENCE_S
-    while True:
-        time.sleep(_POLL_S)
-        try:
-            return dict(client.call("GET", place, query=query))
-        except ServerError as error:
-            if error.status not in (0, 429, 502, 503, 504) or time.monotonic() > deadline_s:
-                raise
 
 
 def _step(state: str, problem: _Json | None) -> str:

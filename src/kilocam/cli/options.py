@@ -14,6 +14,10 @@ Command = TypeVar("Command", bound=Callable[..., Any])
 
 json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 tenant_option = click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+start_option = click.option(
+    "--start",
+    help='When the video begins, such as "2026-11-23 21:40:14". Default: by its name or metadata.',
+)
 server_option = click.option(
     "--server",
     envvar="KILOCAM_SERVER",

@@ -11,14 +11,22 @@ from kilocam.installation.installation import Installation
 
 
 def sign_in_line(installation: Installation, url: str, output: TextIO | None) -> str:
-    """A sign-in link for a terminal; for a log, the command that prints one.
+    """A sign-in link for a terminal; for a log, the command that prints one."""
+    if may_print_link(output):
+        return f"sign in: {admin_link(installation, url)}"
+    data = shlex.quote(str(installation.data.root.absolute()))
+    return f"for a sign-in link, run: kilocam link --data {data}"
 
-    The link makes its reader an administrator, and many more people can read the logs of services
-    and pods. Kubernetes also collects what a pod writes to a terminal.
+
+def may_print_link(output: TextIO | None) -> bool:
+    """Whether the output is a terminal that no log collects, as that of Kubernetes would.
+
+    The link makes its reader an administrator, and many more people can read the logs of services.
     """
-    if output is None or not output.isatty() or "KUBERNETES_SERVICE_HOST" in os.environ:
-        data = shlex.quote(str(installation.data.root.absolute()))
-        return f"for a sign-in link, run: kilocam link --data {data}"
+    return output is not None and output.isatty() and "KUBERNETES_SERVICE_HOST" not in os.environ
+
+
+def admin_link(installation: Installation, url: str) -> str:
+    """A link that signs a browser in as an administrator, once."""
     admin = Principal(tenant=SYSTEM, role=Role.ADMIN, subject="link/administrator")
-    link = SessionManager(installation.keyring).issue_link(admin)
-    return f"sign in: {url}/v1/session/link?link={link}"
+    return f"{url}/v1/session/link?link={SessionManager(installation.keyring).issue_link(admin)}"

@@ -6,6 +6,7 @@ import logging
 import os
 import socket
 import sys
+import threading
 from collections.abc import Callable, Collection, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
@@ -100,6 +101,7 @@ class Startup:
         roles: roles to run.
         say: prints a line for the user.
         extra_children: processes that start before the recorder, such as simulated cameras.
+        when_ready: called with the address of the API, in a thread that the end does not wait for.
     """
 
     def __init__(
@@ -110,12 +112,14 @@ class Startup:
         say: Callable[[str], None],
         *,
         extra_children: Sequence[ChildSpec] = (),
+        when_ready: Callable[[str], None] | None = None,
     ) -> None:
         self._installation = installation
         self._address = address
         self._roles = roles
         self._say: Callable[[str], None] = lambda text: say(output_line(text))
         self._extra_children = list(extra_children)
+        self._when_ready = when_ready
 
     def run(self) -> None:
         """Run until SIGTERM or Ctrl-C.
@@ -170,6 +174,8 @@ class Startup:
             url = await self._publish_address()
             if await supervisor.wait_ready():
                 self._say(f"ready {url}")
+                if self._when_ready:
+                    threading.Thread(target=self._when_ready, args=(url,), daemon=True).start()
             return
         with suppress(OSError):  # the address of an earlier start with the role api
             await asyncio.to_thread(self._installation.data.api_address.unlink)

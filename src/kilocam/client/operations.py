@@ -42,6 +42,8 @@ from kilocam.client.schemas import (
     DeviceOut,
     DigestOut,
     DiscoveryOut,
+    ErasurePreview,
+    ErasureResult,
     EvaluatedOut,
     EventAddressList,
     EventClassList,
@@ -49,7 +51,9 @@ from kilocam.client.schemas import (
     EventOut,
     FaceSettingsOut,
     FetchOut,
+    FileToImport,
     FleetStatusOut,
+    FootageImport,
     FootageLossOut,
     FootageOut,
     FoundStreamsOut,
@@ -135,8 +139,10 @@ from kilocam.client.schemas import (
     TimelineOut,
     TimeZoneOut,
     TokenList,
+    UploadLimits,
     UserList,
     UserOut,
+    VideoUpload,
     ZoneList,
 )
 from kilocam.client.transport import operation
@@ -722,6 +728,48 @@ class ClientOperations:
     def revoke_share_link(self, *, id: str, link: str) -> CaseOut:
         """End a link to a case now."""
 
+    @operation("GET", "/v1/events/{id}/erasure")
+    def preview_event_erasure(self, *, id: str) -> ErasurePreview:
+        """Show what the erasure of an event would delete."""
+
+    @operation("GET", "/v1/cameras/{id}/erasure")
+    def preview_footage_erasure(self, *, id: str, from_: str, to: str) -> ErasurePreview:
+        """Show what the erasure of a time would delete."""
+
+    @operation("DELETE", "/v1/events/{id}", {"idempotency_key": "Idempotency-Key"})
+    def erase_event(
+        self, *, id: str, reason: str, idempotency_key: str | None = ...
+    ) -> ErasureResult:
+        """Erase the time of an event for good, with all else in it."""
+
+    @operation("DELETE", "/v1/events/{id}", {"idempotency_key": "Idempotency-Key"}, is_async=True)
+    def start_erase_event(
+        self, *, id: str, reason: str, idempotency_key: str | None = ...
+    ) -> OperationStatus:
+        """Begin `erase_event` as an operation."""
+
+    @operation("GET", "/v1/events/{id}")
+    def get_event(self, *, id: str) -> OneEventOut:
+        """Get an event with the track of its object."""
+
+    @operation("DELETE", "/v1/cameras/{id}/footage", {"idempotency_key": "Idempotency-Key"})
+    def erase_footage(
+        self, *, id: str, from_: str, to: str, reason: str, idempotency_key: str | None = ...
+    ) -> ErasureResult:
+        """Erase a time of a camera for good, with its events."""
+
+    @operation(
+        "DELETE", "/v1/cameras/{id}/footage", {"idempotency_key": "Idempotency-Key"}, is_async=True
+    )
+    def start_erase_footage(
+        self, *, id: str, from_: str, to: str, reason: str, idempotency_key: str | None = ...
+    ) -> OperationStatus:
+        """Begin `erase_footage` as an operation."""
+
+    @operation("GET", "/v1/cameras/{id}/footage")
+    def get_footage(self, *, id: str, from_: str, to: str) -> FootageOut:
+        """List the recorded ranges of a camera, and its gaps with their causes."""
+
     @operation("POST", "/v1/events")
     def add_event(
         self,
@@ -841,10 +889,6 @@ class ClientOperations:
     ) -> Changes:
         """Get events that changed since a cursor; waits for new ones (long polling)."""
 
-    @operation("GET", "/v1/events/{id}")
-    def get_event(self, *, id: str) -> OneEventOut:
-        """Get an event with the track of its object."""
-
     @operation("GET", "/v1/plate-lists")
     def list_plate_lists(self) -> PlateLists:
         """List the lists of known number plates."""
@@ -952,10 +996,6 @@ class ClientOperations:
     def get_fetch(self, *, id: str) -> FetchOut:
         """Get the progress of a fetch of footage from a site."""
 
-    @operation("GET", "/v1/cameras/{id}/footage")
-    def get_footage(self, *, id: str, from_: str, to: str) -> FootageOut:
-        """List the recorded ranges of a camera, and its gaps with their causes."""
-
     @operation("GET", "/v1/cameras/{id}/hls/index.m3u8")
     def get_playlist(
         self,
@@ -1046,6 +1086,42 @@ class ClientOperations:
         idempotency_key: str | None = ...,
     ) -> OperationStatus:
         """Begin `get_timelapse` as an operation."""
+
+    @operation("POST", "/v1/cameras/{id}/imports", {"idempotency_key": "Idempotency-Key"})
+    def import_footage(
+        self,
+        *,
+        id: str,
+        idempotency_key: str | None = ...,
+        files: list[FileToImport],
+        name: str = ...,
+    ) -> FootageImport:
+        """Store and analyse uploaded video files as a camera's past."""
+
+    @operation(
+        "POST", "/v1/cameras/{id}/imports", {"idempotency_key": "Idempotency-Key"}, is_async=True
+    )
+    def start_import_footage(
+        self,
+        *,
+        id: str,
+        idempotency_key: str | None = ...,
+        files: list[FileToImport],
+        name: str = ...,
+    ) -> OperationStatus:
+        """Begin `import_footage` as an operation."""
+
+    @operation("GET", "/v1/uploads/limits")
+    def get_upload_limits(self) -> UploadLimits:
+        """Get the largest size of a video file to import."""
+
+    @operation("POST", "/v1/uploads")
+    def upload_video(self, *, name: str = ..., fps: float | None = ..., body: bytes) -> VideoUpload:
+        """Upload a video file of up to 64 GB for an import, and get its length and start."""
+
+    @operation("DELETE", "/v1/uploads/{id}")
+    def delete_upload(self, *, id: str) -> None:
+        """Delete an uploaded file that you do not want to import."""
 
     @operation("GET", "/v1/health")
     def get_health(self, *, brief: bool = ...) -> HealthOut:

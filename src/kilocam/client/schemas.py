@@ -661,6 +661,7 @@ class OperationStatus(TypedDict):
     problem: dict[str, Any] | None
     created: str
     updated: str
+    exact_kind: NotRequired[str]
 
 
 class DiscoveredCameraOut(TypedDict):
@@ -830,6 +831,12 @@ class CameraStatusOut(TypedDict):
     cause: NotRequired[str]
 
 
+class ImportedFootageOut(TypedDict):
+    start: str
+    end: str
+    last_start: str
+
+
 class CameraOut(TypedDict):
     record: NotRequired[Literal["main", "sub", "both"]]
     onvif_url: NotRequired[str]
@@ -857,6 +864,8 @@ class CameraOut(TypedDict):
     status: CameraStatusOut
     site: NotRequired[str]
     site_allows: NotRequired[str]
+    has_address: NotRequired[bool]
+    imported: NotRequired[ImportedFootageOut | None]
 
 
 class CameraList(TypedDict):
@@ -977,6 +986,106 @@ class NewShareLinkOut(TypedDict):
     expires: str
 
 
+class HoldingCase(TypedDict):
+    id: str
+    name: str
+
+
+class RemainingCopy(TypedDict):
+    kind: str
+    name: NotRequired[str]
+    text: str
+
+
+class ErasurePreview(TypedDict):
+    camera: str
+    start: str
+    end: str
+    footage_seconds: float
+    events: dict[str, int]
+    cases: list[HoldingCase]
+    unreachable: list[RemainingCopy]
+
+
+class ErasureResult(TypedDict):
+    camera: str
+    start: str
+    end: str
+    events: dict[str, int]
+    pending: list[RemainingCopy]
+    unreachable: list[RemainingCopy]
+
+
+class SightOut(TypedDict):
+    at: str
+    score: float
+    box: list[float]
+
+
+OneEventOut = TypedDict(
+    "OneEventOut",
+    {
+        "plate": NotRequired[str],
+        "known_plates": NotRequired[list[KnownPlateOut]],
+        "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "sound": NotRequired[str],
+        "state_box": NotRequired[str],
+        "state": NotRequired[str],
+        "person_event": NotRequired[str],
+        "face": NotRequired[str],
+        "person_id": NotRequired[str],
+        "name": NotRequired[str],
+        "id": str,
+        "camera": str,
+        "class": str,
+        "colours": list[str],
+        "tags": NotRequired[list[str]],
+        "title": str,
+        "score": float,
+        "start": str,
+        "end": str,
+        "box": list[float],
+        "zones": list[str],
+        "text": list[str],
+        "description": str,
+        "described_by": str,
+        "still": bool,
+        "source": NotRequired[str],
+        "best": str,
+        "snapshot_url": str,
+        "clip_url": str,
+        "sights": list[SightOut],
+    },
+)
+
+
+class SpanOut(TypedDict):
+    start: str
+    end: str
+
+
+class GapOut(TypedDict):
+    start: str
+    end: str
+    cause: str
+    detail: str
+
+
+class AwayOut(TypedDict):
+    start: str
+    end: str
+    detail: str
+
+
+class FootageOut(TypedDict):
+    ranges: list[SpanOut]
+    gaps: list[GapOut]
+    coverage: float
+    at_site: list[SpanOut]
+    away: list[AwayOut]
+    key_frames_only: list[SpanOut]
+
+
 class EventList(TypedDict):
     silent_regions: NotRequired[list[str]]
     items: list[EventOut]
@@ -1071,49 +1180,6 @@ class Changes(TypedDict):
     silent_regions: NotRequired[list[str]]
     items: list[EventOut]
     after: str
-
-
-class SightOut(TypedDict):
-    at: str
-    score: float
-    box: list[float]
-
-
-OneEventOut = TypedDict(
-    "OneEventOut",
-    {
-        "plate": NotRequired[str],
-        "known_plates": NotRequired[list[KnownPlateOut]],
-        "plate_match": NotRequired[Literal["", "exact", "near"]],
-        "sound": NotRequired[str],
-        "state_box": NotRequired[str],
-        "state": NotRequired[str],
-        "person_event": NotRequired[str],
-        "face": NotRequired[str],
-        "person_id": NotRequired[str],
-        "name": NotRequired[str],
-        "id": str,
-        "camera": str,
-        "class": str,
-        "colours": list[str],
-        "tags": NotRequired[list[str]],
-        "title": str,
-        "score": float,
-        "start": str,
-        "end": str,
-        "box": list[float],
-        "zones": list[str],
-        "text": list[str],
-        "description": str,
-        "described_by": str,
-        "still": bool,
-        "source": NotRequired[str],
-        "best": str,
-        "snapshot_url": str,
-        "clip_url": str,
-        "sights": list[SightOut],
-    },
-)
 
 
 class PlateListOut(TypedDict):
@@ -1253,31 +1319,59 @@ class FetchOut(TypedDict):
     problem: str
 
 
-class SpanOut(TypedDict):
+class FileToImport(TypedDict):
+    upload: str
+    start: NotRequired[str | None]
+
+
+FootageImport = TypedDict(
+    "FootageImport",
+    {
+        "camera": str,
+        "from": str,
+        "to": str,
+        "files": int,
+        "stored_s": float,
+        "existing_s": float,
+        "erased_s": float,
+        "truncated": bool,
+        "converted": bool,
+        "events": int,
+        "notes": list[str],
+        "link": str,
+    },
+)
+
+
+class UploadLimits(TypedDict):
+    max_bytes: int
+    free_bytes: int
+    max_files: int
+
+
+class PossibleStart(TypedDict):
     start: str
-    end: str
+    origin: str
+    reading: str
 
 
-class GapOut(TypedDict):
-    start: str
-    end: str
-    cause: str
-    detail: str
-
-
-class AwayOut(TypedDict):
-    start: str
-    end: str
-    detail: str
-
-
-class FootageOut(TypedDict):
-    ranges: list[SpanOut]
-    gaps: list[GapOut]
-    coverage: float
-    at_site: list[SpanOut]
-    away: list[AwayOut]
-    key_frames_only: list[SpanOut]
+class VideoUpload(TypedDict):
+    id: str
+    name: str
+    size_bytes: int
+    duration_s: float
+    container: str
+    video_codec: str
+    audio_codec: str
+    width: int
+    height: int
+    converted: bool
+    notes: list[str]
+    start: str | None
+    start_candidates: list[PossibleStart]
+    timezone: str
+    camera: str
+    expires: str
 
 
 class HealthAreaOut(TypedDict):

@@ -147,6 +147,11 @@ class DataDir:
         return self.root / "machines.json"
 
     @property
+    def erasures(self) -> Path:
+        """The erased times of all cameras."""
+        return self.root / "erasures.json"
+
+    @property
     def object_store(self) -> Path:
         """This machine's name in the object store, and the last known catalogue."""
         return self.root / "object-store"
@@ -211,6 +216,10 @@ class DataDir:
         if len(os.fsencode(socket)) <= _SOCKET_PATH_MAX:
             return socket
         return _short_path(self.run) / socket.name
+
+    def seal_request(self, recorder: str) -> Path:
+        """Asks a recorder to seal its files; it deletes this when its buffers are written."""
+        return self.run / f"{recorder}.seal"
 
     def camera_status(self, recorder: str) -> Path:
         """The state of each camera, written by its recorder."""

@@ -3,15 +3,16 @@
 import asyncio
 from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Generic, Literal, Protocol, TypeVar
 
+from kilocam.analysis.errors import FootageError
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.analysis.pictures import PieceSource, StoredPieces
 from kilocam.analysis.retry import AttemptOutcome, Retry, read_footage
 from kilocam.analysis.workers.worker_pool import WorkerPool
-from kilocam.core import CameraKey, Clock, Window
+from kilocam.core import CameraKey, Clock, Span, Window
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.stored_analysis import StoredAnalysis
@@ -24,9 +25,14 @@ TIMEOUT_S = 10.0
 
 CameraSwitch = Callable[[CameraKey], Awaitable[bool]]
 """Whether something is switched on for a camera; raises a temporary error if that is not known."""
+ErasedTimes = Callable[[CameraKey, int, int], Sequence[Span]]
+"""Gives the erased parts of a camera's time."""
 Failure = Literal["off", "away", "unreadable", "no_model", "failed", "refused", "unkept"]
 """Why a request has no result: its switch, the database before the run, its footage, the start of
 the worker, the run, the database's refusal of the result, or its absence then."""
+Feed = Literal["windows", "events", "tracks", "audio", "boxes"]
+"""How a service gets stored footage: `looked` for each window, `make_up` for each whole event,
+`add_objects` for the windows of one event, requests for loud audio, or a scan of taught boxes."""
 
 
 class _Costly(Protocol):
@@ -51,6 +57,20 @@ async def always_on(_key: CameraKey) -> bool:
     return True
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PastWindows:
+    """Some minutes of a camera's stored footage, as analysis has seen them."""
+
+    key: CameraKey
+    summaries: Sequence[AnalysisSummary]
+    """In order of time; at least one."""
+    labels: frozenset[str] | None = None
+    """The objects to detect; None: all."""
+    objects: Sequence[Contribution] = ()
+    texts: Sequence[Contribution] = ()
+    """Both are those of the time before."""
+
+
 @dataclass(eq=False)
 class EnrichmentService(ABC, Generic[RequestT]):
     """The selection, the run and the result of one enrichment. The runner calls its methods."""
@@ -59,6 +79,7 @@ class EnrichmentService(ABC, Generic[RequestT]):
     clock: Clock
     counts: Counter[str] = field(kw_only=True, default_factory=Counter)
     """Requests by outcome, and `cost_us`, the CPU time."""
+    erased: ErasedTimes = field(kw_only=True, default=lambda *_: ())
     queues: Sequence[WorkQueue[Any]] = field(init=False, default=())
     """The runner records how long their requests have waited. `Any`: it does not read them."""
     problem: str = field(init=False, default="")
@@ -88,6 +109,21 @@ class EnrichmentService(ABC, Generic[RequestT]):
         """Select what an earlier analyst has left undone. Yield after each request."""
         return iter(())
 
+    def replay_windows(
+        self, past: PastWindows, _memory: dict[str, Any], /
+    ) -> Iterator[AnalysisSummary]:
+        """Yield what `looked` gets of stored footage. The memory is JSON, for the next minutes."""
+        return iter(past.summaries)
+
+    def describe_omissions(self) -> str:
+        """Why it has left out work without a failure, for the result of an operation."""
+        return ""
+
+    @property
+    def has_lost_database(self) -> bool:
+        """Whether any call of the database has failed."""
+        return bool(self._retry.retries)
+
     async def prepare(self) -> None:
         """Called before the first request, until it succeeds. An error counts as a failure."""
 
@@ -115,6 +151,15 @@ class EnrichmentService(ABC, Generic[RequestT]):
     def fail(self, _request: RequestT, failure: Failure, /) -> None:
         """Count a request without a result."""
         self.counts["failed" if failure == "no_model" else failure] += 1
+
+    def is_erased(self, key: CameraKey, pictures_us: Iterable[int]) -> bool:
+        """Whether one of some pictures was erased. Ask right before their result is stored."""
+        return any(self.erased(key, at_us, at_us + 1) for at_us in pictures_us)
+
+    def check_not_erased(self, key: CameraKey, at_us: int) -> None:
+        """End a request whose picture was erased while it ran; raises `FootageError`."""
+        if self.is_erased(key, [at_us]):
+            raise FootageError(f"camera {key}: the picture was erased")
 
     async def read_picture(self, key: CameraKey, at_us: int) -> StoredPieces:
         """The footage of the picture at a time."""
@@ -163,3 +208,8 @@ class Enrichment:
     workers: WorkerPool[Any, Any] | None = None
     max_failures: int = 5
     """So many failed requests in a row show in Health."""
+    feed: Feed = "events"
+    stored_service: EnrichmentService[Any] | None = None
+    """Stored footage gets new instances with the arguments of this one, or else of `service`."""
+    stored_workers: WorkerPool[Any, Any] | None = None
+    """Workers that only stored footage needs."""

@@ -22,7 +22,7 @@ from kilocam.core.ids import whole_partition
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
 from kilocam.core.types.stored_analysis import MAX_AGE_US, StoredAnalysis
-from kilocam.enrichments.declaration import DatabaseAway, Enrichment
+from kilocam.enrichments.declaration import DatabaseAway, Enrichment, Failure
 from kilocam.enrichments.work_queue import CameraRequest
 
 _log = logging.getLogger(__name__)
@@ -33,6 +33,17 @@ CHECK_S = 2.0
 _FAILURE_VALID_S = 3600.0
 """Only the next request shows whether a problem is over, and requests may be rare."""
 _START_ERRORS = (ModelError, WorkerStartError)
+
+
+def failure_of(error: Exception) -> Failure:
+    """What the error of a request counts as."""
+    if isinstance(error, DatabaseAway):
+        return error.failure
+    if isinstance(error, ResultRejected | ResultDeferred):
+        return "refused" if isinstance(error, ResultRejected) else "unkept"
+    if isinstance(error, FootageError):
+        return "unreadable"
+    return "no_model" if isinstance(error, _START_ERRORS) else "failed"
 
 
 class _MissedWork(NamedTuple):
@@ -118,8 +129,8 @@ class EnrichmentLoop:
         if files != self._model_files:
             self._model_files, self._paused_s = files, 0.0
             self._clear_failures()
-            if self.enrichment.workers is not None:
-                await self.enrichment.workers.stop_idle()
+            for pool in filter(None, (self.enrichment.workers, self.enrichment.stored_workers)):
+                await pool.stop_idle()
         now_us = self._checked_us = self._clock.monotonic_us()
         self._missed = deque(e for e in self._missed if self.is_on and e.expires_us > now_us)
         oldest = self._oldest_us = dict[int, int]()
@@ -190,10 +201,8 @@ class EnrichmentLoop:
             self._count_failure(error)
         except Exception as error:  # noqa: BLE001 - an enrichment must not stop the analyst
             self._pay(time.monotonic() - begun_s)  # the CPU time of a failure is unknown
-            if isinstance(error, FootageError):
-                service.fail(request, "unreadable")
-            else:
-                service.fail(request, "no_model" if isinstance(error, _START_ERRORS) else "failed")
+            service.fail(request, failure_of(error))
+            if not isinstance(error, FootageError):
                 self._count_failure(error, str(request.key))
             return
         else:

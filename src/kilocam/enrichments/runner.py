@@ -68,6 +68,7 @@ class EnrichmentRunner:
     def __init__(self, enrichments: Sequence[Enrichment], models: Path, clock: Clock) -> None:
         self.loops = {each.name: EnrichmentLoop(each, models, clock) for each in enrichments}
         self.pools = {each.workers for each in enrichments if each.workers is not None}
+        self.stored_pools = {e.stored_workers for e in enrichments if e.stored_workers is not None}
         self._clock = clock
         self._takeovers: dict[int, _Takeover] = {}
 

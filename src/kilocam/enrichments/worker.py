@@ -49,6 +49,12 @@ def _load_sounds(models: Path) -> Callable[[Any], object]:
     return SoundRecogniser(load_model(sound_model_name(models), models)).process
 
 
+def _load_loudness(_models: Path) -> Callable[[Any], object]:
+    from kilocam.enrichments.audio.loud_parts import find_loud_part
+
+    return find_loud_part
+
+
 def _load_strong_look(models: Path) -> Callable[[Any], object]:
     from kilocam.enrichments.strong_look.engine import StrongLookEngine
 
@@ -125,6 +131,8 @@ _TASK_LOADERS: Mapping[str, TaskLoader] = {
     "read": _load_ocr,
     "listen": _load_audio,
     "sounds": _load_sounds,
+    "stored_sounds": _load_sounds,
+    "loudness": _load_loudness,
     "cut": _load_crop,
     "grey": _load_grey,
     "strong_look": _load_strong_look,

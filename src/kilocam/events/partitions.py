@@ -3,6 +3,8 @@
 Only the control process may create tables. It creates partitions `DAYS_AHEAD` days in advance, so
 it may be down that long. A camera with a wrong clock can date footage to any day. The writer of
 such a window requests the partition through the outbox (`request_partitions`).
+
+An old day with recently imported footage is not dropped. It loses all its other rows instead.
 """
 
 import logging
@@ -13,7 +15,7 @@ from functools import lru_cache, partial
 
 from kilocam.core import parse_timed_id
 from kilocam.core.ids import MAX_BEFORE_ID_US
-from kilocam.core.units import DAY_US, HOUR_US
+from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US, SECOND_US
 from kilocam.database import (
     HOME,
     SYSTEM,
@@ -27,12 +29,23 @@ from kilocam.database import (
 from kilocam.events.columns import load_event_queries
 
 _SQL = load_event_queries()
+_IMPORT_SQL = load_event_queries(file="imported_days.sql")
 
 PARTITIONED_TABLES = (
     "window_state", "window_count", "stage_count", "contribution", "event", "rule_hit", "likeness",
     "withdrawal", "unsought", "window_state_folded", "picture_check", "window_pictures",
     "dismissed_contribution",
 )  # fmt: skip
+_TIME_COLUMNS = {
+    "window_count": "hour", "stage_count": "hour", "window_state_folded": "hour", "rule_hit": "at",
+    "picture_check": "at",
+}  # fmt: skip
+"""The other tables are partitioned by `start`."""
+_LEAD_US = {"event": 0, "unsought": 5 * MINUTE_US}
+"""How long a row can begin before its footage, unless that is an hour or a window."""
+_WINDOW_LEAD_US = 2 * SECOND_US
+ClearedPartitions = dict[tuple[SchemaLocation, str], str]
+"""Those that have only rows of imports left, so that they are not read again each hour."""
 KEEP_PICTURES_US = 7 * DAY_US
 """How long the motion and the boxes of analysed pictures are stored at least."""
 DAYS_BEHIND = 1
@@ -40,6 +53,8 @@ DAYS_BEHIND = 1
 DAYS_AHEAD = 4
 PARTITION_REQUEST_TOPIC = "insight-day"
 """Outbox topic of requests for partitions."""
+MAX_REQUESTED_DAYS = 3
+"""At once, as live events wait behind them in the outbox. Analysis requests the rest."""
 DROP_WAIT_MS = 200
 """Time limit for the lock to drop a partition. Readers and writers of events wait that long at
 most."""
@@ -135,7 +150,9 @@ async def create_requested_partitions(
     return True
 
 
-async def drop_partitions(control: ControlDatabase, before_us: int) -> list[str]:
+async def drop_partitions(
+    control: ControlDatabase, before_us: int, cleared: ClearedPartitions | None = None
+) -> list[str]:
     """Drop partitions that end before a time, with the marks of their events; return their names.
 
     A table is dropped only if it can be locked at once. Waiting for a `pg_dump` would block all
@@ -144,11 +161,17 @@ async def drop_partitions(control: ControlDatabase, before_us: int) -> list[str]
     Raises:
         StatementTimeout: some tables are in use. The others are dropped; try again later.
     """
-    dropped = await _drop_days(control, PARTITIONED_TABLES, before_us)
+    dropped = await _drop_days(
+        control, PARTITIONED_TABLES, before_us, {} if cleared is None else cleared
+    )
     for location in await control.schema_locations():
-        for query in ("drop_old_marks", "drop_old_corrections"):
+        for query in (
+            _IMPORT_SQL["drop_old_ranges"],
+            _SQL["drop_old_marks"],
+            _SQL["drop_old_corrections"],
+        ):
             await delete_in_batches(
-                partial(control.all_tenants, location), _SQL[query], before_us // DAY_US * DAY_US
+                partial(control.all_tenants, location), query, before_us // DAY_US * DAY_US
             )
     return dropped
 
@@ -156,17 +179,28 @@ async def drop_partitions(control: ControlDatabase, before_us: int) -> list[str]
 async def drop_old_pictures(control: ControlDatabase, now_us: int) -> None:
     """Drop the days of `window_pictures` that are no longer kept; raises like `drop_partitions`."""
     # Writers go by the database's clock, which may be a little behind.
-    await _drop_days(control, ["window_pictures"], max(0, now_us - KEEP_PICTURES_US - HOUR_US))
+    await _drop_days(control, ["window_pictures"], max(0, now_us - KEEP_PICTURES_US - HOUR_US), {})
 
 
-async def _drop_days(control: ControlDatabase, tables: Sequence[str], before_us: int) -> list[str]:
+async def _drop_days(
+    control: ControlDatabase, tables: Sequence[str], before_us: int, cleared: ClearedPartitions
+) -> list[str]:
+    before_us = before_us // DAY_US * DAY_US
     before = day_of(before_us).date().isoformat()
     dropped: list[str] = []
     busy: StatementTimeout | None = None
     for location in await control.schema_locations():
         async with control.all_tenants(location) as transaction:
             rows = await transaction.fetch(_SQL["old_days"], list(tables), before)
+            days = await transaction.fetch(_IMPORT_SQL["held_days"], before_us)
+        held = {row["day"]: row["ranges"] for row in days}
         for name in [row["name"] for row in rows]:
+            if ranges := held.get(name[-8:]):
+                if cleared.get((location, name)) != ranges:
+                    await _drop_other_rows(control, location, name, before_us)
+                    cleared[location, name] = ranges
+                continue
+            cleared.pop((location, name), None)
             try:
                 async with control.all_tenants(location) as transaction:
                     await transaction.execute(_SQL["wait_briefly"], f"{DROP_WAIT_MS}ms")
@@ -179,6 +213,18 @@ async def _drop_days(control: ControlDatabase, tables: Sequence[str], before_us:
     if busy is not None:
         raise busy
     return dropped
+
+
+async def _drop_other_rows(
+    control: ControlDatabase, location: SchemaLocation, partition: str, before_us: int
+) -> None:
+    table = partition.rpartition(".")[2].rpartition("_")[0]
+    column = _TIME_COLUMNS.get(table, "start")
+    lead_us = _LEAD_US.get(table, HOUR_US if column == "hour" else _WINDOW_LEAD_US)
+    sql = _IMPORT_SQL["drop_other_rows"].replace("@partition", partition).replace("@time", column)
+    is_packed = table == "dismissed_contribution"
+    sql = sql.replace("@camera", "content ->> 'camera'" if is_packed else "camera")
+    await delete_in_batches(partial(control.all_tenants, location), sql, before_us, lead_us)
 
 
 async def _create_partitions_of_day(control: ControlDatabase, day: date) -> None:

@@ -544,9 +544,11 @@ delete from alert where ctid = any(array(
     and tenant not in (select fenced_tenants()) limit $2));
 
 -- name: drop_old_marks
--- Deletes up to $2 marks of all tenants for events before a time.
+-- Deletes up to $2 marks of all tenants for events before a time, unless these stay as imported.
 delete from seen_mark where ctid = any(array(
   select ctid from seen_mark where ends <= $1
+    and not exists (select from imported_range r where r.tenant = seen_mark.tenant
+      and r.camera = seen_mark.camera and r.start <= seen_mark.ends and r.ends >= seen_mark.start)
     and tenant not in (select fenced_tenants()) limit $2));
 
 -- name: drop_old_corrections

@@ -16,7 +16,7 @@ from kilocam.core import now_us
 from kilocam.core.cache import Cache
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.retry import RetryDelay
-from kilocam.database import TenantDatabase
+from kilocam.database import TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet.camera_names import load_camera_names
 from kilocam.fleet.errors import FleetError, FleetNotFound, InvalidFleetRequest
@@ -48,6 +48,11 @@ class AuditEntry:
     action: str
     camera: str = ""
     detail: str = ""
+
+
+async def insert_audit_entry(transaction: Transaction, entry: AuditEntry) -> None:
+    """Store an entry together with its change, so that no crash parts them."""
+    await transaction.execute(_SQL["add_audit_entry"], *astuple(entry))
 
 
 class AuditLog:

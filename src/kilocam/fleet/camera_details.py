@@ -2,11 +2,13 @@
 
 import re
 import unicodedata
+from contextlib import suppress
 from typing import Annotated
 
 from blake3 import blake3
 from pydantic import AfterValidator, Field, StringConstraints
 
+from kilocam.core import ConfigError, check_id
 from kilocam.fleet.documents import Document
 
 
@@ -47,6 +49,13 @@ class CameraDetails(Document):
     labels: Tags = ()
     classes: Tags = ()
     """Objects to detect; empty: those of the settings."""
+
+
+def convert_id(name: str) -> str:
+    """The name itself in lower case if that is a valid id, so that automations keep working."""
+    with suppress(ConfigError):
+        return check_id("camera", name.lower())
+    return id_from_name(name)
 
 
 def id_from_name(name: str) -> str:

@@ -53,16 +53,17 @@ class CameraRows:
                 f"set one from {MIN_WEIGHT:g} to {MAX_WEIGHT:g}"
             )
         context = f"{tenant}/{camera.id}"
-        url = check_camera_url(camera.id, camera.url, local=declared)
+        needs_address = camera.url or camera.enabled or camera.detect_url or declared
+        url = check_camera_url(camera.id, camera.url, local=declared) if needs_address else ""
         detect = camera.detect_url and check_camera_url(
             camera.id, camera.detect_url, local=declared
         )
         if problem := camera.options.problem_with(url, detect):
             raise InvalidField(problem[0], f"camera {camera.id!r}: {problem[1]}")
         return {
-            "url": redact_camera_url(url),
+            "url": redact_camera_url(url) if url else "",
             "detect_url": redact_camera_url(detect) if detect else "",
-            "sealed_url": self._cipher.seal(url, context),
+            "sealed_url": self._cipher.seal(url, context) if url else "",
             "sealed_detect_url": self._cipher.seal(detect, context) if detect else "",
             "transport": camera.transport,
             "options": camera.options.as_json()
@@ -111,6 +112,9 @@ class CameraRows:
             with suppress(DecryptionFailed):  # new addresses are the remedy for a lost key
                 earlier_url = self._decrypted(row, "url")
             detect_url = share_login(url, detect_url, earlier_url=earlier_url)
+        if row["url"] and not url:
+            check_camera_url(row["id"], url)  # an empty field must not delete address and login
+        is_enabled = row["enabled"] if row["url"] else bool(url)  # the first address switches it on
         return CameraInput(
             id=row["id"],
             url=url,
@@ -118,7 +122,7 @@ class CameraRows:
             transport=row["transport"] if change.transport is UNSET else change.transport,
             options=CameraOptions(**{**row["options"], **change.options}),
             keep_us=row["keep_us"] if change.keep_us is UNSET else change.keep_us,
-            enabled=row["enabled"] if change.enabled is UNSET else change.enabled,
+            enabled=is_enabled if change.enabled is UNSET else change.enabled,
             weight=row["weight"] if change.weight is UNSET else change.weight,
             restricted=_RESTRICTED in row["options"],
         )

@@ -36,6 +36,8 @@ def check_camera_url(camera: str, url: str, *, local: bool = False) -> str:
 
 
 def _problem(url: str, *, local: bool) -> str:
+    if not url:
+        return "is empty, and recording needs one"
     if len(url) > _MAX_URL_LENGTH:
         return f"is longer than {_MAX_URL_LENGTH} characters"
     if any(character.isspace() or not character.isprintable() for character in url):

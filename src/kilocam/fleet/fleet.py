@@ -74,6 +74,13 @@ async def load_camera_classes(transaction: Transaction) -> Mapping[str, Sequence
     return {row["id"]: row["classes"] for row in rows}
 
 
+async def load_cameras_without_address(database: TenantDatabase, tenant: str) -> frozenset[str]:
+    """The ids of the cameras that only have imported footage."""
+    async with tenant_transaction(database, tenant) as transaction:
+        rows = await transaction.fetch(_SQL["without_address"], tenant)
+    return frozenset(row["id"] for row in rows)
+
+
 class Fleet:
     """Tenants and their cameras. The event store records `actor` with each change.
 
@@ -198,6 +205,22 @@ class Fleet:
             )  # fmt: skip
             return camera_from_row(await self._row(transaction, tenant, camera.id))
 
+    async def ensure_camera(
+        self, tenant: str, camera: str, *, actor: str, name: str = ""
+    ) -> Camera:
+        """The camera with this id; if there is none, a new one without an address."""
+        with suppress(FleetNotFound):
+            return await self.camera(tenant, camera)
+        with map_fleet_errors():
+            details = CameraDetails(id=check_id("camera", camera), name=name)
+        await self.ensure_tenant(tenant, actor=actor)
+        # First, so that a crash cannot leave it with the groups of a removed camera of this id.
+        await self.documents.put(tenant, details)
+        with suppress(FleetConflict):
+            new = CameraInput(id=camera, url="", enabled=False)
+            await self.add_camera(tenant, new, actor=actor)
+        return await self.camera(tenant, camera)
+
     async def cameras(
         self,
         tenant: str,
@@ -224,6 +247,10 @@ class Fleet:
         async with tenant_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(_SQL["recorded"], tenant)
         return {row["id"]: row["created_us"] for row in rows}
+
+    async def cameras_without_address(self, tenant: str) -> frozenset[str]:
+        """See `load_cameras_without_address`."""
+        return await load_cameras_without_address(self._database, tenant)
 
     async def camera(self, tenant: str, camera: str) -> Camera:
         """One camera.

@@ -91,6 +91,22 @@ class SiteDirectory:
         sites = (await self._current(tenant)).sites or ()
         return next((site for site in sites if camera in site.cameras), None)
 
+    async def find_recording_site(self, tenant: str, camera: str) -> LinkedSite | None:
+        """Like `site_of`, from the database, and also for removed cameras and retired sites."""
+        if "-" not in camera:
+            return None
+        async with tenant_transaction(self._database, tenant) as transaction:
+            names = [
+                row["site"]
+                for query in ("site_cameras", "removed_site_cameras")
+                for row in await transaction.fetch(_SQL[query], tenant, f"{SITE_SCHEME}://")
+                if camera in row["cameras"]
+            ]
+        if not names:
+            return None
+        known = (each for each in await self.sites(tenant) if each.name == names[0])
+        return next(known, LinkedSite(tenant=tenant, name=names[0]))
+
     async def store(self, site: LinkedSite) -> bool:
         """Store what a site has reported; whether anything is new."""
         default = LinkedSite(tenant=site.tenant, name=site.name)

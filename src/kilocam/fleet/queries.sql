@@ -282,3 +282,7 @@ where r.definition->>'kind' = 'zone' and ($1::text[] = '{}' or r.camera = any($1
 -- name: camera_classes
 -- Cameras of the tenant with their own choice of objects to detect.
 select id, data->'classes' as classes from document where kind = $1 and data->'classes' <> '[]';
+
+-- name: without_address
+-- The cameras that only have imported footage.
+select id from camera where tenant = $1 and url = '';

@@ -66,6 +66,11 @@ class Camera:
         """The camera's full name."""
         return CameraKey(self.tenant, self.id)
 
+    @property
+    def has_address(self) -> bool:
+        """Without one it only has imported footage, and is never enabled."""
+        return bool(self.url)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CameraInput:

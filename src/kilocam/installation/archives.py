@@ -39,6 +39,7 @@ def open_archive(installation: Installation) -> Archive:
         sources,
         fallback=fallback,
         cipher=installation.record_cipher,
+        erasures=installation.erasures,
     )
 
 
@@ -96,7 +97,12 @@ def recorder_followers(installation: Installation) -> Callable[[], dict[str, Fol
 def open_local_archive(installation: Installation) -> Archive:
     """The footage on the disks of this machine."""
     live = UnsealedFileClient(recorder_sockets(installation))
-    return Archive(installation.footage, live, cipher=installation.record_cipher)
+    return Archive(
+        installation.footage,
+        live,
+        cipher=installation.record_cipher,
+        erasures=installation.erasures,
+    )
 
 
 def is_plain(installation: Installation) -> bool:

@@ -10,8 +10,10 @@ from functools import cached_property
 from pathlib import Path
 
 from kilocam.core.data_dir import DataDir
+from kilocam.core.erasure_list import ErasureList
 from kilocam.core.machine.limits import MachineLimits, machine_limits
 from kilocam.core.machine.resources import machine_cores, machine_memory
+from kilocam.core.machine_list import KnownMachine, read_machines
 from kilocam.core.settings import Settings, StorageSettings
 from kilocam.core.settings.machine import DatabaseSettings, ShardSettings
 from kilocam.database import ADMIN, HOME, DatabaseSecrets, MigrationPackage, Shard, last_migrations
@@ -143,6 +145,17 @@ class Installation:
     def machine_name(self) -> str:
         """The name of this machine among several."""
         return machine_name(self.settings, self.data.machine_name)
+
+    def footage_machines(self) -> list[KnownMachine]:
+        """The machines that may have footage; reads a file."""
+        if self.is_shared:
+            return read_machines(self.data.machines)
+        return [KnownMachine(name=self.machine_name, address="", is_local=True)]
+
+    @cached_property
+    def erasures(self) -> ErasureList:
+        """The erasures, as far as this machine knows them."""
+        return ErasureList(self.data.erasures)
 
     @property
     def is_shared(self) -> bool:

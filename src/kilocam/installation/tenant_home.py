@@ -89,7 +89,8 @@ class TenantHome:
         sites = await self._sites.sites(tenant)
         in_regions = {camera for site in sites if site.events == "stay" for camera in site.cameras}
         at_sites = {camera for site in sites for camera in site.cameras}
-        named = await self._fleet.camera_names(tenant)
+        silent = await self._fleet.cameras_without_address(tenant)
+        named = [each for each in await self._fleet.camera_names(tenant) if each.id not in silent]
         audio = await self._events.unanalysed_audio(tenant, [each.id for each in named])
         boxes, people = await self._load_boxes(), await self._people.load_for_outputs(tenant)
         return {
@@ -119,8 +120,14 @@ class TenantHome:
     async def _last_parcel(self, camera: str) -> str:
         states = AttributeFilter(states=(DELIVERED, TAKEN))
         wanted = EventFilter(cameras=(camera,), labels=(PACKAGE,), attributes=states)
-        page = await self._events.events(self._tenant, wanted, limit=1)
+        page = await self._events.events(
+            self._tenant, wanted, limit=1, access_filter=self._only_live
+        )
         return next((each.state for each in page.items), "")
+
+    async def _only_live(self, events: Sequence[Event]) -> Sequence[Event]:
+        imported = await self._events.imported.of_events(self._tenant, events)
+        return [each for each in events if each.id not in imported]
 
     async def zone_visits(self, items: Sequence[OutgoingEvent]) -> ZoneVisits:
         """When these events were in which zones."""
@@ -131,7 +138,11 @@ class TenantHome:
     async def last_event(self, camera: str) -> EventMoments | None:
         """The newest event of the output's classes."""
         wanted = EventFilter(cameras=(camera,), labels=tuple(stored_labels(self._stream.classes)))
-        shown = _only_shown if wanted.labels else _only_named
+
+        async def shown(events: Sequence[Event]) -> Sequence[Event]:
+            select = _only_shown if wanted.labels else _only_named
+            return await self._only_live(await select(events))
+
         page = await self._events.events(self._tenant, wanted, limit=1, access_filter=shown)
         return next((EventMoments(each.start_us, each.best_us) for each in page.items), None)
 

@@ -21,7 +21,7 @@ from kilocam.media.codec_config import (
     rtp_audio_format,
     rtp_picture_format,
 )
-from kilocam.media.errors import DecodeError, MediaError
+from kilocam.media.errors import DecodeError, MediaError, VideoFileError
 from kilocam.media.file_transcoder import H265Encoding, VideoEncoding
 from kilocam.media.fisheye import DewarpedArea
 from kilocam.media.fmp4 import fragment, init_segment
@@ -37,6 +37,7 @@ from kilocam.media.h264_transcoder import (
 from kilocam.media.image_decoder import decode_image
 from kilocam.media.luma import decode_luma
 from kilocam.media.media_file import (
+    VIDEO_CLOCK,
     FileSample,
     FileTrack,
     MediaFile,
@@ -88,6 +89,14 @@ from kilocam.media.video_decoder import (
     open_residual_decoder,
     open_video_decoder,
 )
+from kilocam.media.video_file import (
+    FilePicture,
+    FileSound,
+    VideoFileInfo,
+    VideoFileReader,
+    describe_video_file,
+    open_video_file,
+)
 from kilocam.media.video_redaction import ObjectFinder
 from kilocam.media.view_options import UNALTERED_VIEW, ViewOptions
 
@@ -96,6 +105,7 @@ __all__ = [
     "DECODED_AUDIO_RATE",
     "LONGEST_SAMPLE",
     "UNALTERED_VIEW",
+    "VIDEO_CLOCK",
     "AacFormat",
     "AnyAudioFormat",
     "AudioChunk",
@@ -106,7 +116,9 @@ __all__ = [
     "DecoderFactory",
     "DewarpedArea",
     "EncodedPicture",
+    "FilePicture",
     "FileSample",
+    "FileSound",
     "FileTrack",
     "FootageReader",
     "GStreamerPipelines",
@@ -136,6 +148,9 @@ __all__ = [
     "StillSpec",
     "TimelapseEncoder",
     "VideoEncoding",
+    "VideoFileError",
+    "VideoFileInfo",
+    "VideoFileReader",
     "ViewOptions",
     "Waveform",
     "aac_format",
@@ -147,6 +162,7 @@ __all__ = [
     "decode_luma",
     "decode_pictures",
     "decode_until",
+    "describe_video_file",
     "draw_pattern",
     "draw_still",
     "encode_jpeg",
@@ -161,6 +177,7 @@ __all__ = [
     "open_raw_video",
     "open_residual_decoder",
     "open_video_decoder",
+    "open_video_file",
     "pattern_media",
     "picture_size",
     "read_frame_number",

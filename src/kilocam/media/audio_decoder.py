@@ -11,6 +11,7 @@ from typing import TypeAlias
 import av
 import numpy as np
 from av.audio.codeccontext import AudioCodecContext
+from av.audio.fifo import AudioFifo
 from av.audio.frame import AudioFrame
 from av.audio.resampler import AudioResampler
 from av.packet import Packet
@@ -99,6 +100,8 @@ class _ContinuousAudio:
         self._timescale = timescale
         self._taken = self._given = self._last = 0
         self._waiting: list[AudioFrame] = []
+        self._input = AudioFifo()
+        """A call of the resampler for each frame would cost more than decoding."""
 
     def continues(self, pts: int) -> bool:
         """Whether a sample at this time continues the sound."""
@@ -113,10 +116,20 @@ class _ContinuousAudio:
         self._last = frame.samples
         self._taken += frame.samples
         frame.pts = None  # else the resampler uses it
-        self._waiting += self._resampler.resample(frame)
+        self._input.write(frame)
+        is_enough = self._input.samples * DECODED_AUDIO_RATE >= _MIN_CHUNK_SAMPLES * self._shape[0]
+        if not is_enough:
+            return []
+        self._resample()
         return self._chunk() if sum(f.samples for f in self._waiting) >= _MIN_CHUNK_SAMPLES else []
 
+    def _resample(self) -> None:
+        if (frame := self._input.read()) is not None:
+            frame.pts = None
+            self._waiting += self._resampler.resample(frame)
+
     def end(self) -> list[AudioChunk]:
+        self._resample()
         self._waiting += self._resampler.resample(None)
         return self._chunk()
 

@@ -54,13 +54,16 @@ class AudioTranscoder:
     Lost sound becomes silence, because players stop at a gap.
 
     Args:
-        entry: the format of the sound.
+        entry: the format of the sound, or its decoder.
         clock_rate: clock rate of its timestamps.
         target: the new format.
     """
 
     def __init__(
-        self, entry: AnyAudioFormat, clock_rate: int, target: AacFormat | OpusFormat
+        self,
+        entry: AnyAudioFormat | AudioCodecContext,
+        clock_rate: int,
+        target: AacFormat | OpusFormat,
     ) -> None:
         self._entry = entry
         self._clock_rate = clock_rate
@@ -73,7 +76,11 @@ class AudioTranscoder:
             self._channels = 1 if isinstance(entry, PcmFormat) and entry.channels == 1 else 2
         self._size = AAC_FRAME if self._aac else self._rate // _OPUS_PACKETS
         self._layout = "mono" if self._channels == 1 else "stereo"
-        self._decoder = open_audio_decoder(entry, opus_layout=self._layout)
+        self._decoder = (
+            entry
+            if isinstance(entry, AudioCodecContext)
+            else open_audio_decoder(entry, opus_layout=self._layout)
+        )
         self._resampler: AudioResampler | None = None
         self._encoder: AudioCodecContext | None = None
         self._pending_samples: _Pcm = np.empty((0, self._channels), np.float32)

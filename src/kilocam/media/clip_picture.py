@@ -7,6 +7,7 @@ from itertools import islice
 import av
 from av.video.frame import VideoFrame
 
+from kilocam.media.rotation import rotation_of
 from kilocam.media.video_decoder import DecodedPicture
 
 _MAX_DECODED = 60
@@ -28,5 +29,6 @@ def take_clip_picture(head: bytes, at_s: float, max_width: int) -> bytes | None:
         for each in (*gop, None):
             frame = (frame, *stream.decode(each))[-1]
         sar = (stream.sample_aspect_ratio or 1).as_integer_ratio()
-        return DecodedPicture(frame, sar).jpeg(max_width=max_width) if frame else None
+        if frame is not None:
+            return DecodedPicture(frame, sar, rotation_of(frame)).jpeg(max_width=max_width)
     return None

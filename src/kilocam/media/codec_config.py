@@ -1,6 +1,7 @@
 """Build formats of pictures and sound from parameter sets, AAC configurations and RTP names."""
 
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from functools import lru_cache
 
 from kilocam.bitstream import (
@@ -96,15 +97,19 @@ _PICTURE_FORMATS: dict[str, Callable[[tuple[bytes, ...]], PictureFormat | None]]
 }  # fmt: skip
 
 
-def rtp_picture_format(codec: str, parameter_sets: tuple[bytes, ...]) -> PictureFormat | None:
+def rtp_picture_format(
+    codec: str, parameter_sets: tuple[bytes, ...], rotation: int = 0
+) -> PictureFormat | None:
     """The format of pictures sent by RTP; None if it is not supported or cannot be read.
 
     Args:
         codec: codec name as in `core.Track`.
         parameter_sets: those of a key frame, see `rtsp.AccessUnit`.
+        rotation: that of the session.
     """
     read = _PICTURE_FORMATS.get(codec)
-    return read(parameter_sets) if read else None
+    entry = read(parameter_sets) if read else None
+    return replace(entry, rotation=rotation) if entry and rotation else entry
 
 
 @lru_cache(maxsize=256)

@@ -21,6 +21,7 @@ from kilocam.bitstream import H264NalKind, h264_nal_kind, split_annex_b
 from kilocam.media.codec_config import h264_format, h264_parameter_sets
 from kilocam.media.deinterlace import deinterlace
 from kilocam.media.fisheye import dewarp, dewarped_size
+from kilocam.media.rotation import rotate, upright_size
 from kilocam.media.samples import H264Format, H265Format, PictureFormat
 from kilocam.media.video_decoder import DecoderFactory, open_video_decoder
 from kilocam.media.video_redaction import ObjectFinder, VideoRedactor
@@ -30,6 +31,7 @@ LARGEST = (1920, 1080)
 """Larger pictures, landscape or portrait, are scaled down, as one core cannot encode 4K live."""
 LARGEST_LOW = (640, 640)
 
+_NEVER = -(1 << 62)
 _SLICES = (H264NalKind.SLICE, H264NalKind.IDR)
 # Key frames only where the camera has one.
 _PARAMS = "keyint=infinite:scenecut=0:sliced-threads=0"
@@ -81,19 +83,20 @@ class H264Transcoder:
         decoder: DecoderFactory = open_video_decoder,
         find: ObjectFinder | None = None,
     ) -> None:
-        self._view, self._size = view, picture_size(entry)
+        self._view, self._size, self._rotation = view, picture_size(entry), entry.rotation
         self._redactor = VideoRedactor(view.hidden, find, clock_rate, self._size)
         self._decoder = decoder(entry)
         self._decoder.flags |= Flags.output_corrupt  # callers filter damaged pictures themselves
-        self._encoder = _encoder(shown_size(entry, view), clock_rate, low=view.low)
-        self._scaler = VideoReformatter()  # reused, because it caches its tables
+        self._encoder = H264Encoder(shown_size(entry, view), clock_rate, low=view.low)
         self._keys: set[int] = set()
-        self._last = -(1 << 62)
+        self._last = _NEVER
 
     def push(self, data: bytes, pts: int, *, key: bool) -> Iterator[EncodedPicture]:
         """Take the next picture in the form of an MP4 sample; undecodable ones are skipped."""
         if key:
             self._keys.add(pts)
+            if self._last == _NEVER:  # earlier pictures of an open GOP lack their references
+                self._last = pts - 1
         packet: Packet[av.stream.Stream] = Packet(data)
         packet.pts = packet.dts = pts
         try:
@@ -110,7 +113,7 @@ class H264Transcoder:
             frames = []
         yield from self._encode(frames)
         yield from self._made(self._redactor.finish())
-        yield from map(self._encoded, self._encoder.encode(None))
+        yield from self._encoder.finish()
 
     def _encode(self, frames: Sequence[VideoFrame]) -> Iterator[EncodedPicture]:
         for frame in frames:
@@ -118,18 +121,36 @@ class H264Transcoder:
             if pts is None or pts <= self._last:
                 continue
             self._last = pts
-            yield from self._made(self._redactor.push(deinterlace(frame)))
+            yield from self._made(self._redactor.push(rotate(deinterlace(frame), self._rotation)))
 
     def _made(self, frames: Iterable[VideoFrame]) -> Iterator[EncodedPicture]:
         for frame in frames:
             pts = frame.pts or 0
             flat = self._view.flat
             seen = dewarp(frame, flat, self._size) if flat else frame
-            picture = _sized(seen, (self._encoder.width, self._encoder.height), self._scaler)
-            picture.pts = pts
-            picture.pict_type = PictureType.I if pts in self._keys else PictureType.NONE
+            key = pts in self._keys
             self._keys.discard(pts)
-            yield from map(self._encoded, self._encoder.encode(picture))
+            yield from self._encoder.encode(seen, pts, key=key)
+
+
+class H264Encoder:
+    """Encodes pictures in one size, each at once; equal pictures give equal bytes."""
+
+    def __init__(self, size: tuple[int, int], clock_rate: int, *, low: bool = False) -> None:
+        self._size, self._encoder = size, _encoder(size, clock_rate, low=low)
+        self._scaler = VideoReformatter()  # reused, because it caches its tables
+        self._time_base = Fraction(1, clock_rate)
+
+    def encode(self, frame: VideoFrame, pts: int, *, key: bool) -> Iterator[EncodedPicture]:
+        """Scale and encode the next picture."""
+        picture = _sized(frame, self._size, self._scaler)
+        picture.pts, picture.time_base = pts, self._time_base
+        picture.pict_type = PictureType.I if key else PictureType.NONE
+        return map(self._encoded, self._encoder.encode(picture))
+
+    def finish(self) -> Iterator[EncodedPicture]:
+        """The remaining pictures."""
+        return map(self._encoded, self._encoder.encode(None))
 
     @staticmethod
     def _encoded(packet: "Packet[av.stream.Stream]") -> EncodedPicture:
@@ -170,7 +191,7 @@ def picture_size(entry: PictureFormat) -> tuple[int, int]:
     decoder = open_video_decoder(entry)
     decoder.open()  # reads the parameter sets
     ratio = decoder.sample_aspect_ratio or Fraction(1)
-    return round(decoder.width * ratio), decoder.height
+    return upright_size((round(decoder.width * ratio), decoder.height), entry.rotation)
 
 
 def shown_size(entry: PictureFormat, view: ViewOptions) -> tuple[int, int]:

@@ -105,6 +105,8 @@ class Mp4Spool:
     def add_format(self, track: int, entry: Mp4Format) -> int:
         """The index of a format in a track; a new format gets its own sample entry."""
         formats = self._tables[track].formats
+        if isinstance(entry, PictureFormat) and isinstance(formats[0], PictureFormat):
+            entry = replace(entry, rotation=formats[0].rotation)  # a track has one matrix
         if entry not in formats:
             formats.append(entry)
         return formats.index(entry)

@@ -6,6 +6,7 @@ fragments.
 
 import struct
 
+from kilocam.media.rotation import upright_size
 from kilocam.media.samples import (
     AacFormat,
     H264Format,
@@ -21,7 +22,6 @@ MOVIE_TIMESCALE = 90_000
 LONGEST_SAMPLE = (1 << 31) - 1
 """Longest duration of a sample in ticks: 6 h 37 min at 90 kHz. The field has 32 bits, but FFmpeg
 treats the largest values as corrections, and others read it as signed."""
-_MATRIX = struct.pack(">9I", 0x10000, 0, 0, 0, 0x10000, 0, 0, 0, 0x40000000)
 _UNDETERMINED = 0x55C4
 """ISO 639-2/T "und" in three times five bits."""
 _MPEG4_VIDEO, _AAC, _JPEG = 0x20, 0x40, 0x6C
@@ -49,7 +49,7 @@ def movie_header(duration: int, next_track: int) -> bytes:
     return full_box(
         b"mvhd", 1, 0,
         struct.pack(">QQIQ", 0, 0, MOVIE_TIMESCALE, duration),
-        struct.pack(">IHHQ", 0x10000, 0x100, 0, 0), _MATRIX, bytes(24),
+        struct.pack(">IHHQ", 0x10000, 0x100, 0, 0), _matrix(0, 0, 0), bytes(24),
         struct.pack(">I", next_track),
     )  # fmt: skip
 
@@ -94,14 +94,26 @@ def sample_description(track: MediaTrack) -> bytes:
 
 def _track_header(track: MediaTrack, shown: int) -> bytes:
     first = track.formats[0]
-    width, height = first.display_size if isinstance(first, PictureFormat) else (0, 0)
+    size, rotation = (
+        (first.display_size, first.rotation) if isinstance(first, PictureFormat) else ((0, 0), 0)
+    )
+    width, height = upright_size(size, rotation)  # the size before the matrix is applied
     volume = 0 if track.video else 0x100
     return full_box(
         b"tkhd", 1, 3,
         struct.pack(">QQIIQ", 0, 0, track.id, 0, shown),
-        struct.pack(">QHHHH", 0, 0, 0, volume, 0), _MATRIX,
+        struct.pack(">QHHHH", 0, 0, 0, volume, 0), _matrix(rotation, width, height),
         struct.pack(">II", width << 16, height << 16),
     )  # fmt: skip
+
+
+def _matrix(rotation: int, width: int, height: int) -> bytes:
+    """Turns a picture clockwise, and moves it back into view (ISO 14496-12 section 6.2.2)."""
+    cos, sin, x, y = {
+        0: (1, 0, 0, 0), 90: (0, 1, height, 0), 180: (-1, 0, width, height), 270: (0, -1, 0, width),
+    }[rotation]  # fmt: skip
+    values = (cos, sin, 0, -sin, cos, 0, x, y, 0x4000)
+    return struct.pack(">9I", *(value << 16 & 0xFFFFFFFF for value in values))
 
 
 def _handler(track: MediaTrack) -> bytes:

@@ -4,6 +4,8 @@ import struct
 from dataclasses import dataclass, field
 from typing import ClassVar, TypeAlias
 
+from kilocam.media.rotation import upright_size
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PictureFormat:
@@ -18,6 +20,8 @@ class PictureFormat:
     height: int = 0
     sar: tuple[int, int] = (1, 1)
     """Width and height of a pixel; not square in anamorphic sub-streams (quirk 34)."""
+    rotation: int = 0
+    """Degrees clockwise. Decoded pictures are turned by it, and MP4 states it as a matrix."""
 
     @property
     def codec(self) -> str:
@@ -26,8 +30,9 @@ class PictureFormat:
 
     @property
     def display_size(self) -> tuple[int, int]:
-        """Width and height for square pixels."""
-        return round(self.width * self.sar[0] / self.sar[1]), self.height
+        """Width and height of the upright picture, for square pixels."""
+        width = round(self.width * self.sar[0] / self.sar[1])
+        return upright_size((width, self.height), self.rotation)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -26,6 +26,7 @@ from kilocam.media.deinterlace import YUV420_FORMATS, deinterlace
 from kilocam.media.errors import DecodeError
 from kilocam.media.fisheye import dewarp
 from kilocam.media.grey import COMPILED, reduce_luma
+from kilocam.media.rotation import plane_pixels, rotate, upright_size
 from kilocam.media.samples import H265Format, JpegFormat, PictureFormat, Sample
 from kilocam.media.video_redaction import ObjectFinder, VideoRedactor
 from kilocam.media.view_options import ViewOptions
@@ -55,22 +56,30 @@ _scalers = _Scalers()
 class DecodedPicture:
     """A decoded picture, which can be converted to RGB, grey or JPEG."""
 
-    __slots__ = ("_frame", "_sar")
+    __slots__ = ("_rotation", "_sar", "_source", "_turned")
 
-    def __init__(self, frame: VideoFrame, sar: tuple[int, int]) -> None:
-        self._frame = deinterlace(frame)
-        self._sar = sar
+    def __init__(self, frame: VideoFrame, sar: tuple[int, int], rotation: int = 0) -> None:
+        self._source, self._sar, self._rotation = deinterlace(frame), sar, rotation
+        self._turned: VideoFrame | None = None
 
     @property
     def pts(self) -> int:
         """The sample's presentation time."""
-        return self._frame.pts or 0
+        return self._source.pts or 0
 
     @property
     def display_size(self) -> tuple[int, int]:
         """Width and height for square pixels."""
         across, down = self._sar
-        return round(self._frame.width * across / down), self._frame.height
+        frame = self._source
+        return upright_size((round(frame.width * across / down), frame.height), self._rotation)
+
+    @property
+    def _frame(self) -> VideoFrame:
+        """The upright picture. Most pictures are decoded only for later ones, and never turned."""
+        if self._turned is None:
+            self._turned = rotate(self._source, self._rotation)
+        return self._turned
 
     def rgb(self, width: int | None = None, height: int | None = None) -> Pixels:
         """Height x width x 3, in display size or scaled to the given size."""
@@ -91,9 +100,7 @@ class DecodedPicture:
         form = frame.format
         if form.name not in YUV420_FORMATS and (not form.is_planar or form.components[0].bits != 8):
             frame = _scalers.by_format["luma"].reformat(frame, format="gray")
-        plane = frame.planes[0]
-        rows = np.frombuffer(memoryview(plane), np.uint8, plane.line_size * frame.height)
-        return rows.reshape(frame.height, -1)[:, : frame.width]
+        return plane_pixels(frame.planes[0])
 
     def jpeg(
         self, *, quality: int = 85, max_width: int | None = None, part: PictureRegion | None = None
@@ -110,7 +117,7 @@ class DecodedPicture:
         """The picture altered by a view; `find` finds people and vehicles to hide."""
         (frame,) = VideoRedactor(view.hidden, find, size=self.display_size).push(self._frame)
         if not view.flat:
-            return DecodedPicture(frame, self._sar)
+            return DecodedPicture(frame, upright_size(self._sar, self._rotation))
         return DecodedPicture(dewarp(frame, view.flat, self.display_size), (1, 1))
 
     def _part(self, part: PictureRegion, max_width: int | None) -> Pixels:
@@ -184,7 +191,7 @@ class KeyFrameDecoder:
         self._contexts[entry] = context  # re-inserted as the most recently used
         if len(self._contexts) > _DECODERS:
             del self._contexts[next(iter(self._contexts))]
-        return DecodedPicture(frames[0], _sar(context, entry))
+        return DecodedPicture(frames[0], _sar(context, entry), entry.rotation)
 
 
 class StreamDecoder:
@@ -261,7 +268,7 @@ def _pictures(
         frames = context.decode(packet)
     except av.FFmpegError:
         return []
-    return [DecodedPicture(frame, _sar(context, entry)) for frame in frames]
+    return [DecodedPicture(frame, _sar(context, entry), entry.rotation) for frame in frames]
 
 
 def _sar(context: VideoCodecContext, entry: PictureFormat) -> tuple[int, int]:

@@ -29,6 +29,9 @@ class ViewOptions:
     codecs: frozenset[str] = frozenset()
     """Video codecs besides H.264 that the viewer takes unchanged, named as in `core.Track`. Only
     `h265` is part of the view's name, as the others are for exported files."""
+    rotation: int = 0
+    """The rotation that the header of the viewer's file states. Pictures with another one are
+    transcoded upright. Streams have none, so it is not part of the view's name."""
 
     def __str__(self) -> str:
         """The view's name in segment names; it has `masks` instead of `hidden`."""
@@ -54,9 +57,10 @@ class ViewOptions:
         """Whether pictures must be transcoded for this view."""
         return bool(self.hidden or self.low or self.flat)
 
-    def keeps(self, codec: str) -> bool:
+    def keeps(self, codec: str, rotation: int) -> bool:
         """Whether the viewer can get pictures of a codec as they were recorded."""
-        return not self.alters and (codec == "h264" or codec in self.codecs)
+        takes_codec = codec == "h264" or codec in self.codecs
+        return not self.alters and takes_codec and rotation == self.rotation
 
 
 UNALTERED_VIEW = ViewOptions()

@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from kilocam.core import Clock
+from kilocam.core.erasure_list import NO_ERASURES, ErasureList
 from kilocam.object_store.catalogue.describe import describe, identity_of
 from kilocam.object_store.catalogue.format import Identity, PageRef, StoredFile
 from kilocam.object_store.catalogue.writer import CatalogueWriter
@@ -14,7 +15,11 @@ from kilocam.object_store.excerpt import RecordFollower, memory_file, write_exce
 from kilocam.object_store.parts import PART_BYTES
 from kilocam.record import FormatError
 from kilocam.record.file_names import FileName
+from kilocam.record.format import RecordKind
+from kilocam.record.index import entry_of
+from kilocam.record.read.erased import is_erased
 from kilocam.record.read.file_listing import LogFile
+from kilocam.record.scan import ScannedRecord
 
 _MAX_TAIL_BYTES = 2 * PART_BYTES
 _CACHED_FOR_US = 900_000_000
@@ -100,7 +105,14 @@ class _OpenFile:
 class TailCopier:
     """Copies what was added to open files, every `every_us`."""
 
-    def __init__(self, writer: CatalogueWriter, every_us: int, clock: Clock) -> None:
+    def __init__(
+        self,
+        writer: CatalogueWriter,
+        every_us: int,
+        clock: Clock,
+        erasures: ErasureList = NO_ERASURES,
+    ) -> None:
+        self._erasures = erasures
         self.copied_bytes = 0
         self._writer = writer
         self._every_us = every_us
@@ -126,6 +138,13 @@ class TailCopier:
         age_us = max(self._clock.wall_us() - file.name.created_us, 0)
         return _OpenFile(due_us=now + self._every_us - age_us)
 
+    def _without_erased(self, records: list[ScannedRecord]) -> list[ScannedRecord]:
+        times = self._erasures.current()
+        if not times.erasures:
+            return records
+        kept = [r for r in records if not is_erased(times, r.header.key, entry_of(0, r.header))]
+        return kept if any(each.header.kind != RecordKind.SESSION for each in kept) else []
+
     def _copy(self, fd: int, name: FileName, state: _OpenFile) -> None:
         """The catalogue says where to continue, as an attempt that failed may have had effect."""
         done = max((tail.source_end for tail in self._writer.find(name.identity)), default=0)
@@ -136,6 +155,8 @@ class TailCopier:
         if follower.end < done:
             follower.advance(fd, done - follower.end)
         while follower.end < size and (records := follower.advance(fd, _MAX_TAIL_BYTES)):
+            if not (records := self._without_erased(records)):
+                continue
             with memory_file() as tail:
                 write_excerpt(fd, records, name, tail, self._clock.wall_us())
                 description = describe(tail, name)

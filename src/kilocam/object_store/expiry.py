@@ -93,7 +93,7 @@ class StoredExpiry:
             expired = [
                 file
                 for number, file in enumerate(head.files)
-                if file.name.last_us + _longest_us(policy, file.name, _contents(head, number))
+                if file.name.age_from_us + _longest_us(policy, file.name, _contents(head, number))
                 < now_us
             ]
             self._bucket.delete([key for f in expired for key in part_keys(f.key, f.size)])
@@ -117,9 +117,9 @@ class StoredExpiry:
             if digits not in ages:
                 contents = _contents(head, number)
                 longest_us = _longest_us(policy, name, contents)
-                ages[digits] = policy.next_due(name, contents) - name.last_us, longest_us
-            due_us = max(name.last_us + ages[digits][0], self._postponed.get(file.key, 0))
-            if name.last_us + ages[digits][1] < now_us:
+                ages[digits] = policy.next_due(name, contents) - name.age_from_us, longest_us
+            due_us = max(name.age_from_us + ages[digits][0], self._postponed.get(file.key, 0))
+            if name.age_from_us + ages[digits][1] < now_us:
                 expired.append(file)
             elif due_us < now_us and len(rewrites) < _REWRITES_A_PASS:
                 events = self._thinning.events
@@ -128,7 +128,7 @@ class StoredExpiry:
                     rewrites.append((file, plan))
                 else:
                     due_us = self._postponed[file.key] = plan.due_us
-            dues.append(min(due_us, name.last_us + ages[digits][1]))
+            dues.append(min(due_us, name.age_from_us + ages[digits][1]))
         if expired:
             self._writer.remove(expired)
         return min(dues, default=now_us)
@@ -142,7 +142,7 @@ class StoredExpiry:
             if new is None:
                 self._postponed[file.key] = now_us + _STUCK_RETRY_US
             else:
-                self._replace(file, new)
+                replace_stored(self._writer, file, new)
         except (FormatError, ObjectMissing) as error:
             self._postponed[file.key] = now_us + _STUCK_RETRY_US
             _log.warning(
@@ -157,7 +157,7 @@ class StoredExpiry:
         """The new version from a local file, which may have been thinned already."""
         for local in () if file.is_tail else self._local.versions_of(file.identity):
             with suppress(OSError, FormatError):
-                if origin_of(local.path) != file.identity:
+                if origin_of(local.path) != file.identity or self._local.awaits_erasure(local):
                     continue
                 copy = self._thinning.work_dir / local.path.name
                 if read_contents(local.path) == plan.contents:
@@ -168,22 +168,30 @@ class StoredExpiry:
         return None
 
     def _from_store(self, file: StoredFile, plan: RewritePlan) -> Path | None:
-        copy = self._thinning.work_dir / file.file_name
-        with copy.open("wb") as opened:
-            download(self._bucket, file.key, file.size, opened.fileno())
+        copy = download_file(self._bucket, file, self._thinning.work_dir)
         new = self._thinning.rewrite(copy, plan)
         return None if new == copy else new
 
-    def _replace(self, old: StoredFile, new: Path) -> None:
-        name = parse_name(new.name)
-        assert name is not None
-        with new.open("rb") as opened:
-            description = describe(opened.fileno(), name)
-            if not description.contents:
-                self._writer.remove([old])
-                return
-            file = replace(description.file, is_tail=old.is_tail, source_end=old.source_end)
-            self._writer.add(opened.fileno(), replace(description, file=file), old)
+
+def download_file(bucket: Bucket, file: StoredFile, folder: Path) -> Path:
+    """Copy a stored file into a folder."""
+    copy = folder / file.file_name
+    with copy.open("wb") as opened:
+        download(bucket, file.key, file.size, opened.fileno())
+    return copy
+
+
+def replace_stored(writer: CatalogueWriter, old: StoredFile, new: Path) -> None:
+    """Put a rewritten file in the place of a stored one."""
+    name = parse_name(new.name)
+    assert name is not None
+    with new.open("rb") as opened:
+        description = describe(opened.fileno(), name)
+        if not description.contents:
+            writer.remove([old])
+            return
+        file = replace(description.file, is_tail=old.is_tail, source_end=old.source_end)
+        writer.add(opened.fileno(), replace(description, file=file), old)
 
 
 def _contents(head: PageHead, number: int) -> dict[CameraKey, FootageParts]:
@@ -197,5 +205,5 @@ def _longest_us(policy: RetentionPolicy, name: FileName, cameras: Iterable[Camer
 
 def _earliest_due(policy: RetentionPolicy, page: PageRef) -> int:
     """No file of a page ends before the page begins."""
-    name = FileName(created_us=0, recorder="", keep_s=page.keep_s, last_us=page.first_us)
+    name = FileName(created_us=0, recorder="", keep_s=page.keep_s, last_us=page.age_from_us[0])
     return policy.earliest_due(name)

@@ -149,14 +149,15 @@ class StoredFootage:
             for file in files[start : start + _PARALLEL]:
                 cached = self._entries.get((file.key, key))
                 if cached is None:
-                    future = start_in_thread(partial(self._fetch_entries, file, key), "store-index")
+                    future = start_in_thread(partial(self.fetch_entries, file, key), "store-index")
                 else:
                     future = Future()
                     future.set_result(cached)
                 batch.append((file, future))
             yield from batch
 
-    def _fetch_entries(self, file: StoredFile, key: CameraKey) -> list[IndexEntry]:
+    def fetch_entries(self, file: StoredFile, key: CameraKey) -> list[IndexEntry]:
+        """The entries of a camera that a file has; raises `FormatError`, `ObjectStoreError`."""
         index = self._indexes.get(file.key)
         if index is None:
             length = file.size - FOOTER_LENGTH - file.index_at

@@ -69,7 +69,7 @@ class CopyHealth:
     def update(self, backlog: Backlog, free_bytes: int, loss: Loss | None) -> None:
         """Judge the files that wait."""
         now = self._clock.wall_us()
-        self.lag_us = max(now - backlog.files[0].name.last_us, 0) if backlog.files else 0
+        self.lag_us = max(now - backlog.files[0].name.stored_us, 0) if backlog.files else 0
         self._judge_speed(backlog)
         self._space = ""
         if backlog.files and (self._failures or self._slow):
@@ -102,7 +102,7 @@ class CopyHealth:
 
     def _judge_space(self, backlog: Backlog, free_bytes: int) -> None:
         """Files that have a copy give way to new ones, so they count as space."""
-        recorded_us = backlog.files[-1].name.last_us - backlog.files[0].name.created_us
+        recorded_us = backlog.files[-1].name.stored_us - backlog.files[0].name.created_us
         room = free_bytes + backlog.copied_count * backlog.size // len(backlog.files)
         hours = room * max(recorded_us, 1_000_000) // max(backlog.size, 1) // HOUR_US
         self._space = f"{format_size(backlog.size)} wait for their copy"

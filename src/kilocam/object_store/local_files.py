@@ -10,12 +10,14 @@ from operator import attrgetter
 from pathlib import Path
 
 from kilocam.core import Clock
+from kilocam.core.erasure_list import NO_ERASURES, ErasureList
 from kilocam.core.files import write_atomic
 from kilocam.core.units import format_time
 from kilocam.object_store.catalogue.format import Identity
 from kilocam.object_store.catalogue.reader import MAX_AGE_S
 from kilocam.record.copy_marks import add_mark, list_marks, remove_mark
 from kilocam.record.file_names import FileName
+from kilocam.record.read.erased import has_erased
 from kilocam.record.read.file_listing import LogFile, StorageDirectory
 
 MARK_DELAY_US = int(2 * MAX_AGE_S * 1e6)
@@ -70,13 +72,18 @@ class LocalFiles:
     """
 
     def __init__(
-        self, paths: Sequence[Path], clock: Clock, is_due: Callable[[FileName], bool]
+        self,
+        paths: Sequence[Path],
+        clock: Clock,
+        is_due: Callable[[FileName], bool],
+        erasures: ErasureList = NO_ERASURES,
     ) -> None:
         self.loss: Loss | None = None
         self.lost_count = 0
         self._paths = [_StoragePath(path) for path in paths]
         self._clock = clock
         self._is_due = is_due
+        self._erasures = erasures
         self._lock = threading.Lock()
         self._copied: dict[LogFile, int] = {}
         """Files that get their mark at this monotonic time."""
@@ -90,6 +97,13 @@ class LocalFiles:
         """Sealed files whose names suggest this identity."""
         files = (file for storage in self._paths for file in storage.files)
         return [file for file in files if file.name.sealed and _may_be(file.name, identity)]
+
+    def awaits_erasure(self, file: LogFile) -> bool:
+        """Whether a sealed file has erased footage, and so must stay out of the store."""
+        try:
+            return has_erased(self._erasures.current(), file)
+        except OSError:
+            return False  # reading it for the copy fails too
 
     def copied(self, file: LogFile) -> None:
         """Note that the store has a file."""
@@ -162,7 +176,8 @@ class LocalFiles:
                 with suppress(FileNotFoundError):
                     waiting[file] = storage.waiting.get(file) or file.path.stat().st_size
         for file in storage.waiting.keys() - waiting.keys():
-            if not self._is_due(file.name):
+            is_rewritten = (_may_be(each.name, file.name.identity) for each in sealed.values())
+            if not (self._is_due(file.name) or any(is_rewritten)):
                 self._lost(file.name)
         storage.files, storage.waiting = files, waiting
         storage.open_sizes = {f: storage.open_sizes.get(f, 0) for f in files if _is_open(f.name)}

@@ -5,12 +5,16 @@ Each task is a blocking method for a thread of its own, so that a large upload d
 
 import re
 import secrets
+import shutil
+import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from itertools import filterfalse, islice
 from pathlib import Path
 
 from kilocam.core import Clock
+from kilocam.core.erasure_list import NO_ERASURES, ErasureList
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import StorageSettings
 from kilocam.core.units import HOUR_US
@@ -53,6 +57,8 @@ class StoreMachine:
     policy: Callable[[], RetentionPolicy | None]
     """Reads the rules of all cameras; None while they are unknown, and nothing is deleted."""
     thinning: Thinning
+    erasures: ErasureList = NO_ERASURES
+    """Footage of these times is not copied."""
 
 
 class StoreService:
@@ -66,13 +72,11 @@ class StoreService:
         Raises:
             OSError: the state directory cannot be written.
         """
-        self._bucket = Bucket.from_settings(
-            storage, timeout_s=_CATALOGUE_TIMEOUT_S, retries=retries
-        )
-        self._uploads = Bucket.from_settings(storage, timeout_s=_PART_TIMEOUT_S, retries=retries)
+        self.bucket = Bucket.from_settings(storage, timeout_s=_CATALOGUE_TIMEOUT_S, retries=retries)
+        self.uploads = Bucket.from_settings(storage, timeout_s=_PART_TIMEOUT_S, retries=retries)
         self._machine = machine
         self._clock = clock
-        self._heads = PageHeads(self._bucket)
+        self._heads = PageHeads(self.bucket)
         self._policy: RetentionPolicy | None = None
         self._unreadable: dict[Path, tuple[int, OSError]] = {}
         self._gone: dict[str, tuple[CatalogueWriter, StoredExpiry]] = {}
@@ -84,13 +88,17 @@ class StoreService:
         with suppress(OSError):
             self._retention_clock.restore((machine.state_dir / "clock").read_bytes())
         new_root = Root(id="", machine=machine.name, alive_us=clock.wall_us())
-        self.catalogue = CatalogueReader(self._bucket, machine.state_dir)
-        self.health = CopyHealth(str(self._bucket.url), clock)
-        self.local = LocalFiles(machine.paths, clock, self._is_due)
+        self.catalogue = CatalogueReader(self.bucket, machine.state_dir)
+        self.health = CopyHealth(str(self.bucket.url), clock)
+        self.local = LocalFiles(machine.paths, clock, self._is_due, machine.erasures)
         self.backlog = Backlog()
         self._writer, self._expiry = self._maintainer(_own_folder(machine), new_root)
         self._files = FileCopier(self._writer, self._other_pages, clock)
-        self._tails = TailCopier(self._writer, storage.copy_every, clock)
+        self._tails = TailCopier(self._writer, storage.copy_every, clock, machine.erasures)
+        self.running_tasks: set[object] = set()
+        """An object for each call of `attempt` that has not returned."""
+        self._repairing = threading.Lock()
+        shutil.rmtree(machine.thinning.work_dir, ignore_errors=True)  # a killed process has left it
 
     @property
     def copied_files(self) -> int:
@@ -139,7 +147,8 @@ class StoreService:
         longest_us = max(
             (*(page.keep_s * 1_000_000 for page in pages), *(rule.longest_us for rule in rules))
         )
-        return min(page.first_us for page in pages), max(p.last_us for p in pages) + longest_us
+        firsts, lasts = zip(*(page.age_from_us for page in pages), strict=True)
+        return min(firsts), max(lasts) + longest_us
 
     def _roots(self) -> list[Root]:
         own = {writer.folder: writer.root for writer in self.writers if writer.root.id}
@@ -147,6 +156,7 @@ class StoreService:
 
     def attempt(self, task: Callable[[], bool]) -> bool | None:
         """Run a task; returns whether it has more to do, or None if it failed."""
+        self.running_tasks.add(running := object())
         try:
             try:
                 has_more = task()
@@ -156,14 +166,16 @@ class StoreService:
             self.health.failed(task.__name__, str(error))
         except OSError as error:
             place = error.filename or self._machine.state_dir
-            cause = f"object store {self._bucket.url}: {place}: {error.strerror}; check that disk"
+            cause = f"object store {self.bucket.url}: {place}: {error.strerror}; check that disk"
             self.health.failed(task.__name__, cause)
         except Exception as error:  # noqa: BLE001 - edge of a task; the others must continue
-            cause = f"object store {self._bucket.url}: internal error {error!r}; report it"
+            cause = f"object store {self.bucket.url}: internal error {error!r}; report it"
             self.health.failed(task.__name__, cause, error)
         else:
             self.health.succeeded(task.__name__)
             return has_more
+        finally:
+            self.running_tasks.remove(running)
         return None
 
     def scan(self) -> None:
@@ -176,12 +188,13 @@ class StoreService:
         """Copy sealed files, oldest first."""
         files = self.local.scan(self._writer.open().id).files
         if not self._reads_ranges:  # a copy that cannot be played must not replace a local file
-            self._bucket.get_range(ROOTS + self._writer.folder, 1, 2)
+            self.bucket.get_range(ROOTS + self._writer.folder, 1, 2)
             self._reads_ranges = True
         self._writer.delete_garbage()
         now = self._clock.monotonic_us()
         self._unreadable = {path: each for path, each in self._unreadable.items() if each[0] > now}
         ready = [file for file in files if file.path not in self._unreadable]
+        ready = list(islice(filterfalse(self.local.awaits_erasure, ready), _FILES_A_PASS + 1))
         self._writer.abandon_uploads({file.path.name for file in files})
         for file in ready[:_FILES_A_PASS]:
             try:
@@ -211,8 +224,8 @@ class StoreService:
     def expire(self) -> bool:
         """Apply the rules to this machine's files, and to those of machines that are gone."""
         self._policy = policy = self._machine.policy()
-        roots = self._repaired_roots()
-        newest = (page.last_us for root in roots.values() for page in root.pages)
+        roots = self.repaired_roots()
+        newest = (page.age_from_us[1] for root in roots.values() for page in root.pages)
         now = self._retention_clock.tick(max(newest, default=None))
         with suppress(OSError):
             state = self._retention_clock.saved_state()
@@ -230,15 +243,19 @@ class StoreService:
                 self._expiry.free_space(pages, policy, now)
             raise
 
-    def _repaired_roots(self) -> Mapping[str, Root]:
+    def repaired_roots(self) -> Mapping[str, Root]:
         """All roots. One that is lost is made again, as its machine may never return to do it."""
-        folders = self._bucket.folders(FOOTAGE)  # first: a machine writes its root before files
+        with self._repairing:
+            return self._repair_roots()
+
+    def _repair_roots(self) -> Mapping[str, Root]:
+        folders = self.bucket.folders(FOOTAGE)  # first: a machine writes its root before files
         roots = self.catalogue.refresh()
         lost = folders - roots.keys() - self._repaired - {self._writer.folder}
         for folder in filter(_FOLDER.fullmatch, lost):
             error = self.catalogue.unreadable.get(folder)
             is_newer = error is not None and not isinstance(error, CatalogueDamaged)
-            if not is_newer and self._bucket.list(f"{FOOTAGE}{folder}/"):
+            if not is_newer and self.bucket.list(f"{FOOTAGE}{folder}/"):
                 self._maintainer(folder, Root(id="", machine=folder.rpartition("-")[0]))[0].open()
                 roots = self.catalogue.refresh()
             self._repaired.add(folder)
@@ -283,9 +300,13 @@ class StoreService:
                 if needless:
                     writer.remove(needless)
 
+    def writer_of(self, folder: str, root: Root) -> CatalogueWriter:
+        """A new writer for the folder of any machine; it makes no request until it is used."""
+        return CatalogueWriter(self.bucket, self.uploads, folder, root, self._heads)
+
     def _maintainer(self, folder: str, root: Root) -> tuple[CatalogueWriter, StoredExpiry]:
-        writer = CatalogueWriter(self._bucket, self._uploads, folder, root, self._heads)
-        return writer, StoredExpiry(writer, self._uploads, self._machine.thinning, self.local)
+        writer = self.writer_of(folder, root)
+        return writer, StoredExpiry(writer, self.uploads, self._machine.thinning, self.local)
 
     def _other_pages(self) -> Iterator[PageRef]:
         for folder, root in self.catalogue.refresh().items():

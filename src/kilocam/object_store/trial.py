@@ -43,6 +43,15 @@ def try_store(bucket: Bucket, uploads: Bucket) -> list[str]:
     return [warning for warning in warnings if warning]
 
 
+def may_keep_versions(bucket: Bucket) -> bool:
+    """Whether deleted objects may live on as old versions; raises `ObjectStoreError`."""
+    key = f"{_FOLDER}/{secrets.token_hex(8)}"
+    try:
+        return bool(_try_versions(bucket, key))
+    finally:
+        bucket.delete([key])
+
+
 def _try_conditions(bucket: Bucket, key: str) -> str:
     """Change an object as the root of a catalogue is changed."""
     stale = bucket.replace(key, b"first", None)

@@ -80,13 +80,16 @@ class OperationWorker:
         finally:
             await cancel_tasks(list(self._tasks.values()))
 
-    async def finish(self, tenant: str, id_: str) -> OperationRecord:
+    async def finish(self, tenant: str, id_: str, *, failures: int = 0) -> OperationRecord:
         """Wait for an operation's end, and work on it whenever it is due, without a queue.
 
-        It also returns if the undo has failed once, which may go on for long.
+        It also returns if the undo has failed once, which may go on for long. With `failures`, it
+        does so when a final operation has failed so often in a row.
         """
         record = await self._store.get(tenant, id_)
         while record.is_open and not (record.ending and record.failures):
+            if record.is_final and 0 < failures <= record.failures:
+                break
             if record.kind in self._kinds:
                 await asyncio.wait([self._start(tenant, record.kind, id_)])
             if (record := await self._store.get(tenant, id_)).is_open:

@@ -4,6 +4,8 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol, Self
 
+from kilocam.events.imported_ranges import ImportedRange
+
 SCHEMA, VERSION = "kilocam.insight", 1
 """Schema of the messages; sent in headers where the protocol has them."""
 BEGINNING = ""
@@ -33,6 +35,8 @@ class OutgoingEvent:
     """The event was withdrawn: receivers should delete it."""
     body: Mapping[str, Any]
     """The message; `Any`: JSON."""
+    imported: ImportedRange | None = None
+    """The imported footage in which it began."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,6 +8,7 @@ from kilocam.core import format_time
 from kilocam.core.types.known_names import NO_PEOPLE, KnownPeople
 from kilocam.core.types.object_classes import SEEN_LABELS, UNKNOWN
 from kilocam.events import ChangeCursor, Event, EventQueries, WithdrawnEvent, stored_labels
+from kilocam.events.imported_ranges import ImportedRange
 from kilocam.events.plates.disclosure import (
     LoadPeople,
     LoadPlates,
@@ -37,16 +38,18 @@ async def _without_people(_tenant: str) -> KnownPeople:
 class EventChangeSource:
     """Events of one tenant in the order of their changes.
 
-    Without `classes` these are all events but unknown things, unless `is_complete`.
+    Without `classes` these are all events but unknown things, unless `is_complete`. Events of
+    imported footage would trigger automations, so they need `with_imported`.
     """
 
     def __init__(
         self, events: EventQueries, tenant: str, classes: tuple[str, ...] = (), *,
         plates: LoadPlates = _without_plates, people: LoadPeople = _without_people,
-        is_complete: bool = False,
+        is_complete: bool = False, with_imported: bool = False,
     ) -> None:  # fmt: skip
         self._events = events
         self._is_complete = is_complete
+        self._with_imported = with_imported
         self._plates = plates
         self._people = people
         self._tenant = tenant
@@ -69,6 +72,8 @@ class EventChangeSource:
             asked = min(left, _PAGE)
             found = await self._events.changes_and_withdrawals(self._tenant, cursor, limit=asked)
             wanted = await self._wanted(found, withdrawn)
+            imported = await self._events.imported.of_events(self._tenant, wanted)
+            wanted = [each for each in wanted if self._with_imported or each.id not in imported]
             events = [each for each in wanted if isinstance(each, Event)]
             known = await load_for_events(self._plates, self._tenant, events)
             people = await load_people_for(self._people, self._tenant, events)
@@ -76,7 +81,7 @@ class EventChangeSource:
                 disclose_plate(disclose_face(e, people), known) if isinstance(e, Event) else e
                 for e in wanted
             )
-            items += [_outgoing(self._tenant, each) for each in shown if each]
+            items += [_outgoing(self._tenant, e, imported.get(e.id)) for e in shown if e]
             cursor = found[-1].changed if found else cursor
             left, more = left - len(found), len(found) == asked
         end = after if left == limit else str(cursor)
@@ -155,12 +160,14 @@ class AlertSource:
         )
 
 
-def _outgoing(tenant: str, each: Event | WithdrawnEvent) -> OutgoingEvent:
+def _outgoing(
+    tenant: str, each: Event | WithdrawnEvent, imported: ImportedRange | None = None
+) -> OutgoingEvent:
     changed = each.changed.transaction
     withdrawn = OutgoingEvent(
         tenant=tenant, id=each.id, camera=each.camera, label=each.label,
         start_us=each.start_us, end_us=each.start_us, best_us=each.start_us,
-        changed=changed, cursor=str(each.changed), withdrawn=True,
+        changed=changed, cursor=str(each.changed), withdrawn=True, imported=imported,
         body={
             "tenant": tenant, "id": each.id, "camera": each.camera, "class": each.label,
             "start": format_time(each.start_us), "changed": changed, "withdrawn": True,

@@ -60,10 +60,10 @@ class BrowserTranscoder:
         view: ViewOptions,
         use: AudioUse = AudioUse.PLAYED,
     ) -> None:
-        self._video = tracks.video
+        self._tracks, self._video = tracks, tracks.video
         self._pool = pool
         self._view = view
-        self._always = not view.keeps(tracks.video.codec)
+        self._always = not view.keeps(tracks.video.codec, tracks.rotation)
         self._as_sent = use is AudioUse.EXPORTED
         self._starts = StartPoints()
         self.transcodes = self._always
@@ -121,7 +121,7 @@ class BrowserTranscoder:
 
     def _transcode(self, unit: AccessUnit) -> Iterator[AccessUnit]:
         if unit.key:
-            entry = recorded_format(self._video, unit.parameter_sets)
+            entry = recorded_format(self._tracks, unit.parameter_sets)
             if entry is not None and entry != self._entry:
                 yield from self._end_pictures()
                 self.close()

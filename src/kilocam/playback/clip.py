@@ -23,7 +23,7 @@ from kilocam.playback.clip_layout import ClipLayout, find_clip_layout
 from kilocam.playback.errors import NoPicture
 from kilocam.playback.footage_cache import FootageCache, FootageRange
 from kilocam.playback.playable_tracks import AUDIO_TRACK_ID, VIDEO_TRACK_ID, media_tracks
-from kilocam.playback.timeline_muxer import REORDER_US, TimelineMuxer, units_until
+from kilocam.playback.timeline_muxer import TimelineMuxer, units_until
 
 _FRAGMENT_BYTES = 1 << 20
 
@@ -115,7 +115,7 @@ def _away(library: FootageCache, wanted: FootageRange) -> list[str]:
 def _parts(library: FootageCache, wanted: FootageRange, found: ClipLayout) -> ClipParts:
     to_us = wanted.to_us
     muxer = TimelineMuxer(library.sync, end_us=to_us, delay=found.delay, sound=found.sound)
-    pieces = library.source.pieces(wanted.key, found.start_us, to_us + REORDER_US)
+    pieces = library.source.pieces(wanted.key, found.start_us, found.read_until_us)
     reader = TimedAccessUnitReader(
         decodable_only=True, transcoders=library.file_transcoders, view=found.view
     )

@@ -3,6 +3,8 @@
 from dataclasses import dataclass, replace
 from itertools import takewhile
 
+from kilocam.core.types.footage import MAX_PAUSE_US
+from kilocam.core.types.late_footage import IMPORT_EPOCH
 from kilocam.media import Mp4AudioFormat, PcmFormat, PictureFormat, ViewOptions
 from kilocam.playback.access_units import TimedAccessUnitReader
 from kilocam.playback.audio_formats import AudioUse, audio_format_for, audio_transcoding_note
@@ -17,8 +19,14 @@ from kilocam.playback.keyframe_index import (
     played_format,
     transcoding_note,
 )
-from kilocam.playback.playable_tracks import decoding_delay, keyframe_format, playable_tracks
+from kilocam.playback.playable_tracks import (
+    decoding_delay,
+    keyframe_format,
+    playable_tracks,
+    reorder_depth,
+)
 
+_REORDER_US = 1_000_000
 _ONCE_UNMARKED = frozenset({"jpeg", "mp4v-es"})
 """Codecs that earlier releases recorded without marks for their key frames."""
 
@@ -31,6 +39,8 @@ class ClipLayout:
     """Where reading begins: an intact key frame at or before the range, or the range's start."""
     end_us: int
     """End of the footage, at most the end of the range."""
+    read_until_us: int
+    """A piece after the range may hold B-frames of it; in slow video, a much later one."""
     view: ViewOptions
     """The view to read with. It keeps no other codec than H.264 if one file cannot hold them."""
     video: PictureFormat
@@ -76,13 +86,20 @@ def find_clip_layout(
     left_out |= {note for k in keys if (note := downscaling_note(k, view, use))}
     left_out |= {note for k in keys if (note := transcoding_note(k, view))}
     left_out |= {note for sound in sounds if (note := audio_transcoding_note(sound, use))}
+    reorder_us = MAX_PAUSE_US if reorder_depth(keys[-1].format) else _REORDER_US
+    delay = max(decoding_delay(entry, rate) for entry in set(formats))
+    if delay and any(k.session.epoch == IMPORT_EPOCH for k in keys):
+        # The rate of a file may change, but no B-frame is later than a piece is long.
+        marks = library.source.marks(wanted.key, keys[0].at_us, wanted.to_us)
+        delay = max([delay, *(mark.entry.duration_us * rate // 1_000_000 for mark in marks)])
     return ClipLayout(
         start_us=min(keys[0].at_us, wanted.from_us),
         end_us=min(end_us, wanted.to_us),
+        read_until_us=wanted.to_us + reorder_us,
         view=view,
         video=formats[0],
         sound=audio,
-        delay=max(decoding_delay(entry, rate) for entry in set(formats)),
+        delay=delay,
         video_rate=rate,
         sound_rate=sounds[0].clock_rate if sounds else 0,
         transcoded=any(needs_transcoding(k, view, use) for k in keys),
@@ -91,9 +108,16 @@ def find_clip_layout(
 
 
 def _view_for(keys: list[Keyframe], view: ViewOptions, use: AudioUse) -> ViewOptions:
-    """A track of MP4 has one codec; in a clip it has one sample entry, which `hvc1` must follow."""
+    """A track of MP4 has one codec; in a clip it has one sample entry, which `hvc1` must follow.
+
+    It also has one rotation. That must be 0 if any picture is transcoded, as these are upright.
+    """
     kinds = {type(k.format) if use is AudioUse.EXPORTED else k.format for k in keys}
-    return view if len(kinds) == 1 else replace(view, codecs=frozenset())
+    view = view if len(kinds) == 1 else replace(view, codecs=frozenset())
+    turned = replace(view, rotation=keys[0].format.rotation)
+    if not any(needs_transcoding(k, turned, use) for k in keys):
+        return turned
+    return replace(view, codecs=frozenset()) if any(k.format.rotation for k in keys) else view
 
 
 def no_playable_footage(source: FootageSource, wanted: FootageRange) -> PlaybackError:

@@ -12,7 +12,7 @@ from kilocam.playback.clip_layout import find_clip_layout
 from kilocam.playback.errors import PlaybackError
 from kilocam.playback.footage_cache import FootageCache, FootageRange
 from kilocam.playback.playable_tracks import OTHER_CODECS, VIDEO_TRACK_ID, media_tracks
-from kilocam.playback.timeline_muxer import REORDER_US, TimelineMuxer, units_until
+from kilocam.playback.timeline_muxer import TimelineMuxer, units_until
 
 _RECENT_PICTURES = 64
 """More than the pictures of one piece."""
@@ -73,7 +73,7 @@ def export(
             add_format=lambda entry: out.add_format(VIDEO_TRACK_ID, entry),
             use=AudioUse.EXPORTED,
         )
-        pieces = library.source.pieces(wanted.key, found.start_us, wanted.to_us + REORDER_US)
+        pieces = library.source.pieces(wanted.key, found.start_us, found.read_until_us)
         reader = TimedAccessUnitReader(
             decodable_only=False,
             transcoders=library.file_transcoders,

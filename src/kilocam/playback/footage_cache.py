@@ -4,6 +4,7 @@ import math
 from dataclasses import dataclass
 
 from kilocam.core import CameraKey
+from kilocam.core.erasure_list import NO_ERASURES
 from kilocam.media import UNALTERED_VIEW, ViewOptions
 from kilocam.playback.av_sync_cache import AvSyncCache
 from kilocam.playback.browser_transcoding import TranscoderPool
@@ -30,6 +31,7 @@ class FootageCache:
 
     def __init__(self, source: FootageSource, transcoders: TranscoderPool | None = None) -> None:
         self.may_be_away = isinstance(source, Archive) and source.has_sources
+        self.erasures = source.erasures if isinstance(source, Archive) else NO_ERASURES
         source = DiscontinuityFilter(source)
         self.source = source
         self.transcoders = transcoders or TranscoderPool()

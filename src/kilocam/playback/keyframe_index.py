@@ -207,7 +207,7 @@ class KeyframeIndex:
                 return None
         else:
             unit = _peeked_unit(session, piece)
-        entry = recorded_format(tracks.video, unit.parameter_sets if unit else ())
+        entry = recorded_format(tracks, unit.parameter_sets if unit else ())
         if entry is None:
             return None
         return Keyframe(
@@ -246,7 +246,10 @@ def keyframe_timestamp(session: CameraSession, piece: Piece) -> int:
 def _peeked_unit(session: CameraSession, piece: Piece) -> AccessUnit | None:
     """Read only the first packets of a key frame that lost none."""
     first_bytes = int.from_bytes(piece.payload[piece.key_offset + 2 : piece.key_offset + 4], "big")
-    head = piece._replace(payload=piece.payload[: piece.key_offset + first_bytes + _PEEK])
+    end = piece.key_offset
+    while end < min(len(piece.payload), piece.key_offset + first_bytes + _PEEK):
+        end += 4 + int.from_bytes(piece.payload[end + 2 : end + 4], "big")
+    head = piece._replace(payload=piece.payload[:end])
     units = list(_units_from_key(session, [head]))
     return next((unit for unit in units if unit.parameter_sets), units[0] if units else None)
 
@@ -268,7 +271,8 @@ def _units_from_key(session: CameraSession, pieces: Iterable[Piece]) -> Iterator
 def needs_transcoding(key: Keyframe, view: ViewOptions, use: AudioUse = AudioUse.PLAYED) -> bool:
     """Whether pictures from this key frame on are transcoded."""
     can_start = key.idr or use is AudioUse.EXPORTED
-    return not (can_start and view.keeps(playable_tracks(key.session).video.codec))
+    tracks = playable_tracks(key.session)
+    return not (can_start and view.keeps(tracks.video.codec, tracks.rotation))
 
 
 def played_format(
@@ -284,7 +288,9 @@ def played_format(
 def transcoding_note(key: Keyframe, view: ViewOptions) -> str:
     """A note for the user if pictures get another codec; else empty."""
     codec = playable_tracks(key.session).video.codec
-    if codec not in OTHER_CODECS or view.keeps(codec):
+    if codec not in OTHER_CODECS and key.format.rotation != view.rotation and not view.alters:
+        return "the original rotated pictures: turned upright and encoded again"
+    if codec not in OTHER_CODECS or view.keeps(codec, key.format.rotation):
         return ""
     name = OTHER_CODECS[codec]
     return f"the original {name} pictures: converted to H.264, which every player supports"

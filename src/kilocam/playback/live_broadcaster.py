@@ -13,6 +13,8 @@ from types import TracebackType
 from typing import Self
 
 from kilocam.core import CameraKey, KilocamError
+from kilocam.core.erasure_list import NO_ERASURES, ErasureList
+from kilocam.core.units import SECOND_US
 from kilocam.media import UNALTERED_VIEW, ViewOptions
 from kilocam.playback.av_sync_cache import AvSyncCache
 from kilocam.playback.browser_transcoding import TranscoderPool
@@ -124,6 +126,10 @@ class ViewerGroup:
             viewer.offer(message)
         self.viewers.add(viewer)
 
+    def forget_gop(self) -> None:
+        """Let new viewers wait for the next key frame."""
+        self._gop = []
+
     def publish(self, message: LiveMessage) -> None:
         """Offer a message to all viewers; it waits for none."""
         if isinstance(message, LiveInit):
@@ -174,6 +180,16 @@ class _WatchedCamera:
                 await _package(past, [group])
                 self._groups[wanted] = group
             group.join(viewer)
+
+    async def forget_erased(self, key: CameraKey, erasures: ErasureList) -> None:
+        """Drop the current GOP if a part of it was erased."""
+        async with self._packaging:
+            times = [each.wall_us for each in self._gop]
+            # The pictures of a piece are up to half a second older than its time.
+            if times and erasures.current().within(key, times[0] - SECOND_US, times[-1] + 1):
+                self._gop = []
+                for group in self._groups.values():
+                    group.forget_gop()
 
     def leave(self, viewer: ViewerQueue, wanted: ViewerFormat) -> None:
         """Remove a viewer, and its group if it was the last one."""
@@ -230,6 +246,7 @@ class LiveBroadcaster:
         source: live footage.
         sync: offsets between sound and pictures.
         transcoders: for pictures that browsers cannot play.
+        erasures: a new viewer does not get a GOP with an erased time.
     """
 
     def __init__(
@@ -237,7 +254,9 @@ class LiveBroadcaster:
         source: LiveFootageSource,
         sync: AvSyncCache,
         transcoders: TranscoderPool | None = None,
+        erasures: ErasureList = NO_ERASURES,
     ) -> None:
+        self._erasures = erasures
         self._source = source
         self._sync = sync
         self._transcoders = transcoders or TranscoderPool()
@@ -288,6 +307,7 @@ class LiveBroadcaster:
         viewer = ViewerQueue()
         camera.viewers.add(viewer)
         try:
+            await camera.forget_erased(key, self._erasures)
             await camera.join(viewer, wanted)
             async with aclosing(viewer.messages(idle_s)) as messages:
                 async for message in messages:

@@ -63,6 +63,7 @@ class PlayableTracks:
     sound: Track | None
     left_out: tuple[str, ...]
     """Tracks that cannot be played, with reasons for the user."""
+    rotation: int
 
 
 _CONVERTED = "to convert future recordings, begin the camera's address with gst+rtsp://"
@@ -94,21 +95,24 @@ def playable_tracks(session: CameraSession) -> PlayableTracks:
                 f"track {track.index} ({track.media}, {track.codec or 'unknown codec'}) is "
                 f"recorded, but MP4 cannot hold it; {_CONVERTED}"
             )
-    return PlayableTracks(video=video, sound=sound, left_out=tuple(left_out))
+    return PlayableTracks(
+        video=video, sound=sound, left_out=tuple(left_out), rotation=session.rotation
+    )
 
 
 def keyframe_format(session: CameraSession, key: AccessUnit) -> PictureFormat | None:
-    """The format of a recorded or transcoded key frame."""
+    """The format of a recorded or transcoded key frame; its rotation may be missing."""
     if key.kind is UnitKind.H264 and key.parameter_sets:
         return h264_format(key.parameter_sets)
-    return recorded_format(playable_tracks(session).video, key.parameter_sets)
+    return recorded_format(playable_tracks(session), key.parameter_sets)
 
 
-def recorded_format(video: Track, sets: tuple[bytes, ...]) -> PictureFormat | None:
+def recorded_format(tracks: PlayableTracks, sets: tuple[bytes, ...]) -> PictureFormat | None:
     """The format of a recorded key frame, from its parameter sets or else those of the SDP."""
+    video = tracks.video
     if not sets and video.codec in _SDP_PARAMETER_SETS:
         sets = _SDP_PARAMETER_SETS[video.codec](video.fmtp)
-    return rtp_picture_format(video.codec, sets)
+    return rtp_picture_format(video.codec, sets, tracks.rotation)
 
 
 @lru_cache(maxsize=1024)
@@ -120,7 +124,7 @@ def low_delay_format(entry: PictureFormat, *, live: bool = False) -> PictureForm
         player_sps(n, live=live) if h264_nal_kind(n) == H264NalKind.SPS else n
         for n in parameter_sets_of(entry)
     ]
-    return h264_format(tuple(sets)) or entry
+    return rtp_picture_format("h264", tuple(sets), entry.rotation) or entry
 
 
 def session_audio_format(session: CameraSession) -> Mp4AudioFormat | None:

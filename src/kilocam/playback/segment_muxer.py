@@ -7,6 +7,8 @@ name of an init segment holds the formats, so making it needs no footage.
 
 import re
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from itertools import takewhile
 
 from kilocam.bitstream import BitstreamError, parse_avc_config, parse_h265_config
 from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag
@@ -137,10 +139,12 @@ class SegmentMuxer:
             raise NoSuchSegment(
                 f"camera {key}: segment {name} has another audio format now; reload the page"
             )
-        units, end_ts = _units(session, [piece for _, piece in pieces], name)
+        units, open_end, end_ts = _units(session, [piece for _, piece in pieces], name)
         earlier = self._audio_before(key, pieces[0]) if name.sound else []
-        earlier, units, transcoded = self._transcode(session, units, view, earlier)
-        samples = _video_samples(session, units, end_ts)
+        earlier, units, transcoded = self._transcode(session, units, open_end, view, earlier)
+        # The next segment has the open end, unless it is transcoded and so cannot decode it.
+        last_ts = end_ts if transcoded else min((unit.ts for unit in open_end), default=end_ts)
+        samples = _video_samples(session, units, last_ts)
         if not samples:
             raise NoSuchSegment(f"camera {key}: segment {name} has no playable picture")
         sync = self._sync.offset_at(session, name.start_us, name.end_us) if name.sound else None
@@ -181,6 +185,7 @@ class SegmentMuxer:
         self,
         session: CameraSession,
         units: list[AccessUnit],
+        open_end: list[AccessUnit],
         view: ViewOptions,
         before: list[AccessUnit],
     ) -> tuple[list[AccessUnit], list[AccessUnit], bool]:
@@ -189,7 +194,11 @@ class SegmentMuxer:
         try:
             # An audio packet belongs to the segment whose sound completes it.
             earlier = list(transcoding.push(before))
-            made = [*transcoding.push(units), *transcoding.finish()]
+            made = list(transcoding.push(units))
+            if open_end and transcoding.transcodes:
+                rest = transcoding.push(replace(unit, key=False) for unit in open_end)
+                made += [u for u in (*rest, *transcoding.finish()) if u.ts < open_end[0].ts]
+            made += transcoding.finish()
             return earlier, made, transcoding.transcodes
         finally:
             transcoding.close()
@@ -272,8 +281,11 @@ def _audio_samples(
 
 def _units(
     session: CameraSession, pieces: list[Piece], name: SegmentName
-) -> tuple[list[AccessUnit], int]:
-    """The access units of a segment, and the timestamp at which the next one begins."""
+) -> tuple[list[AccessUnit], list[AccessUnit], int]:
+    """The access units of a segment, those of its open end, and the next segment's timestamp.
+
+    An open end is the next key frame with the B-frames that follow it and are shown before it.
+    """
     tracks = playable_tracks(session)
     wanted = [tracks.video, tracks.sound] if tracks.sound and name.sound else [tracks.video]
     packets = AccessUnitReader(wanted, decodable_only=True)
@@ -281,14 +293,13 @@ def _units(
     last = pieces[-1]
     if last.key_us != name.end_us:
         units = list(reader.read_all(pieces))
-        return units, timestamp_at(last, name.end_us, tracks.video.clock_rate)
+        return units, [], timestamp_at(last, name.end_us, tracks.video.clock_rate)
     end_ts = keyframe_timestamp(session, last)
     before_key = last._replace(payload=last.payload[: last.key_offset])
     units = [unit for piece in (*pieces[:-1], before_key) for unit in reader.read(piece)]
     # Without a marker bit (quirk 28), a picture ends only when the next one begins.
-    units += [
-        unit
-        for unit in packets.read(last.payload[last.key_offset :])
-        if unit.track == tracks.video.index and unit.ts < end_ts
-    ]
-    return units, end_ts
+    video = tracks.video.index
+    after = [unit for unit in packets.read(last.payload[last.key_offset :]) if unit.track == video]
+    rest = list(takewhile(lambda unit: unit.ts < end_ts, after))
+    leading = list(takewhile(lambda unit: unit.ts < end_ts, after[len(rest) + 1 :]))
+    return units + rest, [after[len(rest)], *leading] if leading else [], end_ts

@@ -6,13 +6,13 @@ Reading, muxing and decoding run in worker threads (`worker_threads.py`).
 import asyncio
 import hashlib
 import time
-from collections.abc import AsyncGenerator, Awaitable, Callable
+from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import ParamSpec, TypeVar
 
-from kilocam.core import CameraKey, Clock, SystemClock
+from kilocam.core import CameraKey, Clock, Span, SystemClock
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.corrections import PatternGrid, PlacePattern
 from kilocam.core.types.geometry import Box
@@ -117,7 +117,9 @@ class Playback:
         transcoders = TranscoderPool(limits.transcodes, decoder, find=find)
         self._cache = FootageCache(source, transcoders)
         self._masks = masks
-        self._live = LiveBroadcaster(follow, self._cache.sync, self._cache.transcoders)
+        self._live = LiveBroadcaster(
+            follow, self._cache.sync, self._cache.transcoders, self._cache.erasures
+        )
         self._webrtc = WebRtcSessions(self._live)
         self._files = ClipFileCache()
         self._url_keys = capabilities
@@ -137,6 +139,14 @@ class Playback:
         """Recorded ranges of [from_us, to_us), and gaps with their causes."""
         source, now_us = self._cache.source, self._clock.wall_us()
         return await self._read(footage, source, key, from_us, to_us, now_us)
+
+    def erased(self, key: CameraKey, from_us: int, to_us: int) -> Sequence[Span]:
+        """The erased times in a range. As a part of a cache's key, they outdate its entries."""
+        return self._cache.erasures.current().within(key, from_us, to_us)
+
+    def _erased_near(self, wanted: FootageRange) -> Sequence[Span]:
+        """A clip begins at the key frame before its range."""
+        return self.erased(wanted.key, wanted.from_us - _LONGEST_US, wanted.to_us + _LONGEST_US)
 
     async def playlist(
         self,
@@ -193,6 +203,8 @@ class Playback:
         if name.startswith("init."):
             return make_init(name)
         segment = SegmentName.parse(name)
+        if self.erased(key, segment.start_us, segment.end_us):
+            raise NoSuchSegment(f"camera {key}: footage was erased; load the playlist again")
         view = await self._view(key, segment)
         # Altered views take CPU time; unaltered segments must not wait for them.
         limit = self._threads.encoding if view.alters else self._threads.reading
@@ -357,7 +369,8 @@ class Playback:
             return None
         wanted = FootageRange(key=key, from_us=from_us, to_us=to_us, view=view)
         return await self._files.get(
-            wanted, lambda: self._file(self._read(clip, self._cache, wanted))
+            (wanted, self._erased_near(wanted)),
+            lambda: self._file(self._read(clip, self._cache, wanted)),
         )
 
     async def timelapse_file(
@@ -378,7 +391,8 @@ class Playback:
         name = FootageRange(key=key, from_us=from_us, to_us=to_us, view=view), seconds
         wanted = replace(name[0], to_us=min(to_us, self._clock.wall_us()))
         return await self._files.get(
-            name, lambda: self._file(self._read(timelapse, self._cache, wanted, seconds))
+            (name, self._erased_near(wanted)),
+            lambda: self._file(self._read(timelapse, self._cache, wanted, seconds)),
         )
 
     async def _file(self, making: Awaitable[Clip]) -> ClipFile | None:

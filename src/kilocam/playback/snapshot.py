@@ -113,9 +113,14 @@ def _until(
     units: list[TimedAccessUnit] = []
     later = depth = 0
     for unit in TimedAccessUnitReader(decodable_only=True, sound=False).read_all(pieces):
-        if unit.wall_us > at_us and units and (unit.unit.key or unit.run != units[0].run):
+        is_later = unit.wall_us > at_us and bool(units)
+        if is_later and unit.run != units[0].run:
             break
-        if unit.unit.key:
+        if is_later and unit.unit.key:
+            # In an open GOP, B-frames follow a key frame and are shown before it.
+            if later or not depth or _format(unit) != _format(units[0]):
+                break
+        elif unit.unit.key:
             units = []
             entry = _format(unit)
             depth = reorder_depth(entry) if entry else 0
@@ -137,7 +142,7 @@ def first_picture(session: CameraSession, pieces: Iterable[Piece]) -> DecodedPic
 
 
 def _format(key: TimedAccessUnit) -> PictureFormat | None:
-    return recorded_format(playable_tracks(key.session).video, key.unit.parameter_sets)
+    return recorded_format(playable_tracks(key.session), key.unit.parameter_sets)
 
 
 def _samples(units: list[TimedAccessUnit], entry: PictureFormat) -> Iterator[Sample]:

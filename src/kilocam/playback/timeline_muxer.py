@@ -6,6 +6,7 @@ time, so gaps keep their length and the last picture before a gap stays on scree
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
+from itertools import islice, takewhile
 
 from kilocam.core import CameraSession
 from kilocam.media import AnyAudioFormat, PictureFormat, Sample
@@ -13,6 +14,7 @@ from kilocam.playback.access_units import TimedAccessUnit
 from kilocam.playback.audio_formats import AudioUse, audio_format_for
 from kilocam.playback.av_sync_cache import AvSyncCache
 from kilocam.playback.playable_tracks import (
+    MAX_REORDER_DEPTH,
     VIDEO_TRACK_ID,
     keyframe_format,
     playable_tracks,
@@ -25,8 +27,6 @@ from kilocam.playback.sample_builder import (
 )
 from kilocam.rtsp import AvSync
 
-REORDER_US = 1_000_000
-"""Read this far beyond a range: a piece that begins after it may hold B-frames of the range."""
 _MAX_WAITING_AUDIO = 256
 """Audio frames that may wait for their run's first picture: 5 s."""
 
@@ -65,6 +65,7 @@ class TimelineMuxer:
         self._add_format = add_format
         self._held: dict[int, Sample] = {}
         self._run = 0
+        self._first_ts: int | None = None
         self._entry: PictureFormat | None = None
         self._video: VideoSampleBuilder | None = None
         self._sound: AudioSampleBuilder | None = None
@@ -102,15 +103,24 @@ class TimelineMuxer:
                 self.before_key += 1
                 return
             yield from self._begin_run(unit, entry)
+        elif self._is_leading(unit):
+            return
         elif entry is not None and entry != self._entry:
             yield from self._video.finish()
             self._video = self._pictures(unit.session, entry)
         assert self._video is not None
         yield from self._video.push(unit.unit)
 
+    def _is_leading(self, unit: TimedAccessUnit) -> bool:
+        """Whether it is a B-frame of an open GOP that needs pictures from before the run."""
+        if self._first_ts is not None and (unit.unit.key or unit.unit.ts >= self._first_ts):
+            self._first_ts = None
+        return self._first_ts is not None
+
     def _begin_run(self, unit: TimedAccessUnit, entry: PictureFormat) -> Iterator[Sample]:
         yield from self._end_run()
         self._run = unit.run
+        self._first_ts = unit.unit.ts if unit.unit.key and reorder_depth(entry) else None
         if self.origin_us is None:
             self.origin_us = unit.wall_us
         tracks = playable_tracks(unit.session)
@@ -188,16 +198,28 @@ class TimelineMuxer:
 
 def units_until(units: Iterable[TimedAccessUnit], to_us: int) -> Iterator[TimedAccessUnit]:
     """Units up to the last one that is needed to decode all pictures before `to_us`."""
-    later = depth = 0
-    run = 0
+    later = depth = run = 0
+    units = iter(units)
     for unit in units:
         if unit.video:
             if unit.unit.key:
                 entry = keyframe_format(unit.session, unit.unit)
                 depth = reorder_depth(entry) if entry else depth
             if unit.wall_us >= to_us:
-                if unit.unit.key or unit.run != run or later >= depth:
+                if unit.run != run or later >= depth:
+                    return
+                if unit.unit.key:
+                    yield from _open_end(unit, units, to_us)
                     return
                 later += 1
             run = unit.run
         yield unit
+
+
+def _open_end(
+    key: TimedAccessUnit, units: Iterable[TimedAccessUnit], to_us: int
+) -> list[TimedAccessUnit]:
+    """A key frame and the B-frames that are shown before it, if one of them is before `to_us`."""
+    pictures = islice((unit for unit in units if unit.video), MAX_REORDER_DEPTH)
+    leading = list(takewhile(lambda u: u.run == key.run and u.unit.ts < key.unit.ts, pictures))
+    return [key, *leading] if any(unit.wall_us < to_us for unit in leading) else []

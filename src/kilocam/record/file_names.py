@@ -22,6 +22,7 @@ from typing import TypeVar
 
 from kilocam.core import ConfigError
 from kilocam.core.background import start_in_thread
+from kilocam.core.types.late_footage import IMPORT_RECORDER
 from kilocam.core.types.sub_streams import ANALYSIS_KEEP_US
 from kilocam.record.disk_identity import DiskIdentities
 from kilocam.record.disk_timeout import TimeoutExecutor
@@ -43,7 +44,9 @@ _NAME = re.compile(
 _RECORDER = re.compile(r"[a-z0-9][a-z0-9-]{0,31}")
 IMPORTER = "parcel"
 """The recorder in the names of imported files without footage, and of all of earlier releases."""
-_IMPORTERS = re.compile(rf"{IMPORTER}(-of-[0-9a-f]{{2}})?")
+VIDEO_SUFFIX = f"-{IMPORT_RECORDER}"
+"""Follows that recorder if the site has the footage from a video file."""
+_IMPORTERS = re.compile(rf"{IMPORTER}(-of-[0-9a-f]{{2}})?({VIDEO_SUFFIX})?")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, order=True)
@@ -81,9 +84,26 @@ class FileName:
         return _IMPORTERS.fullmatch(self.recorder) is not None
 
     @property
+    def is_from_video(self) -> bool:
+        """Whether its footage was imported from a video file, here or at a site."""
+        return self.recorder == IMPORT_RECORDER or (
+            self.recorder.endswith(VIDEO_SUFFIX) and self.is_imported
+        )
+
+    @property
+    def age_from_us(self) -> int:
+        """The moment from which retention counts its age: its newest record, or its import."""
+        return max(self.created_us, self.last_us) if self.is_from_video else self.last_us
+
+    @property
+    def oldest_us(self) -> int:
+        """The same for its oldest record."""
+        return self.age_from_us if self.is_from_video else self.first_us
+
+    @property
     def stored_us(self) -> int:
         """When its last record was stored here. Old footage of a site may have just arrived."""
-        return self.created_us if self.is_imported else self.last_us
+        return self.created_us if self.is_imported else self.age_from_us
 
     def after_sealing(self, first_us: int, last_us: int) -> "FileName":
         """The name of this file once it is sealed."""
@@ -151,12 +171,12 @@ class OldestFootage:
         self._executors = [(path, TimeoutExecutor(_TIMEOUT_S, "log-path")) for path in paths]
 
     def find(self) -> int | None:
-        """The end of the sealed file that ends first; None without sealed files."""
+        """The earliest `age_from_us` of the sealed files; None without sealed files."""
         ends: list[int] = []
         for path, executor in self._executors:
             with contextlib.suppress(OSError):
                 names = map(parse_name, executor.run(partial(read_directory, path)))
-                ends += [name.last_us for name in names if name and name.sealed]
+                ends += [name.age_from_us for name in names if name and name.sealed]
         return min(ends, default=None)
 
 

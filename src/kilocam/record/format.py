@@ -252,6 +252,7 @@ def session_payload(session: CameraSession) -> bytes:
             ],
             "quirks": session.quirks,
         }
+        | ({"rotation": session.rotation} if session.rotation else {})
     ).encode()
 
 
@@ -277,6 +278,7 @@ def session_of(payload: bytes) -> CameraSession:
             sdp=base64.b64decode(values["sdp"]),
             tracks=tracks,
             quirks=tuple(values["quirks"]),
+            rotation=int(values.get("rotation", 0)) // 90 % 4 * 90,
         )
     except (ValueError, KeyError, TypeError) as error:
         raise FormatError(f"the session record cannot be read: {error!r}") from None

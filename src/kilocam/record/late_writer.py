@@ -8,11 +8,12 @@ import contextlib
 import errno
 import secrets
 import threading
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 
 from kilocam.core import CameraKey, CameraSession, Piece, now_us
-from kilocam.core.types.late_footage import LATE_EPOCH
+from kilocam.core.types.late_footage import IMPORT_EPOCH, IMPORT_RECORDER, LATE_EPOCH
 from kilocam.record.disk import Disk, lock_if_free, write_all
 from kilocam.record.disk_identity import DiskIdentities
 from kilocam.record.encryption import NO_KEYS, RecordCipher
@@ -29,13 +30,25 @@ from kilocam.record.format import (
 )
 from kilocam.record.index import IndexBuilder, seal_tail
 
-RECORDER = "card"
-"""The recorder in the names of the files."""
 MAX_FILE_BYTES = 64 << 20
 MAX_FILE_US = 600_000_000
 _TEMPORARY_FOLDER = ".late"
-_MAX_SPARE_BYTES = 512 << 20
-"""Half of the reserve that recorders keep free (P10) is left to them: 1 %, and this at most."""
+_MAX_RESERVE_BYTES = 1 << 30
+"""Recorders keep 2 % of a disk free (P10), and this at most."""
+
+
+@dataclass(frozen=True, slots=True)
+class LateFileKind:
+    """Where late footage comes from; it leaves `reserves` times the recorders' reserve free."""
+
+    recorder: str
+    epoch: int
+    reserves: float
+
+
+CARD_FILES = LateFileKind("card", LATE_EPOCH, 0.5)
+IMPORT_FILES = LateFileKind(IMPORT_RECORDER, IMPORT_EPOCH, 1.5)
+"""Old footage is deleted for that of a card, but never for an import."""
 
 
 class _CreationTimes:
@@ -54,10 +67,12 @@ class _CreationTimes:
 class _LateFile:
     """An unfinished file."""
 
-    def __init__(self, disk: Disk, path: Path, keep_s: int) -> None:
-        self.name = FileName(created_us=_CreationTimes.next_us(), recorder=RECORDER, keep_s=keep_s)
+    def __init__(self, disk: Disk, path: Path, keep_s: int, kind: LateFileKind) -> None:
+        created_us, self._epoch = _CreationTimes.next_us(), kind.epoch
+        self.name = FileName(created_us=created_us, recorder=kind.recorder, keep_s=keep_s)
         self.index = IndexBuilder()
         self.size = 0
+        self.max_bytes = MAX_FILE_BYTES
         self.session = 0
         """The session whose record was written last."""
         self._disk, self._path = disk, path
@@ -70,7 +85,7 @@ class _LateFile:
         self.size = end
 
     def seal(self) -> None:
-        tail = seal_tail(self.index, self.size, LATE_EPOCH, now_us(), 0)
+        tail = seal_tail(self.index, self.size, self._epoch, now_us(), 0)
         self._disk.truncate(self._fd, self.size)  # the remains of a failed write (I6)
         write_all(self._disk, self._fd, tail, self.size)
         self._disk.sync(self._fd)
@@ -83,11 +98,12 @@ class _LateFile:
 
 
 class LateFootageWriter:
-    """Stores the late footage of one gap. Calls block, and may raise `OSError`.
+    """Stores the late footage of one gap or import. Calls block, and may raise `OSError`.
 
     Args:
         paths: the storage paths; the first one that is mounted and has space is used.
         keep_us: retention of the camera.
+        kind: recorder and epoch of the files.
         gap_start_us: footage that ends before this time is not stored. It would only replace the
             end of the earlier footage with less.
         after_sequence: sequence number of the piece in which the late footage begins.
@@ -101,7 +117,8 @@ class LateFootageWriter:
         paths: Sequence[Path],
         *,
         keep_us: int,
-        gap_start_us: int,
+        kind: LateFileKind = CARD_FILES,
+        gap_start_us: int = 0,
         after_sequence: int = 0,
         cipher: RecordCipher = NO_KEYS,
         marks: DiskIdentities | None = None,
@@ -110,7 +127,8 @@ class LateFootageWriter:
         self._paths = paths
         self._keep_s = keep_us // 1_000_000
         self._gap_start_us = gap_start_us
-        self._sequence = after_sequence
+        self._kind = kind
+        self._sequence = self._after_sequence = after_sequence
         self._cipher = cipher
         self._marks = marks
         self._disk = disk or Disk()
@@ -119,16 +137,20 @@ class LateFootageWriter:
         """A cancelled caller may close the writer while a thread still appends."""
 
     def append(self, pieces: Sequence[tuple[CameraSession, Piece]]) -> None:
-        """Add pieces in order. Their sessions have the epoch `LATE_EPOCH`."""
+        """Add pieces in order. Their sessions have the epoch of the kind."""
         with self._lock:
             for session, piece in pieces:
-                if piece.key_us and self._is_full():
+                if piece.key_us and self._is_full(piece):
                     self._seal()
                 self._append(session, piece)
 
     def close(self) -> None:
-        """Make the appended footage readable and durable; also after an error."""
+        """Make the appended footage readable and durable; also after an error.
+
+        Further pieces may then begin at any time.
+        """
         with self._lock:
+            self._sequence = self._after_sequence
             self._seal()
 
     def _append(self, session: CameraSession, piece: Piece) -> None:
@@ -140,7 +162,8 @@ class LateFootageWriter:
             file.write(*self._stored(packed.header(self._sequence), packed.payload))
             file.session = session.session
         key = CameraKey(session.tenant, session.camera)
-        header = pack_piece(HeaderTemplate(key, LATE_EPOCH, session.session), self._sequence, piece)
+        template = HeaderTemplate(key, self._kind.epoch, session.session)
+        header = pack_piece(template, self._sequence, piece)
         file.write(*self._stored(header, piece.payload))
         if file.size >= 2 * MAX_FILE_BYTES:  # video without key frames
             self._seal()
@@ -148,32 +171,27 @@ class LateFootageWriter:
     def _stored(self, header: bytes, payload: bytes) -> tuple[bytes, bytes]:
         return self._cipher.encrypt(header, payload) if self._cipher.encrypts else (header, payload)
 
-    def _is_full(self) -> bool:
+    def _is_full(self, following: Piece) -> bool:
         if self._file is None or self._file.index.last_us <= self._gap_start_us:
             return False
-        length_us = self._file.index.last_us - self._file.index.first_us
-        return self._file.size >= MAX_FILE_BYTES or length_us >= MAX_FILE_US
+        # Readers search as far back as the longest file lasts, so none spans a long pause.
+        length_us = max(self._file.index.last_us, following.wall_us) - self._file.index.first_us
+        return self._file.size >= self._file.max_bytes or length_us >= MAX_FILE_US
 
     def _open(self) -> _LateFile:
-        path = next(filter(self._is_usable, self._paths), None)
-        if path is None:
+        for path in self._paths:
+            if spare := spare_bytes(path, self._kind, self._disk, self._marks):
+                break
+        else:
             raise OSError(errno.ENOSPC, "no storage path is mounted and has free space")
         (path / _TEMPORARY_FOLDER).mkdir(exist_ok=True)
         delete_unfinished_files(path)
-        self._file = file = _LateFile(self._disk, path, self._keep_s)
-        payload = file_payload(file.name, LATE_EPOCH, {})
-        template = HeaderTemplate(None, LATE_EPOCH, 0)
+        self._file = file = _LateFile(self._disk, path, self._keep_s, self._kind)
+        file.max_bytes = min(file.max_bytes, spare)
+        payload = file_payload(file.name, self._kind.epoch, {})
+        template = HeaderTemplate(None, self._kind.epoch, 0)
         file.write(pack_record(template, RecordKind.FILE, 0, payload), payload)
         return file
-
-    def _is_usable(self, path: Path) -> bool:
-        try:
-            if self._marks is not None:
-                self._marks.check(path)
-            free, total = self._disk.free(path)
-            return (path / VERSION_FILE).exists() and free > min(total // 100, _MAX_SPARE_BYTES)
-        except (DiskMissing, OSError):
-            return False
 
     def _seal(self) -> None:
         file, self._file = self._file, None
@@ -183,9 +201,27 @@ class LateFootageWriter:
                     file.seal()
 
 
+def spare_bytes(
+    path: Path, kind: LateFileKind, disk: Disk, marks: DiskIdentities | None
+) -> int | None:
+    """The space that late footage may take in a storage path; None if that is not mounted."""
+    with contextlib.suppress(DiskMissing, OSError):
+        if marks is not None:
+            marks.check(path)
+        free, total = disk.free(path)
+        if (path / VERSION_FILE).exists():
+            return max(0, free - int(kind.reserves * min(total // 50, _MAX_RESERVE_BYTES)))
+    return None
+
+
+def unfinished_files(path: Path) -> Iterator[Path]:
+    """The files of a storage path that are being written, or whose process was killed."""
+    return (path / _TEMPORARY_FOLDER).glob("*")
+
+
 def delete_unfinished_files(path: Path) -> None:
     """Delete the late footage that a killed process has left in a storage path."""
-    for file in (path / _TEMPORARY_FOLDER).glob("*"):
+    for file in unfinished_files(path):
         with contextlib.suppress(OSError), file.open("rb") as opened:
             # An empty file may be new, and not locked yet.
             if file.stat().st_size and lock_if_free(opened.fileno(), file):

@@ -1,4 +1,4 @@
-"""Encrypts a temporary file of footage with a key that exists only in memory."""
+"""Encrypts a temporary file of footage; by default its key exists only in memory."""
 
 import os
 
@@ -11,8 +11,8 @@ class ScratchKey:
     It detects no changes; the hashes of the records in the file do.
     """
 
-    def __init__(self) -> None:
-        self._secret = os.urandom(32)
+    def __init__(self, secret: bytes = b"") -> None:
+        self._secret = secret or os.urandom(32)
 
     def apply(self, data: bytes, offset: int) -> bytes:
         """Encrypt or decrypt the bytes at `offset` of the file."""

@@ -15,7 +15,7 @@ from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import ControlDatabase, delete_in_batches
 from kilocam.database.named_queries import load_queries
 from kilocam.events import create_partitions, drop_partitions
-from kilocam.events.partitions import drop_old_pictures
+from kilocam.events.partitions import ClearedPartitions, drop_old_pictures
 from kilocam.events.state_boxes.expiry import drop_abandoned_boxes
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.record import BootTimeClock, OldestFootage, RetentionClock
@@ -58,6 +58,7 @@ class EventRetention:
         self._clock = clock or BootTimeClock()
         self._age = RetentionClock(self._clock)
         self._done_us: int | None = None
+        self._cleared: ClearedPartitions = {}
 
     async def run_once(self) -> list[str]:
         """Delete expired enrichments; once an hour also create and delete partitions.
@@ -83,7 +84,7 @@ class EventRetention:
         if self._elsewhere is not None:
             stored.append(await self._elsewhere(age_clock_us))
         oldest_us = min([expired_us, *(each - _FILE_US for each in stored if each is not None)])
-        dropped = await drop_partitions(self._control, max(0, oldest_us))
+        dropped = await drop_partitions(self._control, max(0, oldest_us), self._cleared)
         await drop_old_pictures(self._control, min(now_us, age_clock_us))
         await drop_abandoned_boxes(self._control, min(now_us, age_clock_us) - _BOXES_US)
         before_us = age_clock_us - _ALERTS_US

@@ -23,7 +23,7 @@ from unnest($1::text[], $2::text[]) each (tenant, camera), lateral (
 ) spans;
 
 -- name: cameras_past
--- Those of some cameras that have a window from $3 on.
+-- Those of some cameras that have a window from $3 on, or whose imported footage ends shortly before.
 select tenant, camera from unnest($1::text[], $2::text[]) each (tenant, camera)
 where exists (
   select from window_state where tenant = each.tenant and camera = each.camera and start >= $3
@@ -31,6 +31,9 @@ where exists (
   select from window_state_folded
   where tenant = each.tenant and camera = each.camera and last >= $3
     and hour >= date_trunc('hour', $3::timestamptz, 'UTC')
+) or exists (
+  select from imported_range where tenant = each.tenant and camera = each.camera and start < $3
+    and ends > $3 - interval '1 hour' and imported < now() - interval '1 hour'
 );
 
 -- name: any_camera_past

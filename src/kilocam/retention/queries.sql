@@ -17,12 +17,15 @@ select tenant, id, data from document where kind = $1;
 -- name: rules_and_cameras
 -- Rules, and cameras with their groups. One statement, so that both are of the same moment. Cameras
 -- of sites follow the rules of their site. The cameras of erased tenants keep nothing.
+-- Each such tenant also has the empty rule `erased`, as it may have had no camera.
 select tenant, id, data as rule, null::bigint as keep_us, null::jsonb as groups from document
 where kind = $1 and tenant not in (select tenant from kilocam.erased_tenant)
 union all
 select tenant, 'camera/' || id,
   jsonb_build_object('id', id, 'values', '{"events_us": 0, "key_frames_us": 0}'::jsonb), null, null
 from kilocam.erased_tenant, unnest(cameras) id
+union all
+select tenant, 'erased', '{}', null, null from kilocam.erased_tenant
 union all
 select tenant, id, null, 1000000, null from kilocam.erased_tenant, unnest(cameras) id
 union all

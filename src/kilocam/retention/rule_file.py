@@ -41,6 +41,7 @@ class MachineRules:
     sources: Mapping[CameraKey, CameraRetention]
     """What decides the rule of each camera, beside the default."""
     policy: RetentionPolicy
+    erased_tenants: Collection[str] = ()
 
 
 def load_rules(
@@ -97,6 +98,7 @@ def resolve_rules(
         max_size=rules.max_size(settings.storage),
         sources=sources,
         policy=RetentionPolicy({key: resolved[each] for key, each in sources.items()}),
+        erased_tenants=rules.erased_tenants,
     )
 
 
@@ -125,6 +127,12 @@ class RetentionRuleFile:
         """The rule of each camera, if the rules are known."""
         rules = self.rules(assigned)
         return rules.policy if rules else None
+
+    def is_erased(self, tenant: str) -> bool:
+        """Whether this machine knows that a tenant was erased."""
+        with suppress(ConfigError, OSError):  # the recorder reports it
+            self.rules()
+        return self._rules is not None and tenant in self._rules.erased_tenants
 
     def default_keep_us(self) -> int:
         """The default `keep`; that of the settings until the rules have been read."""

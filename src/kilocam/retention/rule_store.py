@@ -181,6 +181,7 @@ class RetentionRuleSet(StorageDefaults):
     """The retention of all cameras of the installation; cameras that are alike are listed once."""
 
     cameras: tuple[tuple[CameraRetention, tuple[CameraKey, ...]], ...] = ()
+    erased_tenants: tuple[str, ...] = ()
 
 
 class RetentionRuleReader:
@@ -253,4 +254,5 @@ def _rule_set(rows: Sequence[Row]) -> RetentionRuleSet:
     return RetentionRuleSet(
         **dict(StorageDefaults.of_documents(of_system)),
         cameras=tuple((retention, tuple(keys)) for retention, keys in alike.items()),
+        erased_tenants=tuple(tenant for tenant, rules in stored.items() if "erased" in rules),
     )

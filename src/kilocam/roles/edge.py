@@ -19,6 +19,7 @@ from uuid import UUID, uuid4, uuid5
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, now_us
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import EdgeSettings
+from kilocam.core.types.reported_status import IMPORTED_REASON
 from kilocam.core.units import HOUR_US
 from kilocam.database import TenantDatabase
 from kilocam.events import (
@@ -31,6 +32,7 @@ from kilocam.events import (
 from kilocam.events.plates.disclosure import LoadPeople, LoadPlates
 from kilocam.events.public_event import site_event_body
 from kilocam.fleet import CameraRuleStore, DocumentStore
+from kilocam.fleet.fleet import load_cameras_without_address
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.fleet.site_cameras import find_last_added_camera, load_switches
@@ -43,6 +45,8 @@ from kilocam.outputs.sources import EventChangeSource
 from kilocam.record import Archive, coverage_records
 from kilocam.retention.rule_file import RetentionRuleFile
 from kilocam.sites.central_client import CentralClient
+from kilocam.sites.erasure_deliveries import report_erasures
+from kilocam.sites.import_reports import ImportReporter
 from kilocam.sites.link_health import note_link
 from kilocam.sites.residency import Residency, SendableEventSource
 from kilocam.sites.tunnel_dialler import TunnelDialler
@@ -68,7 +72,7 @@ class SiteEventSource:
         self._events = events
         self._tenant = tenant
         self._source = EventChangeSource(
-            events, tenant, plates=plates, people=people, is_complete=True
+            events, tenant, plates=plates, people=people, is_complete=True, with_imported=True
         )
 
     async def now_at(self) -> str:
@@ -134,6 +138,8 @@ class LocalSiteStatus:
         """With a tunnel, cameras that are switched off stay within the central server's reach."""
         self.residency = Residency(DocumentStore(database), self._tenant)
         self._archive = archive
+        self._without_address = frozenset[str]()
+        self._imports = ImportReporter(database, archive, self._tenant, self._machine)
         self._progress_file = installation.data.root / "told-centre.json"
         """Time up to which the central server knows what was recorded and analysed."""
         self._upload: tuple[FootageUpload, int, int] | None = None
@@ -153,6 +159,9 @@ class LocalSiteStatus:
                 last = await find_last_added_camera(self._database, self._tenant)
                 return _removed_cameras({last, *masks} - {""}, masks)
             if self._has_tunnel:
+                self._without_address = await load_cameras_without_address(
+                    self._database, self._tenant
+                )
                 self._switches = switches
                 found = {id_: each for id_, each in found.items() if self._switches.get(id_)}
         present: list[Mapping[str, object]] = [
@@ -168,6 +177,7 @@ class LocalSiteStatus:
             {
                 "id": camera,
                 "state": "unreported" if self._switches[camera] else "off",
+                **({"reason": IMPORTED_REASON} if camera in self._without_address else {}),
                 "hides": None if masks is None else masks.get(camera, []),
             }
             for camera in sorted(self._switches.keys() - found.keys())
@@ -204,6 +214,7 @@ class LocalSiteStatus:
             await central.post("/v1/site/hours", {"hours": counts[first : first + _HOURS_AT_ONCE]})
         await asyncio.to_thread(write_atomic, self._progress_file, json.dumps(to_us))
         self._upload = None
+        await self._imports.report(central, file, from_us, first_us)
 
     def _coverage(self, from_us: int, to_us: int) -> Iterator[bytes]:
         # Cameras with stored footage: a recorder that has just started reports no cameras yet.
@@ -252,6 +263,7 @@ async def main(child: RoleProcess) -> None:
                 work.append(events.pace())
         else:
             work = [status.residency.hold()]
+        work.append(report_erasures(DocumentStore(database), settings.tenant, central))
         tunnel = None
         if settings.has_tunnel:
             socket = installation.data.tunnel_socket
@@ -271,7 +283,9 @@ def _deliveries(
     documents = DocumentStore(database)
     plates, people = PlateDirectory(documents), PeopleDirectory(documents)
     changed = SiteEventSource(queries, tenant, plates.load, people.load_for_central)
-    finished = FinishedEventSource(EventChangeSource(queries, tenant, is_complete=True), clock)
+    finished = FinishedEventSource(
+        EventChangeSource(queries, tenant, is_complete=True, with_imported=True), clock
+    )
     return (
         Delivery(
             "centre", SendableEventSource(changed, residency),

@@ -7,12 +7,17 @@ new machine learns what is away.
 import asyncio
 import logging
 from contextlib import AsyncExitStack
+from functools import partial
 
 from kilocam.core import RetryDelay
 from kilocam.footage_server import CameraFollower, UnsealedFileClient
 from kilocam.footage_server.network import FootageMapBuilder, MachineServer, MachineWatcher
 from kilocam.footage_server.network.footage_map import FootageMap
+from kilocam.footage_server.network.frames import Frame
+from kilocam.importing.host import ImportHost
+from kilocam.importing.messages import HostRequest
 from kilocam.installation.archives import machine_tls, recorder_followers, recorder_sockets
+from kilocam.installation.imports import open_import_host
 from kilocam.installation.installation import Installation
 from kilocam.installation.local_machine import footage_address
 from kilocam.installation.site_uploads import upload_receiver
@@ -30,7 +35,8 @@ async def main(child: RoleProcess) -> None:
 
 async def _serve(child: RoleProcess, installation: Installation) -> None:
     data, name = installation.data, installation.machine_name
-    files = LocalFiles(installation.footage, UnsealedFileClient(recorder_sockets(installation)))
+    unsealed = UnsealedFileClient(recorder_sockets(installation))
+    files = LocalFiles(installation.footage, unsealed, installation.erasures)
     builder = FootageMapBuilder(files, data.footage_maps / "hours")
     watcher = MachineWatcher(data.machines, data.footage_maps, machine_tls(installation))
     recorders = recorder_followers(installation)
@@ -48,11 +54,17 @@ async def _serve(child: RoleProcess, installation: Installation) -> None:
     _show_metrics(child, server, watcher)
     async with AsyncExitStack() as stack:
         stack.push_async_callback(asyncio.to_thread, watcher.close)
+        server.imports = partial(_answer_import, open_import_host(installation, stack))
         stack.push_async_callback(server.close)
         address = await _listen(child, installation, server)
         child.report(f"serving footage at {address}", ready=True)
         retry = RetryDelay(_log, "reading the map of footage", first_s=1.0, longest_s=10.0)
         await retry.repeat(lambda: asyncio.to_thread(builder.refresh), every_s=_MAP_EVERY_S)
+
+
+async def _answer_import(host: ImportHost, frame: Frame) -> Frame:
+    answer = await host.answer(HostRequest.model_validate(frame.head["request"]), frame.body)
+    return Frame({"ok": True}, answer.model_dump_json().encode())
 
 
 async def _listen(child: RoleProcess, installation: Installation, server: MachineServer) -> str:

@@ -177,8 +177,9 @@ class OutputRunner:
                 searches, stream.tenant, stream.classes, plates=self._plates, people=self._people
             )
         return EventChangeSource(
-            self._events, stream.tenant, stream.classes, plates=self._plates, people=self._people
-        )
+            self._events, stream.tenant, stream.classes, plates=self._plates, people=self._people,
+            with_imported=stream.kind == "parquet",
+        )  # fmt: skip
 
     async def _open_address(self, tenant: str, host: str) -> str:
         try:

@@ -1,8 +1,8 @@
-"""The process `retention`: thins the footage of this machine by the retention rules.
+"""The process `retention`: thins the footage of this machine by the retention rules, and erases.
 
-The first recorder starts it while a rule thins, so that rewriting files takes neither the
-interpreter nor the CPU from recording. On a machine that shares its database with others it
-always runs: it also fetches the rules, and reports the disks.
+The first recorder starts it while a rule thins or an erasure has work, so that rewriting files
+takes neither the interpreter nor the CPU from recording. On a machine that shares its database
+with others it always runs: it also fetches the rules, and reports the disks.
 """
 
 import asyncio
@@ -19,11 +19,15 @@ from functools import partial
 from kilocam.core import KilocamError, RetryDelay, now_us
 from kilocam.core.failures import current_failures
 from kilocam.core.files import write_atomic
+from kilocam.core.types.erasures import Erasure
 from kilocam.database import SYSTEM, ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.fleet import DocumentStore
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
-from kilocam.record import Thinner
+from kilocam.record import DiskIdentities, Thinner
+from kilocam.record.erase.checked_files import CheckedFiles
+from kilocam.record.erase.disk_eraser import DiskEraser
 from kilocam.record.maintain.retention import retention_time
+from kilocam.retention.erasure_copy import ErasureStatusFile
 from kilocam.retention.event_times import DatabaseEventTimes
 from kilocam.retention.report_builder import (
     ThinningStatus,
@@ -38,6 +42,10 @@ from kilocam.supervisor.logging_setup import set_up_logging
 
 _NICE = 10
 _THIN_EVERY_S = 5.0
+_ERASE_EVERY_S = 1.0
+_ARRIVED_AFTER_US = 2_000_000
+"""After this time, the recorders have read a packet from its socket."""
+_SEAL_S = 20.0
 _FETCH_EVERY_S = 2.0
 _FAILURES_EVERY_S = 5.0
 _REPORT_EVERY_S = 5.0
@@ -109,6 +117,68 @@ class ThinningPasses:
         )
 
 
+class ErasingPasses:
+    """Erases on the disks, and confirms an erasure when no buffer can have it either; blocks."""
+
+    def __init__(self, installation: Installation) -> None:
+        self._installation = installation
+        self._status = ErasureStatusFile(installation.data, "disks")
+        self._eraser = DiskEraser(
+            installation.footage, RtpFrameCutter(), cipher=installation.record_cipher,
+            marks=DiskIdentities(installation.data.storage_marks),
+        )  # fmt: skip
+        self._checked = CheckedFiles(installation.data.run, installation.footage)
+        self._requested: set[Erasure] = set()
+        """Erasures after whose end the recorders were asked to write their buffers."""
+        self._requested_s = time.monotonic()
+
+    def run_once(self) -> bool:
+        """Work for some seconds at most; returns whether more is due. Raises `OSError`."""
+        erasures, confirmed = self._installation.erasures.current().erasures, self._status.confirmed
+        if not erasures:
+            return False
+        waiting, started_s = set(erasures) - confirmed, time.monotonic()
+        busy = self._busy_recorders()
+        flushed = set() if busy else set(self._requested)
+        new = {e for e in waiting - self._requested if e.end_us + _ARRIVED_AFTER_US <= now_us()}
+        if new and not busy:
+            self._request_seal()
+            self._delete_partial_uploads(new)
+            self._requested |= new
+        found = self._eraser.run_once(erasures, set(erasures) - (waiting & flushed))
+        if found.needs_seal:
+            self._request_seal()
+        if busy and started_s - self._requested_s > _SEAL_S:
+            problem = f"{busy[0]} does not write its buffers; check the disks and its log"
+            found.problems = dict.fromkeys(waiting, problem) | found.problems
+        self._status.update(found)
+        if found.checked and waiting <= found.done:
+            self._checked.save(found.checked)
+        if found.has_rewritten:  # half of the disk's time stays with the recorders
+            time.sleep(time.monotonic() - started_s)
+        return found.has_rewritten
+
+    def _busy_recorders(self) -> list[str]:
+        data, names = self._installation.data, self._installation.used_recorders()
+        return [name for name in names if data.seal_request(name).exists()]
+
+    def _request_seal(self) -> None:
+        self._requested_s = time.monotonic()
+        for name in self._installation.used_recorders():
+            self._installation.data.seal_request(name).touch()
+
+    def _delete_partial_uploads(self, erasures: set[Erasure]) -> None:
+        """Their sites begin them again."""
+        for tenant in {erasure.tenant for erasure in erasures}:
+            for upload in self._installation.data.footage_transfers.glob(f"{tenant}.*/*"):
+                upload.unlink(missing_ok=True)
+
+
+async def _work_off(run_once: Callable[[], bool]) -> None:
+    while await asyncio.to_thread(run_once):
+        pass
+
+
 async def report_storage(installation: Installation, documents: DocumentStore) -> None:
     """Copy the reports of this machine's recorders to the database."""
     for report in await asyncio.to_thread(StorageReport.read_local, installation.data.run):
@@ -134,13 +204,10 @@ async def run(installation: Installation) -> None:
         passes = ThinningPasses(
             installation, DatabaseEventTimes(control, asyncio.get_running_loop())
         )
-
-        async def thin() -> None:
-            while await asyncio.to_thread(passes.run_once):
-                pass
-
+        erasing = ErasingPasses(installation)
         steps: list[tuple[str, Callable[[], Awaitable[None]], float]] = [
-            ("thinning footage", thin, _THIN_EVERY_S),
+            ("thinning footage", partial(_work_off, passes.run_once), _THIN_EVERY_S),
+            ("following erasures", partial(_work_off, erasing.run_once), _ERASE_EVERY_S),
             ("passing on failures", pass_on_failures, _FAILURES_EVERY_S),
         ]
         if installation.is_shared:

@@ -21,8 +21,11 @@ from kilocam.fleet import AddressCipher, DocumentStore, FleetUnavailable
 from kilocam.installation.assignment_file import read_assignment
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.object_store import StoreMachine, StoreService, Thinning
+from kilocam.object_store.erasure import StoreEraser
 from kilocam.record import BootTimeClock, RetentionPolicy
+from kilocam.record.erase.file_erasure import erase_file
 from kilocam.record.maintain.rewrite import rewrite_file
+from kilocam.retention.erasure_copy import ErasureStatusFile
 from kilocam.retention.event_times import DatabaseEventTimes
 from kilocam.retention.rule_file import RetentionRuleFile
 from kilocam.retention.storage_reports import FootageAge
@@ -31,6 +34,7 @@ from kilocam.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.supervisor.role_process import RoleProcess
 
 _LOOK_S = 2.0
+_ERASE_S = 1.0
 _REPORT_S = 30.0
 _EXPIRE_S = 30.0
 _SHARE_S = 10.0
@@ -61,6 +65,7 @@ async def main(child: RoleProcess) -> None:
             _repeat(service, service.copy_tails, min(max(tenth_s, 0.5), _REPORT_S)),
             _repeat(service, service.report, _REPORT_S),
             _repeat(service, service.expire, _EXPIRE_S),
+            _erase(installation, service),
             _show(child, installation, service),
             _share(installation, service, documents),
         )
@@ -80,6 +85,7 @@ async def _open_service(
             _read_policy, installation, RetentionRuleFile(installation.data, installation.settings)
         ),
         thinning=Thinning(rewrite=rewrite, events=events, work_dir=state_dir / "thinning"),
+        erasures=installation.erasures,
     )
     retry = RetryDelay(_log, f"preparing {state_dir}", first_s=1, longest_s=_LONGEST_RETRY_S)
     while not child.stopping.is_set():
@@ -113,6 +119,25 @@ async def _repeat(service: StoreService, task: Callable[[], bool], every_s: floa
             await asyncio.sleep(backoff(failures, _LOOK_S, _LONGEST_RETRY_S))
         elif not has_more:
             await asyncio.sleep(every_s)
+
+
+async def _erase(installation: Installation, service: StoreService) -> None:
+    erase = partial(erase_file, cutter=RtpFrameCutter(), cipher=installation.record_cipher)
+    data = installation.data
+    eraser = StoreEraser(service, erase, data.object_store / "erasing", BootTimeClock())
+    status = ErasureStatusFile(data, "store")
+
+    def work_off() -> None:
+        while True:
+            found = eraser.run_once(installation.erasures.current().erasures, status.confirmed)
+            status.update(found, eraser.remains)
+            if not found.has_rewritten:
+                return
+
+    retry = RetryDelay(_log, "following erasures", first_s=1, longest_s=_LONGEST_RETRY_S)
+    await retry.repeat(
+        lambda: asyncio.wrap_future(start_in_thread(work_off, "store-erase")), every_s=_ERASE_S
+    )
 
 
 def _report_of(installation: Installation, service: StoreService) -> StoreReport:

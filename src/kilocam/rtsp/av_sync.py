@@ -17,6 +17,8 @@ from kilocam.rtsp.rtp import signed_step
 SYNC_PERIOD_US = 300_000_000
 SYNC_WINDOW_US = 15_000_000
 _MAX_DIFFERENCE_S = 0.5
+COMMON_ORIGIN = "x-kilocam-common-origin=1"
+"""A format parameter of sound from a file: its timestamps and the video's are 0 at one moment."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -66,6 +68,8 @@ def measure_av_sync(
             if unit.track == video.index:
                 newest = unit.ts
             elif newest is not None:
+                if COMMON_ORIGIN in sound.fmtp:
+                    return _at_second(newest // video.clock_rate, video, sound)
                 reference = reference or (unit.ts, newest)
                 since_s = (unit.ts - reference[0]) / sound.clock_rate
                 offsets_s.append(newest / video.clock_rate - since_s)
@@ -78,6 +82,15 @@ def measure_av_sync(
         video_rate=video.clock_rate,
     )
     return _measure_by_reports(reader, video.index, sound.index, by_arrival) or by_arrival
+
+
+def _at_second(second: int, video: TrackLike, sound: TrackLike) -> AvSync:
+    return AvSync(
+        sound_ts=second * sound.clock_rate,
+        video_ts=second * video.clock_rate,
+        sound_rate=sound.clock_rate,
+        video_rate=video.clock_rate,
+    )
 
 
 def _measure_by_reports(

@@ -1,4 +1,4 @@
-"""Cuts stored payloads at the borders of frames, for retention. No packet is changed.
+"""Cuts stored payloads at the borders of frames, for retention and erasure. No packet is changed.
 
 Payloads are whole packets, framed as in RFC 2326 section 10.12.
 """
@@ -7,11 +7,14 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from kilocam.rtsp.access_unit_reader import AccessUnitReader, TrackLike, packet_filter_for
+from kilocam.rtsp.av_sync import COMMON_ORIGIN
 
 _FRAME_HEADER = 4
 _RTP_HEADER = 12
-_MARKER = 0x80
-_MASK = 0xFFFFFFFF
+_VERSION, _MARKER = 0x80, 0x80
+_UNASSIGNED_TYPE = 20
+"""RFC 3551 section 6."""
+_MASK, _HALF = 0xFFFFFFFF, 0x80000000
 _MAX_LEADING = 16
 """Packets before a key frame that may have another timestamp: its parameter sets (quirk 28)."""
 
@@ -43,6 +46,30 @@ class RtpFrameCutter:
         own = [each for each in _video_packets(track, payload) if each.timestamp is not None]
         ends = [each.end for each in own if each.marker]
         return payload[: ends[-1]] if ends and not own[-1].marker else payload
+
+    def packet_times(
+        self, track: TrackLike, payload: bytes, timestamp: int
+    ) -> list[tuple[int, int, int]]:
+        """Start and end of each video packet, and the ticks from `timestamp` to its picture."""
+        return [
+            (each.start, each.end, ((each.timestamp - timestamp + _HALF) & _MASK) - _HALF)
+            for each in _video_packets(track, payload)
+            if each.timestamp is not None
+        ]
+
+    def sound_times(
+        self, sound: TrackLike, video: TrackLike, payload: bytes, timestamp: int
+    ) -> list[tuple[int, int]]:
+        """Start of each sound packet, and microseconds since `timestamp`; only files tell that."""
+        if COMMON_ORIGIN not in sound.fmtp:
+            return []
+        times = self.packet_times(sound, payload, timestamp * sound.clock_rate // video.clock_rate)
+        return [(start, ticks * 1_000_000 // sound.clock_rate) for start, _, ticks in times]
+
+    def empty_packet(self, packet: bytes) -> bytes:
+        """Only the header, with another payload type: readers count and ignore it (quirk 25)."""
+        start = bytes((0, _RTP_HEADER, _VERSION, _UNASSIGNED_TYPE))
+        return packet[:2] + start + packet[_FRAME_HEADER + 2 : _FRAME_HEADER + _RTP_HEADER]
 
 
 def _first_frame(track: TrackLike, payloads: Iterable[bytes], timestamp: int) -> tuple[bytes, bool]:

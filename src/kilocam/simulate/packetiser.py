@@ -1,8 +1,7 @@
 """Converts a media file to a packet loop, and describes it in SDP."""
 
-from base64 import b64encode
 from collections import deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.bitstream import build_stream_mux, h265_nal_kind, mpeg4_config, parse_audio_config
@@ -16,6 +15,7 @@ from kilocam.rtsp import (
     packetize_h264,
     packetize_h265,
 )
+from kilocam.rtsp.fmtp import aac_fmtp, h264_fmtp, h265_fmtp
 from kilocam.rtsp.packetize import packetize_bytes, packetize_latm
 from kilocam.rtsp.packetize_jpeg import packetize_jpeg
 from kilocam.simulate.errors import SimulateError
@@ -203,37 +203,13 @@ def _video_fmtp(video: FileTrack) -> str:
         return ""
     if video.codec == "mp4v-es":
         return f"config={b''.join(video.parameter_sets).hex().upper()}"
-    return _h265_fmtp(video) if video.codec == "h265" else _h264_fmtp(video)
-
-
-def _h264_fmtp(video: FileTrack) -> str:
-    sps = next((unit for unit in video.parameter_sets if unit[0] & 31 == _SPS), b"")
-    if len(sps) < 4:
-        return "packetization-mode=1"
-    profile = sps[1:4].hex().upper()
-    sets = _base64(video.parameter_sets)
-    return f"packetization-mode=1; profile-level-id={profile}; sprop-parameter-sets={sets}"
-
-
-def _h265_fmtp(video: FileTrack) -> str:
-    sets = (
-        (name, [unit for unit in video.parameter_sets if h265_nal_kind(unit) == kind])
-        for name, kind in H265_SPROPS.items()
-    )
-    return "; ".join(f"{name}={_base64(units)}" for name, units in sets)
-
-
-def _base64(units: Iterable[bytes]) -> str:
-    return ",".join(b64encode(unit).decode() for unit in units)
+    return (h265_fmtp if video.codec == "h265" else h264_fmtp)(video.parameter_sets)
 
 
 def _audio_medium(audio: FileTrack) -> LoopTrack:
     fmtp, channels = "", audio.channels
     if audio.codec == "aac":
-        fmtp = (
-            "streamtype=5; profile-level-id=1; mode=AAC-hbr; sizelength=13; indexlength=3; "
-            f"indexdeltalength=3; config={audio.config.hex().upper()}"
-        )
+        fmtp = aac_fmtp(audio.config)
     elif audio.codec == "mp4a-latm":
         config = build_stream_mux(parse_audio_config(audio.config))
         fmtp = f"cpresent=0; config={config.hex().upper()}"

@@ -18,6 +18,7 @@ from kilocam.core.cache import Cache
 from kilocam.core.failures import LastingFailure
 from kilocam.core.settings import EdgeSettings
 from kilocam.core.types.event_attributes import ATTRIBUTES
+from kilocam.events.imported_ranges import ImportedRange
 from kilocam.outputs.errors import OutputRefused, RemoteDiskFull
 from kilocam.outputs.interfaces import OutgoingEvent
 from kilocam.record import MAX_CLOCK_AHEAD_US, FootageLocked
@@ -45,6 +46,17 @@ def _report_loss(operation: str, error: KilocamError) -> None:
     """Something is left out and not tried again, so Health shows it for a while."""
     failure = LastingFailure("task_failing", "sites", operation, after_s=0)
     failure.report(str(error), valid_s=_LOSS_SHOWN_S)
+
+
+async def post_imports(
+    central: CentralClient, ranges: Iterable[ImportedRange], **content: object
+) -> bool:
+    """False if the central server is too old. It would notify of such events, so it gets none."""
+    try:
+        await central.post("/v1/site/imports", {"ranges": [e._asdict() for e in ranges], **content})
+    except UnknownCall:
+        return False
+    return True
 
 
 class FootageUpload:
@@ -134,7 +146,10 @@ class CentralEventOutput(_CentralOutput):
         del after
         await self._masks_reported.wait()  # or viewers could see OCR text from masked areas
         try:
-            await self._send([dict(each.body) for each in items])
+            await self._send([dict(each.body) for each in items if not each.imported])
+            if ranges := {each.imported for each in items if each.imported}:
+                events = [dict(each.body) for each in items if each.imported]
+                await post_imports(self._central, ranges, events=events)
         except OutputRefused as error:  # the delivery soon gives that event up
             _report_loss("sending events to the central server", error)
             raise
@@ -189,7 +204,7 @@ class CentralFootageOutput(_CentralOutput):
         del after
         for item in items:
             wanted = self._wanted(item)
-            if wanted is None:
+            if wanted is None or (item.imported and not await post_imports(self._central, ())):
                 continue
             if self._under_way is None or self._under_way[0] != wanted:
                 upload = FootageUpload(self._file)

@@ -31,12 +31,17 @@ GATE_OPERATORS = OPERATORS | {"gate operator", "mixed"}
 PEOPLE = VIEWERS | {"gate operator", "gate viewer"}
 TABLE = [
     # Who may call it for `gate`; who for `yard`, if the request names a camera; the operations.
+    ({"site"}, None, "tell_imports"),
     ({"site"}, None, "report_site tell_events tell_tagged_events tell_hours bring_footage"),
     (set(), None, "list_api_servers drain_api_server resume_api_server"),
     (set(), None, "list_machines drain_machine resume_machine remove_machine"),
     (set(), None, "add_model remove_model"),
     ({"admin"}, None, "list_model_catalogue"),
     ({"admin"}, None, "set_https"),
+    ({"admin"}, None, "preview_event_erasure preview_footage_erasure erase_event erase_footage"),
+    ({"site"}, None, "tell_erasure"),
+    ({"admin"}, None, "get_upload_limits upload_video delete_upload"),
+    ({"admin"}, {"admin"}, "import_footage"),
     ({"admin"}, None, "create_event_address list_event_addresses revoke_event_address"),
     (PEOPLE, None, "get_https get_certificate"),
     ({"admin"}, None, """create_token list_tokens revoke_token create_link list_streams
@@ -102,7 +107,8 @@ EXPECTED = {name: (gate, yard) for gate, yard, names in TABLE for name in names.
 VALUES = {
     "incident": "gate.1.1", "class": "till", "event_id": str(uuid.UUID(int=3)),
     **SPAN, "name": str(uuid.UUID(int=2)), "role": "viewer", "url": "rtsp://127.0.0.1:9/",
-    "rule": {"name": "people"},
+    "rule": {"name": "people"}, "files": [{"upload": "1"}],
+    "erasure": {"id": str(uuid.UUID(int=4)), "camera": "door", "start_us": 0, "end_us": 1},
     "query": "person", "plan": {"intent": "alert", "classes": ["person"]},
     "question": "was anybody here?", "classes": ["person"], "kind": "zone", "mode": "home",
     "version": 1, "listen": "", "key": "", "timezone": "UTC", "machine": str(uuid.UUID(int=1)),

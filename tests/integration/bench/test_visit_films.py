@@ -118,3 +118,12 @@ def test_faulty_label_file_is_refused(tmp_path, content, keyword) -> None:
 def test_few_takes_play_at_once_and_cameras_rest_between_them() -> None:
     pace = Pace(lead_s=10, rest_s=30, at_once=2)
     assert plan_takes([[5], [20, 20], [10]], pace) == [[20], [10, 60], [10]]
+
+
+def test_uncut_film_has_each_picture_once_and_its_visits_at_their_times(folder) -> None:
+    visit = WALK | {"first": 0.25, "last": 0.5}
+    takes = [{"pictures": [first, first + 10], "visits": [visit]} for first in (10, 20)]
+    film = _cut(folder, {"file": "door.h264", "fps": 10, "empty": [0, 10], "takes": takes}).uncut()
+    [take] = film.labels.takes
+    assert [(each.first, each.last) for each in take.visits] == [(1.25, 1.5), (2.25, 2.5)]
+    assert film.compose([0], 0)[0].video.samples == film.track.samples

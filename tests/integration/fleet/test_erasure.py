@@ -160,6 +160,7 @@ async def test_footage_of_an_erased_tenant_expires_at_once(env: FleetFixture) ->
         await reader.declare(Fleet(database, env.keyring).documents, settings)
     [(retention, cameras)] = (await reader.read()).cameras
     assert cameras == (("acme", "door"),)
+    assert (await reader.read()).erased_tenants == ("acme",)
     assert (
         retention.rule(StorageDefaults().with_file(settings.storage).rule).longest_us == 1_000_000
     )

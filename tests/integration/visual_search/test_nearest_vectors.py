@@ -13,9 +13,11 @@ from tests.integration.events.conftest import EventsFixture
 from kilocam.analysis import ObjectEmbedding
 from kilocam.core import CameraKey
 from kilocam.core.failures import current_failures
+from kilocam.core.types.erasures import Erasure
 from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US
 from kilocam.database import DatabaseError
 from kilocam.events import EventFilter, SimilarityIndex
+from kilocam.retention.erasures import add_erasure
 from kilocam.visual_search.embeddings import nearest_vectors
 from kilocam.visual_search.embeddings.nearest_vectors import NearestVectors
 from kilocam.visual_search.embeddings.stored_vectors import VectorReader, read_vectors
@@ -129,3 +131,17 @@ async def test_copies_that_keep_failing_show_in_health(
     assert [e.tenant for e in current_failures() if "page is damaged" in e.detail] == ["default"]
     await copies.find(model="other@1")
     assert not [each for each in current_failures() if "page is damaged" in each.detail]
+
+
+async def test_copies_leave_the_memory_after_an_erasure(env, monkeypatch):
+    monkeypatch.setattr("kilocam.visual_search.embeddings.nearest_vectors.ERASURE_CHECK_S", 0.01)
+    copies = Copies(env)
+    erasure = Erasure(id="1", tenant="default", camera="gate", start_us=T0, end_us=T0 + 1)
+    async with copies.nearest.copying(), asyncio.timeout(60):
+        await copies.store({0: VECTORS[0]})
+        await copies.find()
+        assert copies.nearest.size
+        async with env.database.for_tenant("default") as transaction:
+            await add_erasure(transaction, erasure)
+        while copies.nearest.size:
+            await asyncio.sleep(0.01)

@@ -1,6 +1,7 @@
 -- name: was_blind
 -- Whether a camera had, between $3 and $4, one of the faults $5, or $6 seconds without a window in
--- which a visit would have been noticed.
+-- which a visit would have been noticed. Erased time is blind, and so is imported time, which raises no
+-- alerts.
 select exists (
     select from (
       select start - lag(ends, 1, $3::timestamptz) over (order by start) as unseen from (
@@ -8,6 +9,9 @@ select exists (
         where outcome in ('looked', 'quiet', 'camera')
         union all select $4, $4) seen
     ) steps where unseen > make_interval(secs => $6))
+  or exists (select from erasure where tenant = $1 and camera = $2 and ends > $3 and start < $4)
+  or exists (select from imported_range where tenant = $1 and camera = $2
+    and least(ends, $4) - greatest(start, $3) > make_interval(secs => $6))
   or exists (select from camera_fault
     where tenant = $1 and camera = $2 and label = any($5::text[]) and start < $4)
   or exists (select from event

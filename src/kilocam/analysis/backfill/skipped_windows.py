@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
+from kilocam.analysis.backfill.joined_events import is_same_object, rename_events
 from kilocam.analysis.detection.pipeline import (
     AnalysisOutcome,
     AnalysisTask,
@@ -21,12 +22,7 @@ from kilocam.analysis.detection.tracking.tracked_object import LOST_STILL_US, RE
 from kilocam.analysis.errors import FootageAwayError, FootageError, WorkerError, WorkerStartError
 from kilocam.analysis.scheduling.scheduler import WINDOW_US
 from kilocam.core import Window
-from kilocam.core.types.analysed_pictures import AnalysedPicture
 from kilocam.core.types.analysis_results import Contribution
-from kilocam.core.types.geometry import iou
-from kilocam.core.types.object_classes import kind_of_label
-
-_SAME_PICTURE_US, _SAME_OVERLAP = 250_000, 0.5
 
 
 @dataclass(slots=True)
@@ -63,10 +59,7 @@ class LateAnalysis:
             self._found.append(outcome.findings)
             with suppress(FootageError, WorkerError):
                 await self._join_next(window, following, state)
-        return [
-            replace(each, objects=self._renamed(each.objects), pictures=self._relinked(each))
-            for each in self._found
-        ]
+        return [rename_events(each, self._joined) for each in self._found]
 
     async def _analyse(self, window: Window, state: DetectionState) -> AnalysisOutcome:
         at_us, near = window.start_us, DetectionStateStore()
@@ -93,29 +86,5 @@ class LateAnalysis:
         )
         for mine in again.findings.objects:
             for other in later:
-                if mine.event_id in new and _is_same(mine, other):
+                if mine.event_id in new and is_same_object(mine, other):
                     self._joined.setdefault(mine.event_id, other.event_id)
-
-    def _renamed(self, objects: Sequence[Contribution]) -> tuple[Contribution, ...]:
-        by_id = {self._joined.get(each.event_id, each.event_id): each for each in objects}
-        return tuple(
-            replace(each, event_id=id_, opens=each.opens and id_ == each.event_id)
-            for id_, each in by_id.items()
-        )
-
-    def _relinked(self, findings: WindowFindings) -> tuple[AnalysedPicture, ...]:
-        return tuple(
-            picture._replace(boxes=tuple(
-                box._replace(event_id=self._joined.get(box.event_id, box.event_id))
-                for box in picture.boxes
-            ))
-            for picture in findings.pictures
-        )  # fmt: skip
-
-
-def _is_same(one: Contribution, other: Contribution) -> bool:
-    return kind_of_label(one.label) == kind_of_label(other.label) and any(
-        abs(a.at_us - b.at_us) < _SAME_PICTURE_US and iou(a.box, b.box) > _SAME_OVERLAP
-        for a in one.boxes
-        for b in other.boxes
-    )

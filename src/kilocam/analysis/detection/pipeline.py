@@ -131,6 +131,8 @@ class AnalysisTask:
     is_backfill: bool = False
     """An earlier analysis left out these labels. Object detection runs on every key frame, and
     events get ids of their own."""
+    is_imported: bool = False
+    """The window had no live analysis. All pictures that its source gives are worth sampling."""
     decoder_devices: DecoderDevices = ()
     footage_range: tuple[int, int] | None = None
     """The footage to read, [from, to); a process with access to it fills `footage`."""
@@ -181,7 +183,7 @@ class AnalysisOutcome:
     sub_stream: StreamMeasurement | None = None
     """For the camera's next task, if the sub stream was analysed."""
     unexplained: UnexplainedMotion | None = None
-    """Motion of the key frame in which no object was found; only of live windows."""
+    """Motion of the key frame in which no object was found; of live and imported windows."""
 
     @property
     def cost_us(self) -> int:
@@ -358,7 +360,7 @@ class _Analysis:
     def wants_more(self) -> bool:
         """Whether the next picture of a window's rest is worth decoding."""
         task = self._task
-        if task.audit or (task.is_followed and task.effort is Effort.FULL):
+        if task.audit or task.is_imported or (task.is_followed and task.effort is Effort.FULL):
             return True
         if task.effort.reaches(Effort.MEDIUM) and task.detects_objects:
             return self._is_active
@@ -482,6 +484,7 @@ class _Analysis:
             last_findings=last,
             progress=progress if is_open and not task.is_complete else None,
         )
+        is_late = task.is_complete and not task.is_imported
         return AnalysisOutcome(
             previous_findings=self._previous,
             findings=findings,
@@ -492,7 +495,7 @@ class _Analysis:
             has_news=has_news,
             grey=self._grey,
             blocks=self._blocks,
-            unexplained=None if task.is_complete else self._pictures.unexplained,
+            unexplained=None if is_late else self._pictures.unexplained,
             audible=bool(task.footage) and has_supported_audio(task.footage[-1][0]),
         )
 

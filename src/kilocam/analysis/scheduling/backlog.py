@@ -14,6 +14,7 @@ from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.types import PendingWindow, ScheduledWindow
 from kilocam.analysis.scheduling.unchecked_windows import UncheckedWindows
 from kilocam.analysis.scheduling.window_counters import WindowCounters
+from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import SkipReason
 
@@ -44,8 +45,8 @@ class Backlog:
         self._load_control = load_control
         self._queue: list[tuple[int, CameraKey]] = []
         self._unchecked = UncheckedWindows(options.quiet_interval_us)
-        self._paused_partitions: set[int] = set()
-        """Partitions whose backlog is still being read."""
+        self._paused_partitions: dict[int, StreamPosition] = {}
+        """Partitions whose backlog is still being read, with its last position."""
         self.cost_us = float(FIRST_COST_US)
         """Mean worker time of an analysis, which decides how many windows may wait."""
 
@@ -141,9 +142,14 @@ class Backlog:
             camera.in_backlog_queue = True
             heapq.heappush(self._queue, (camera.last_catch_up_us, camera.key))
 
-    def pause(self, partition: int) -> None:
-        """Give no turns to the cameras of a partition."""
-        self._paused_partitions.add(partition)
+    def pause(self, partition: int, end: StreamPosition) -> None:
+        """Give no turns to the cameras of a partition while its backlog is read up to `end`."""
+        self._paused_partitions[partition] = end
+
+    def holds_newest(self, camera: CameraQueueState) -> bool:
+        """Whether a camera's newest window is of a paused backlog, which may have newer ones."""
+        end = self._paused_partitions.get(camera.partition)
+        return end is not None and camera.newest is not None and camera.newest.position <= end
 
     def resume(self, partition: int) -> list[CameraQueueState]:
         """End the pause of a partition; returns its cameras."""
@@ -206,7 +212,7 @@ class Backlog:
         return pending
 
     def _end_pause(self, partition: int) -> list[CameraQueueState]:
-        self._paused_partitions.discard(partition)
+        self._paused_partitions.pop(partition, None)
         return [camera for camera in self._cameras.values() if camera.partition == partition]
 
     @property

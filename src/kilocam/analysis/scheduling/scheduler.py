@@ -310,9 +310,9 @@ class Scheduler:
             self._backlog.settle_unchecked(camera, job, reason)
         self._enqueue(camera)
 
-    def pause_backlog(self, partition: int) -> None:
-        """Wait with the backlog of a partition until all of it is read."""
-        self._backlog.pause(partition)
+    def pause_backlog(self, partition: int, end: StreamPosition) -> None:
+        """Wait with the backlog of a partition until all of it is read, up to `end`."""
+        self._backlog.pause(partition, end)
 
     def resume_backlog(self, partition: int) -> None:
         """Start the backlog of a partition."""
@@ -436,7 +436,8 @@ class Scheduler:
         if camera.in_flight is not None:
             return
         self._backlog.enqueue(camera)
-        self._live_queue.add(camera)
+        if not self._backlog.holds_newest(camera):
+            self._live_queue.add(camera)
         self._follow_ups.add(camera)
 
     def _plan_rest(

@@ -7,12 +7,12 @@ from pydantic import BaseModel
 
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Reach
 from kilocam.api.forwarding.long_operations import RegionOperations, key_header
-from kilocam.api.forwarding.region_ids import central_id, locate
 from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
 from kilocam.api.operations.cases.case_schemas import CaseList, CaseOut, KeepFootage, ShareCase
 from kilocam.api.operations.footage.exports import ExportOperations
 from kilocam.api.problems import Problem
 from kilocam.api.sites.links import LinkedSite
+from kilocam.api.sites.region_ids import central_id, locate
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.fleet import InvalidField, Role
 

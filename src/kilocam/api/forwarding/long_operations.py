@@ -10,11 +10,11 @@ from typing import Any
 from pydantic import BaseModel
 
 from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue
-from kilocam.api.forwarding.region_ids import central_id, locate
 from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
 from kilocam.api.long_calls import OperationStatus
 from kilocam.api.operations.system.operation_states import ListOperations, OperationStatusList
 from kilocam.api.sites.links import LinkedSite
+from kilocam.api.sites.region_ids import central_id, locate
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.api.sse import ListenerLimit
 

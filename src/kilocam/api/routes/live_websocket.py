@@ -130,6 +130,7 @@ async def authorise_viewer(
     caller = (await identity.caller(request)).for_camera(camera)
     caller.need(Role.VIEWER, "watch_live", reach=Reach.CAMERA)
     key, view = await cameras.view(caller, camera)
+    await cameras.check_live(key)
     caller.audit("watch_live", camera, repeats=True)
 
     async def check_access() -> None:

@@ -38,8 +38,10 @@ def _count_cameras(
     if not cameras:
         return translate("No camera"), ()
     up = [each for each in cameras if each.state == "recording"]
-    down = [each for each in cameras if each.state != "recording"]
+    down = [each for each in cameras if each.state != "recording" and each.is_live]
     if {"offline", "disconnected"} & set(states):
+        if not (up or down):
+            return translate("No camera is offline"), cameras
         text = translate_count(
             len(down), "{count} camera not recording now", "{count} cameras not recording now"
         )
@@ -63,6 +65,8 @@ def describe_fault(fault: Event) -> str:
 
 
 def _describe_camera(camera: CameraState) -> str:
+    if not camera.is_live:
+        return translate("{camera} only has imported footage", camera=format_camera(camera.id))
     text = f"{format_camera(camera.id)} {translate_term('state', camera.state, camera.state)}"
     if camera.since_us:
         text += " " + translate("since {time}", time=format_clock_with_zone(camera.since_us))

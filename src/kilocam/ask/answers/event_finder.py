@@ -24,6 +24,7 @@ from kilocam.ask.coverage import (
 from kilocam.ask.coverage_text import describe_coverage
 from kilocam.ask.grammar.recognition.plans import list_filters
 from kilocam.ask.headline import Doubt, mark_doubt
+from kilocam.ask.imported_scope import ImportedScope
 from kilocam.ask.plan import STILL_EXTRA_US, Intent, QuestionPlan
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.ask.recognition_setup import NO_SETUP, RecognitionSetup
@@ -72,7 +73,8 @@ class EventFinder:
         self.zone = zone
         self._audio_retry_s = audio_retry_s
         self.cameras = sorted(cameras, key=lambda each: each.id)
-        self.added_us = {each.id: each.created_us for each in cameras}
+        self.added_us = {each.id: _first_us(each) for each in cameras}
+        self.imported = ImportedScope(self.cameras)
         self.names = [each.id for each in self.cameras]
         """Ids of all cameras."""
         self.conditions = ConditionChecks(data, zone)
@@ -98,9 +100,12 @@ class EventFinder:
         events, has_all, unanalysed = await self._find_events_after_audio(plan, from_us, to_us)
         is_heard = AUDIO_CLASSES & set(plan.labels)
         analysed_us = audio_analysed_until(unanalysed, to_us) if is_heard else to_us
+        when = format_period(from_us, analysed_us, self.now_us)
+        if self.imported.is_whole(self.cameras_of(plan), from_us or 0, analysed_us):
+            when = translate("in the imported footage")
         return PlanResult(
             plan=plan, events=events, has_all=has_all, where=describe_place(plan),
-            when=format_period(from_us, analysed_us, self.now_us), unanalysed_audio=unanalysed,
+            when=when, unanalysed_audio=unanalysed,
             from_us=from_us, to_us=to_us, is_partial=self.is_partial,
         )  # fmt: skip
 
@@ -117,15 +122,16 @@ class EventFinder:
         checked_us = _coverage_range(plan, events, found.from_us, found.to_us, self.now_us)
         if found.coverage and found.checked_us == checked_us:
             return found
-        cameras = self.cameras_of(plan)
+        cameras = self.imported.expected_times(self.cameras_of(plan), *checked_us)
         coverage = await find_coverage(
             self.data,
-            cameras,
+            list(cameras),
             *checked_us,
             self.now_us,
             labels=_relevant_labels(plan),
             unanalysed_audio=found.unanalysed_audio,
             added_us=self.added_us,
+            times=cameras,
         )
         found = replace(found, is_partial=self.is_partial)
         camera_count = len(cameras) if checked_us[1] > checked_us[0] else 0
@@ -133,7 +139,7 @@ class EventFinder:
 
     def make_reply(self, found: PlanResult, answer: str, cited: Sequence[Event]) -> Reply:
         """Return a reply with the coverage in `found`."""
-        cameras = len(self.cameras_of(found.plan))
+        cameras = len(self.imported.expected_times(self.cameras_of(found.plan), *found.checked_us))
         cited = self.conditions.with_related(found, cited)
         if self.conditions.rests_on_weak_class(found):
             answer = _doubt_other_object(answer)
@@ -254,6 +260,13 @@ class EventFinder:
             for each in events
             if condition.fits(each.id, (each.start_us, each.end_us), visits, _active_us(plan, each))
         ]
+
+
+def _first_us(camera: CameraState) -> int:
+    """Imported footage may be older than its camera."""
+    return (
+        min(camera.created_us, camera.imported.start_us) if camera.imported else camera.created_us
+    )
 
 
 def _doubt_other_object(answer: str) -> str:

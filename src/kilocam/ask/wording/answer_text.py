@@ -148,6 +148,10 @@ def _answer_none(found: PlanResult) -> str:
         return translate("I can't tell.")
     if found.is_unrecorded and not found.events:
         return found.blind_text
+    if found.has_erased_time:
+        has_rest = found.has_all and any(each.recorded for each in found.coverage)
+        rest = translate("I found no match in the remaining footage.") if has_rest else ""
+        return _with_missing(found, found.blind_text, rest)
     scope = describe_scope(found if found.cameras else replace(found, when=""))
     thing = describe_subject(found.plan, 1)
     none = _NO_NEIGHBOUR if found.plan.neighbour else _NONE_FOUND[detection_verb(found)]

@@ -10,7 +10,8 @@ from fractions import Fraction
 from itertools import cycle, pairwise
 from pathlib import Path
 
-from kilocam.bench.visits.labels import LabelledFilm
+from kilocam.bench.visits.labels import LabelledFilm, LabelledTake
+from kilocam.bench.visits.scoring import PlayedFilm
 from kilocam.core import ConfigError
 from kilocam.media import FileSample, FileTrack, MediaFile, open_media, open_raw_video
 
@@ -73,6 +74,27 @@ class CutFilm:
             now += clip.ticks
         video = replace(self.track, samples=tuple(samples), duration=now)
         return MediaFile(name="film", video=video, audio=None), starts_s
+
+    def uncut(self) -> "CutFilm":
+        """The film as it is: one take, with each visit at its time in the file."""
+        track, visits = self.track, []
+        first = next(number for number, sample in enumerate(track.samples) if sample.key)
+        for take in self.labels.takes:
+            start = track.samples[take.pictures[0] if take.pictures else first]
+            at_s = (start.pts - track.samples[first].pts) / track.clock_rate
+            for each in take.visits:
+                times = {"first": at_s + each.first, "last": at_s + each.last}
+                visits.append(each.model_copy(update=times))
+        labels = self.labels.model_copy(update={"takes": (LabelledTake(visits=tuple(visits)),)})
+        return replace(self, labels=labels, takes=(cut_clip(track, first, len(track.samples)),))
+
+    def played(self, epoch_s: float, starts_s: Sequence[float]) -> PlayedFilm:
+        """The times of its takes, if the footage of `compose` begins at a Unix time."""
+        takes = zip(starts_s, self.take_lengths_s, strict=True)
+        return PlayedFilm(
+            labels=self.labels,
+            takes=[(epoch_s + at, epoch_s + at + take_s) for at, take_s in takes],
+        )
 
 
 def cut_film(folder: Path, film: LabelledFilm) -> CutFilm:

@@ -35,7 +35,9 @@ _OWN_VARIABLES = ("KILOCAM_CACHE", "KILOCAM_BUILT_IN_CACHE", "KILOCAM_ANALYSIS__
 
 
 @dataclass(frozen=True, slots=True)
-class _Server:
+class BenchServer:
+    """A temporary Kilocam."""
+
     pid: int
     url: str
     token: str
@@ -80,9 +82,14 @@ class RunSteps:
 
 
 def measure_visits(
-    folder: Path, only: Sequence[str], pace: Pace, progress: Callable[[str], None]
+    folder: Path,
+    only: Sequence[str],
+    pace: Pace,
+    progress: Callable[[str], None],
+    *,
+    uncut: bool = False,
 ) -> VisitReport:
-    """Play the films of a folder, or those that `only` names.
+    """Play the films of a folder, or those that `only` names; with `uncut`, each as one take.
 
     Raises:
         ConfigError: labels or films are faulty.
@@ -90,6 +97,8 @@ def measure_visits(
     """
     film_set = read_film_set(folder)
     films = [cut_film(folder, film) for film in film_set.select(only)]
+    if uncut:
+        films = [each.uncut() for each in films]
     return play_films(films, pace, progress, RunSteps()).report(film_set.labels)
 
 
@@ -105,18 +114,12 @@ def play_films(
     length_s = _last_end_s(films, starts_s) + pace.tail_s
     progress("Starting Kilocam.")
     log = EventLog()
-    with _running_server() as server:
+    with running_server() as server:
         asyncio.run(_run_step(server, steps.before_cameras))
         progress(f"Playing the films for {length_s:.0f} s.")
         epochs_s, usage = asyncio.run(_play(server, fleet, log, pace.lead_s, length_s, steps=steps))
     played = [
-        PlayedFilm(
-            labels=film.labels,
-            takes=[
-                (epoch_s + start_s, epoch_s + start_s + take_s)
-                for start_s, take_s in zip(starts, film.take_lengths_s, strict=True)
-            ],
-        )
+        film.played(epoch_s, starts)
         for film, starts, epoch_s in zip(films, starts_s, epochs_s, strict=True)
     ]
     since_s = min(epochs_s) + pace.lead_s
@@ -142,13 +145,13 @@ def _last_end_s(films: Sequence[CutFilm], starts_s: Sequence[Sequence[float]]) -
     return max(starts[-1] + film.take_lengths_s[-1] for film, starts in pairs)
 
 
-async def _run_step(server: _Server, step: Callable[[AsyncClient], Awaitable[None]]) -> None:
+async def _run_step(server: BenchServer, step: Callable[[AsyncClient], Awaitable[None]]) -> None:
     async with AsyncClient(server.url, server.token) as client:
         await step(client)
 
 
 async def _play(
-    server: _Server,
+    server: BenchServer,
     fleet: SimulatedFleet,
     log: EventLog,
     lead_s: float,
@@ -181,7 +184,7 @@ async def _follow(client: AsyncClient, cursor: str, log: EventLog, until_s: floa
 
 
 @contextmanager
-def _running_server() -> Iterator[_Server]:
+def running_server() -> Iterator[BenchServer]:
     """`kilocam up` without cameras in a temporary folder, once it has a detector."""
     environment = {
         name: value
@@ -208,7 +211,7 @@ def _running_server() -> Iterator[_Server]:
             yield server
 
 
-def _find_server(running: "subprocess.Popen[bytes]", data: DataDir) -> _Server | None:
+def _find_server(running: "subprocess.Popen[bytes]", data: DataDir) -> BenchServer | None:
     if running.poll() is not None:
         raise ChildProcessError("kilocam up has ended")
     with suppress(OSError, ApiError):
@@ -216,6 +219,6 @@ def _find_server(running: "subprocess.Popen[bytes]", data: DataDir) -> _Server |
         with Client(url, token) as client:
             for model in client.list_models()["items"]:
                 if model["role"] == "current":
-                    return _Server(running.pid, url, token, model["name"])
+                    return BenchServer(running.pid, url, token, model["name"])
     time.sleep(0.5)  # below the API's rate limit
     return None

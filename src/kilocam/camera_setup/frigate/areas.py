@@ -6,18 +6,17 @@ picture, to which alerts can be limited.
 """
 
 from collections.abc import Sequence
-from contextlib import suppress
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.camera_setup.frigate.settings_file import Setting
-from kilocam.core import ConfigError, check_id
+from kilocam.core import ConfigError
 from kilocam.core.types.camera_rules import MAX_SECONDS, parse_rule
 from kilocam.core.types.geometry import Point
 from kilocam.core.types.object_classes import KIND_OF, OBJECT_GROUPS
-from kilocam.fleet import id_from_name
+from kilocam.fleet.camera_details import convert_id
 
 Rules = dict[str, dict[str, object]]
 """Bodies of `put_rule` by name."""
@@ -28,13 +27,6 @@ _MAX_OVERHANG = 0.05
 """Corners that are drawn this far outside the picture mean its border."""
 _MIN_WIDTH = 15
 """On the grid. Masks drawn by hand leave thinner strips at the border."""
-
-
-def convert_id(name: str) -> str:
-    """The name itself in lower case if that is a valid id, so that automations keep working."""
-    with suppress(ConfigError):
-        return check_id("camera", name.lower())
-    return id_from_name(name)
 
 
 def convert_classes(objects: Setting, notes: list[str]) -> list[str]:

@@ -7,13 +7,13 @@ from kilocam.camera_setup.frigate.addresses import FrigateAddresses
 from kilocam.camera_setup.frigate.areas import (
     Rules,
     convert_classes,
-    convert_id,
     convert_masks,
     convert_zones,
 )
 from kilocam.camera_setup.frigate.settings_file import Setting, read_settings
 from kilocam.core import ConfigError
 from kilocam.core.units import DAY_US, SECOND_US
+from kilocam.fleet.camera_details import convert_id
 
 _EVENT_DAYS, _MARGIN_S = 10, 5
 """Frigate's defaults."""

@@ -126,18 +126,23 @@ def sight(*, folder: Path, as_json: bool) -> None:
 @bench.command(epilog="\b\nExample:\n  kilocam bench visits films --only door,yard")
 @click.argument("folder", type=click.Path(file_okay=False, path_type=Path))
 @click.option("--only", metavar="FILMS", default="", help="Names of films, with commas.")
+@click.option("--as-files", is_flag=True, help="Import the films, which is faster.")
+@click.option("--uncut", is_flag=True, help="Add no time between the takes of a film.")
 @json_option
-def visits(*, folder: Path, only: str, as_json: bool) -> None:
+def visits(*, folder: Path, only: str, as_files: bool, uncut: bool, as_json: bool) -> None:
     """Play labelled films as cameras, and count the visits that get an event.
 
     FOLDER has the films and their labels.json. They are played in real time to a temporary Kilocam.
     """
+    from kilocam.bench.visits.imported import measure_imported_visits
     from kilocam.bench.visits.programme import Pace
     from kilocam.bench.visits.run import measure_visits
 
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # stops the temporary Kilocam too
     names = [name.strip() for name in only.split(",") if name.strip()]
-    report = measure_visits(folder, names, Pace(), lambda line: click.echo(line, err=True))
+
+    measure = measure_imported_visits if as_files else measure_visits
+    report = measure(folder, names, Pace(), lambda line: click.echo(line, err=True), uncut=uncut)
     click.echo(json.dumps(report.as_json()) if as_json else report.as_text())
 
 

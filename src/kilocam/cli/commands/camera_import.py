@@ -97,7 +97,14 @@ class _Importer:
         self.results = Counter[str]()
 
     def import_csv(self, data: bytes) -> None:
-        send = partial(self._call, "POST", "/v1/cameras.csv", csv=data, wait_s=_CSV_S)
+        send = partial(
+            self._call,
+            "POST",
+            "/v1/cameras.csv",
+            content=data,
+            headers={"Content-Type": "text/csv"},
+            wait_s=_CSV_S,
+        )
         report = send(query={"tenant": self._tenant, "dry_run": "true"})
         if not self._dry_run:
             if (loss := report["loss"]["text"]) and not self._may_shorten:

@@ -4,9 +4,10 @@ from pathlib import Path
 
 import click
 
-from kilocam.cli.backup import read_backup, restore_backup
+from kilocam.cli.backup import erased_since, read_backup, restore_backup
 from kilocam.cli.options import config_option, data_option
 from kilocam.cli.shard_backup import restore_shard
+from kilocam.core import format_time
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.database import HOME, redact_url
@@ -57,6 +58,9 @@ def restore(
     if done.old_folder is not None:
         click.echo(f"the old data is in {done.old_folder}: delete it when all works", err=True)
     _name_old_schemas(done.old_schemas)
+    for each in erased_since(installation, backup) if done.restored else ():
+        time = f"{each.streams[0]} from {format_time(each.start_us)} to {format_time(each.end_us)}"
+        click.echo(f"the erased events of {time} are back: erase that time again", err=True)
     if config is None and (folder / "kilocam.toml").exists():
         click.echo(f"the settings file of the backup is {folder / 'kilocam.toml'}", err=True)
     names = {HOME: f"database {redact_url(url)}"} if url else {}

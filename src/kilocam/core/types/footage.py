@@ -45,6 +45,8 @@ class CameraSession:
     sdp: bytes
     tracks: tuple[Track, ...]
     quirks: tuple[str, ...] = ()
+    rotation: int = 0
+    """Degrees by which the pictures of an imported file are turned clockwise to stand upright."""
 
 
 class PieceFlag(IntFlag):
@@ -132,6 +134,8 @@ class GapCause(StrEnum):
     """The footage exists, but its machine or the object store cannot be reached now."""
     EXPIRED = "expired"
     """It was recorded, and deleted by its retention rule, which keeps events for longer."""
+    ERASED = "erased"
+    """An administrator has erased it."""
     UNKNOWN = "unknown"
 
 

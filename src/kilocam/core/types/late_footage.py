@@ -1,12 +1,18 @@
-"""Late footage: footage from a camera's SD card, stored after the footage around it."""
+"""Late footage: from a camera's SD card or from a file, stored after the footage around it."""
 
 from kilocam.core.types.footage import GopRef
 
 LATE_EPOCH = 1_000_000_000
-"""The epoch of all late footage. That of a recorder is the time of its start, and far higher.
+"""The epoch of footage from SD cards. That of a recorder is the time of its start, and far higher.
 
 The number of a late session is the time of its transfer.
 """
+IMPORT_EPOCH = LATE_EPOCH - 1
+"""The epoch of footage from files. It is the lowest, so it never replaces what a camera sent."""
+IMPORT_RECORDER = "import"
+"""The recorder in the names of its log files. Their age counts from their creation."""
+IMPORT_KIND = "import_footage"
+"""The kind of the operation."""
 
 
 def available_since_us(ref: GopRef) -> int:

@@ -7,6 +7,10 @@ from kilocam.core.units import SECOND_US
 OFFLINE_AFTER_US = 30 * SECOND_US
 """A camera without video for so long is offline. A reconnect or a restart takes less."""
 
+IMPORTED_STATE = "imported"
+"""Of a camera without an address."""
+IMPORTED_REASON = "it has no address, only imported footage"
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CameraFault:
@@ -51,7 +55,7 @@ def offline_reason(state: str | None) -> str:
 
     The state is None if no recorder or site reports the camera.
     """
-    if state in ("recording", "at_site"):
+    if state in ("recording", "at_site", IMPORTED_STATE):
         return ""
     is_reported = state not in (None, "unknown")
     return "the camera sends no video" if is_reported else "no recorder reports the camera"

@@ -66,6 +66,7 @@ class AudioRequest:
     last: bool
     """It reaches the end of its range."""
     floor_db: float | None
+    is_stored: bool = False
 
     @property
     def key(self) -> CameraKey:

@@ -20,7 +20,14 @@ from kilocam.core.types.analysis_results import SPEECH, Contribution, ResultReje
 from kilocam.enrichments.audio.camera_queue import AudioQueue, AudioQueueOptions, AudioRequest
 from kilocam.enrichments.audio.interfaces import AudioStorage
 from kilocam.enrichments.audio.sound_events import SoundEvents, audio_contribution
-from kilocam.enrichments.audio.types import LATE_US, LEAD_US, AudioOutcome, AudioTask, Transcript
+from kilocam.enrichments.audio.types import (
+    LATE_US,
+    LEAD_US,
+    STORED_LEAD_US,
+    AudioOutcome,
+    AudioTask,
+    Transcript,
+)
 from kilocam.enrichments.declaration import (
     TIMEOUT_S,
     CameraSwitch,
@@ -261,7 +268,8 @@ class AudioService(EnrichmentService[AudioRequest]):
     async def _analyse(self, request: AudioRequest) -> AudioOutcome | None:
         """Fetch and analyse footage. Returns None if no new footage has arrived."""
         key = request.audio_range.key
-        since_us, upto_us = request.from_us - LEAD_US, request.to_us + LATE_US
+        lead_us = STORED_LEAD_US if request.is_stored else LEAD_US
+        since_us, upto_us = request.from_us - lead_us, request.to_us + LATE_US
         footage = await read_footage(self.footage, key, since_us, upto_us, TIMEOUT_S)
         to_us = request.to_us
         if not request.last:  # stop where footage ends, as more may arrive
@@ -279,6 +287,7 @@ class AudioService(EnrichmentService[AudioRequest]):
                 floor_db=request.floor_db,
                 footage=footage,
                 language=self.language,
+                is_stored=request.is_stored,
             ),
         )
 
@@ -312,6 +321,8 @@ class AudioService(EnrichmentService[AudioRequest]):
         try:
             is_new = await self._retry.attempt(_DATABASE, storing)
         except ResultRejected as error:
+            if request.is_stored:
+                raise
             self._reject(audio_range.key, error)
             return True
         if is_new is FAILED:

@@ -23,7 +23,13 @@ from kilocam.enrichments.audio.loudness import (
     loudness_db,
 )
 from kilocam.enrichments.audio.sound_classifier import CONTEXT_SAMPLES, HOP_SAMPLES, SoundClassifier
-from kilocam.enrichments.audio.types import LEAD_US, AudioOutcome, AudioTask, DetectedSound
+from kilocam.enrichments.audio.types import (
+    LEAD_US,
+    STORED_LEAD_US,
+    AudioOutcome,
+    AudioTask,
+    DetectedSound,
+)
 
 HOP_US = HOP_SAMPLES * SECOND_US // SAMPLE_RATE
 _MOMENT_SAMPLES = 3 * HOP_SAMPLES
@@ -49,7 +55,9 @@ class SoundRecogniser:
 
     def process(self, task: AudioTask) -> AudioOutcome:
         """Find the sounds in the footage of a task."""
-        reader = self._readers.get_or_make(task.key, AudioReader)
+        reader = (
+            AudioReader() if task.is_stored else self._readers.get_or_make(task.key, AudioReader)
+        )
         return self.listen(task, lambda from_us, to_us: reader(task.footage, from_us, to_us))
 
     def listen(self, task: AudioTask, read: ReadAudio) -> AudioOutcome:
@@ -57,10 +65,11 @@ class SoundRecogniser:
         begun_ns = time.process_time_ns()
         earlier = self._earlier.get((task.key, task.from_us))
         self._earlier.drop((task.key, task.from_us))
-        parts = list(read(task.from_us - (_SEAM_US if earlier else LEAD_US), task.to_us))
+        lead_us = STORED_LEAD_US if task.is_stored else LEAD_US
+        parts = list(read(task.from_us - (_SEAM_US if earlier else lead_us), task.to_us))
         until_us = _complete_until(task, parts)
         audio = _assemble([earlier, *parts] if earlier else parts, task.from_us, until_us)
-        if not task.last:
+        if not (task.last or task.is_stored):
             rest = audio.pcm[-CONTEXT_SAMPLES:].copy()
             self._earlier.put((task.key, until_us), _ending_at(audio.end_us, rest))
         floor_db = task.floor_db

@@ -94,8 +94,10 @@ class Transcriber:
         """Transcribe the audio of a task."""
         run = _Transcription(task, self._stopwatch_ns)
         with run.timed("decode"):
-            parts = self._reader(task.key)(task.footage, task.from_us, task.to_us)
+            reader = AudioReader() if task.is_stored else self._reader(task.key)
+            parts = reader(task.footage, task.from_us, task.to_us)
             sounds = list(join_short_gaps(parts))
+        sentences = Cache[CameraKey, Transcript](1) if task.is_stored else self._last_sentences
         for n, sound in enumerate(sounds):
             following = sounds[n + 1].at_us if n + 1 < len(sounds) else task.to_us
             broken = following - sound.end_us > PAUSE_US
@@ -103,15 +105,17 @@ class Transcriber:
             run.until_us = following if broken else until_us
             for part in speech:
                 with run.timed("speech", part):
-                    transcript = self._transcribe(part, task)
+                    transcript = self._transcribe(part, task, sentences)
                 if transcript is not None:
                     run.transcripts.append(transcript)
             if not broken and until_us < sound.end_us - OVERLAP_US:
                 break  # speech continues; the next task starts where it began
         return run.outcome()
 
-    def _transcribe(self, speech: AudioSegment, task: AudioTask) -> Transcript | None:
-        last = self._last_sentences.get(task.key)
+    def _transcribe(
+        self, speech: AudioSegment, task: AudioTask, sentences: Cache[CameraKey, Transcript]
+    ) -> Transcript | None:
+        last = sentences.get(task.key)
         follows_foreign = (
             last is not None and not last.text and 0 <= speech.at_us - last.to_us <= CONVERSATION_US
         )
@@ -119,7 +123,7 @@ class Transcriber:
             speech, task.language, follows_foreign=follows_foreign
         )
         if transcript is not None and len(speech.pcm) > SHORT_S * SAMPLE_RATE:
-            self._last_sentences.put(task.key, transcript)
+            sentences.put(task.key, transcript)
         return transcript
 
     def _chosen_recogniser(self) -> WhisperRecogniser:

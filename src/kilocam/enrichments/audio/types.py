@@ -3,10 +3,12 @@
 from dataclasses import dataclass
 
 from kilocam.analysis.pictures import StoredPieces
-from kilocam.core import CameraKey
+from kilocam.core import CameraKey, Span
 
 LEAD_US, LATE_US = 1_000_000, 1_000_000
 """Extra footage before and after the range: decoders need time to start, and audio arrives late."""
+STORED_LEAD_US = 5_000_000
+"""For stored footage, it replaces the audio that a worker remembers of a live camera."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -23,11 +25,27 @@ class AudioTask:
     footage: StoredPieces
     language: str = "en"
     """Speech in another language gets no text."""
+    is_stored: bool = False
+    """The task neither uses nor changes what the worker remembers of the camera."""
 
     @property
     def what(self) -> str:
         """Camera and time, for messages."""
         return f"audio analysis of camera {self.key} from {self.from_us} to {self.to_us}"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LoudnessTask(AudioTask):
+    """A range in which only the loud part is searched."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LoudnessOutcome:
+    """Result of a `LoudnessTask`."""
+
+    loud: Span | None
+    floor_db: float | None
+    cost_us: int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

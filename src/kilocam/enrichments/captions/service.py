@@ -43,6 +43,10 @@ _QUESTION = (
     "Briefly describe what the {label} looks like and does."
 )
 """Small models repeat the words of longer instructions, and searches then find these words."""
+_OVER_BUDGET = (
+    "some events have no caption, because imports stop at half of llm.descriptions_per_day: "
+    "import the file again tomorrow"
+)
 
 
 class CaptionModel(Protocol):
@@ -171,6 +175,10 @@ class CaptionService(EnrichmentService[CaptionRequest]):
     def fail(self, _request: CaptionRequest, failure: Failure) -> None:
         self.counts["uncut" if failure in ("no_model", "failed") else failure] += 1
 
+    @override
+    def describe_omissions(self) -> str:
+        return _OVER_BUDGET if self.counts["over_budget"] else ""
+
     async def _ask(self, request: CaptionRequest, jpeg: bytes, day: date) -> None:
         self.counts["asked"] += 1
         question = caption_question(request.label, jpeg)
@@ -183,6 +191,7 @@ class CaptionService(EnrichmentService[CaptionRequest]):
             return
         self._breaker.record_success()
         self.problem = ""
+        self.check_not_erased(request.key, request.best.at_us)
         is_new = await self.store(
             "storing a caption",
             lambda: self.sink.save_caption(

@@ -54,6 +54,7 @@ class EmbeddingService(BestPictureService):
         footage = await self.read_picture(key, best.at_us)
         task = ObjectEmbeddingTask(key=key, at_us=best.at_us, box=best.box, footage=footage)
         outcome = await self.compute(self.workers, task)
+        self.check_not_erased(key, best.at_us)
         embedding = ObjectEmbedding(
             window=request.window,
             event_id=found.event_id,

@@ -167,6 +167,7 @@ class FaceService(EnrichmentService[FaceVote]):
         request.waiting = self._large_enough(request.key, request.waiting)
         if request.wants_task(self.clock.monotonic_us()):
             await self._read(request)
+        request.drop_votes(lambda at_us: self.is_erased(request.key, [at_us]))
         if verdict := request.news(self.clock.monotonic_us()):
             await self._save(request, verdict)
         if request.stored == FACE_KNOWN or (request.stored and not request.waiting):

@@ -1,7 +1,7 @@
 """Decides who the person of one event is, and when to look again. Does no I/O; keeps no vector."""
 
 from collections import Counter, deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 
 from kilocam.core import CameraKey
@@ -71,6 +71,10 @@ class FaceVote:
             self._votes[at_us] = verdict
             if len(self._votes) > _MAX_REMEMBERED:
                 del self._votes[min(self._votes)]
+
+    def drop_votes(self, is_erased: Callable[[int], bool]) -> None:
+        """Forget what erased pictures have said."""
+        self._votes = {at_us: each for at_us, each in self._votes.items() if not is_erased(at_us)}
 
     def forget_votes(self) -> None:
         """Begin again, because the verdict was refused: its person may have been removed."""

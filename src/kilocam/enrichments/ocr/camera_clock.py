@@ -49,7 +49,7 @@ _CUT = 0.02
 class CameraClocks:
     """The places at which one camera draws a clock."""
 
-    _places: list[tuple[Box, int]] = field(default_factory=list)
+    places: list[tuple[Box, int]] = field(default_factory=list)
     """Each with the time at which it was last read; the newest first."""
 
     def remove(self, lines: Sequence[TextLine], at_us: int, region: Box) -> list[TextLine]:
@@ -57,7 +57,7 @@ class CameraClocks:
 
         A clock far from the edges stays, as one line, because it may be a display or a ticket.
         """
-        self._places = [each for each in self._places if at_us - each[1] < MAX_CLOCK_AGE_US]
+        self.places = [each for each in self.places if at_us - each[1] < MAX_CLOCK_AGE_US]
         kept = [line for line in lines if not self._is_known(line)]
         joined: list[TextLine] = []
         for time in (line for line in lines if _is_time_of_clock(line, lines)):
@@ -74,15 +74,15 @@ class CameraClocks:
     def _is_known(self, line: TextLine) -> bool:
         is_inside = any(
             intersection(place, line.box) >= 0.6 * line.box[2] * line.box[3]
-            for place, _ in self._places
+            for place, _ in self.places
         )
         return is_inside and (_is_at_edge(line) or not _has_name(line.text))
 
     def _add_place(self, box: Box, at_us: int) -> None:
-        same = [place for place, _ in self._places if iou(place, box) > 0.2]
-        others = [each for each in self._places if each[0] not in same]
+        same = [place for place, _ in self.places if iou(place, box) > 0.2]
+        others = [each for each in self.places if each[0] not in same]
         widest = max([box, *same], key=lambda place: place[2])
-        self._places = [(widest, at_us), *others][:MAX_CLOCKS]
+        self.places = [(widest, at_us), *others][:MAX_CLOCKS]
 
 
 def remove_clock(

@@ -8,8 +8,9 @@ requests expire. All outcomes are counted.
 """
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 from typing_extensions import override
 
@@ -313,6 +314,29 @@ class OcrQueue(WorkQueue[OcrRequest]):
         if self.lacks_stored_texts(key):
             self._states[key].texts.adopt(stored)
             self._states[key].has_stored_texts = True
+
+    def forget(self, key: CameraKey, matches: Callable[[str], bool]) -> None:
+        """Forget some texts of a camera, by the ids of their events."""
+        if key in self._states:
+            self._states[key].texts.forget(matches)
+
+    def memory_of(self, key: CameraKey) -> dict[str, object]:
+        """What `resume` needs beside the stored texts, as JSON."""
+        camera = self._states[key]
+        return {
+            "whole_us": camera.whole_us, "absent_us": camera.absent_us,
+            "clocks": [[list(box), at_us] for box, at_us in camera.clocks.places],
+        }  # fmt: skip
+
+    def resume(
+        self, key: CameraKey, texts: Sequence[Contribution], memory: Mapping[str, Any]
+    ) -> None:
+        """Go on where another queue with the same clock has ended."""
+        self._states[key] = _Camera(
+            TextTracker(key), 0, whole_us=memory.get("whole_us"), absent_us=memory.get("absent_us"),
+            clocks=CameraClocks([(tuple(box), at_us) for box, at_us in memory.get("clocks", ())]),
+        )  # fmt: skip
+        self.adopt(key, texts)
 
     def failed(self, request: OcrRequest, now_us: int) -> None:
         """Record a failure. The camera's interval doubles with each consecutive failure."""

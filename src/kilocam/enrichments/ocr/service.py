@@ -3,13 +3,13 @@
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from typing import Protocol
+from typing import Any, Protocol
 
 from typing_extensions import override
 
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.analysis.retry import read_footage
-from kilocam.core import CameraKey, Window
+from kilocam.core import CameraKey, Window, parse_timed_id
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.stored_analysis import StoredAnalysis
 from kilocam.enrichments.declaration import (
@@ -18,6 +18,7 @@ from kilocam.enrichments.declaration import (
     DatabaseAway,
     EnrichmentService,
     Failure,
+    PastWindows,
 )
 from kilocam.enrichments.ocr.request_queue import (
     OcrOptions,
@@ -74,6 +75,14 @@ class OcrService(EnrichmentService[OcrRequest]):
         return self._queue.add_stored(stored, self.clock.monotonic_us)
 
     @override
+    def replay_windows(
+        self, past: PastWindows, memory: dict[str, Any]
+    ) -> Iterator[AnalysisSummary]:
+        self._queue.resume(past.key, past.texts, memory)
+        yield from past.summaries
+        memory.update(self._queue.memory_of(past.key))
+
+    @override
     async def take(self) -> OcrRequest | None:
         return self._queue.take(self.clock.monotonic_us())
 
@@ -84,8 +93,9 @@ class OcrService(EnrichmentService[OcrRequest]):
             loading = self.stored_texts(key, window.start_us - MAX_AGE_US, MAX_TEXTS)
             self._queue.adopt(key, await self.load("loading OCR text", loading))
         outcome = await self._read(request)
+        self.check_not_erased(key, outcome.at_us)
         self.counts["lines"] += len(outcome.lines)
-        if texts := self._queue.complete(request, outcome, self.clock.monotonic_us()):
+        if texts := self._complete(request, outcome):
             with suppress(DatabaseAway):
                 await self.store("storing OCR text", lambda: self.sink.save_ocr_text(window, texts))
                 self.counts["kept"] += 1
@@ -98,6 +108,19 @@ class OcrService(EnrichmentService[OcrRequest]):
             self._queue.pause(request.key, self.clock.monotonic_us())
         elif failure in ("unreadable", "no_model", "failed"):
             self._queue.failed(request, self.clock.monotonic_us())
+
+    def _complete(self, request: OcrRequest, outcome: OcrOutcome) -> tuple[Contribution, ...]:
+        """No text goes on across an erased time: its remembered words may be from there."""
+        until_us = max(outcome.at_us, request.summary.window.start_us) + 1
+        erased_us = max((each.end_us for each in self.erased(request.key, 0, until_us)), default=0)
+
+        def is_cut(event_id: str) -> bool:
+            # An id has its time in whole milliseconds.
+            return (parse_timed_id(event_id) or 0) < erased_us // 1000 * 1000
+
+        self._queue.forget(request.key, is_cut)
+        texts = self._queue.complete(request, outcome, self.clock.monotonic_us())
+        return tuple(each for each in texts if not is_cut(each.event_id))
 
     async def _read(self, request: OcrRequest) -> OcrOutcome:
         key, window, from_us = request.key, request.summary.window, request.summary.gop_us

@@ -10,7 +10,7 @@ a text ends only on evidence, and the same text later is a new event:
 - OCR has twice read another text in its place.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 
 from kilocam.analysis.detection.motion.motion_detection import Grey
@@ -173,6 +173,10 @@ class TextTracker:
             if not known.is_settled:  # it may have been a visitor's
                 known.appeared, known.vacated_us = True, each.last_us + SETTLED_US
             self._known.append(known)
+
+    def forget(self, matches: Callable[[str], bool]) -> None:
+        """Forget texts by the ids of their events. One that is read again is a new event."""
+        self._known = [each for each in self._known if not matches(each.event_id)]
 
     def add_earlier(
         self, window_start_us: int, at_us: int, lines: Sequence[TextLine]

@@ -1,8 +1,9 @@
 """Watches parcel areas, has SigLIP2 judge their lasting changes, and stores events."""
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from functools import partial
+from typing import Any
 
 from typing_extensions import override
 
@@ -17,7 +18,7 @@ from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.units import SECOND_US
-from kilocam.enrichments.declaration import EnrichmentService, Failure
+from kilocam.enrichments.declaration import EnrichmentService, Failure, PastWindows
 from kilocam.enrichments.embeddings.types import ObjectEmbeddingTask
 from kilocam.enrichments.lasting_changes.detector import LastingChange
 from kilocam.enrichments.lasting_changes.obstacles import STILL_US
@@ -98,6 +99,15 @@ class ParcelService(EnrichmentService[CameraWatch]):
     @override
     def dropped(self, partition: int) -> None:
         self._watches = {k: v for k, v in self._watches.items() if not k.is_in(partition)}
+
+    @override
+    def replay_windows(
+        self, past: PastWindows, _memory: dict[str, Any]
+    ) -> Iterator[AnalysisSummary]:
+        """The first window comes twice: at first it only starts the look at the minutes before."""
+        if self.areas_of(past.key):
+            yield replace(past.summaries[0], since_us=None)
+            yield from past.summaries
 
     @override
     def take_urgent(self) -> CameraWatch | None:

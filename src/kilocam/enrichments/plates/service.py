@@ -74,6 +74,9 @@ class PlateService(EnrichmentService[Vehicle]):
             await self._read(request)
             if not vote.is_settled:
                 return
+        if self.is_erased(key, vote.tried_us):
+            self._queue.remove(request, "none")  # a later picture begins a new vote
+            return
         if not (plate := vote.plate):
             self._queue.finish(request, "none")
             return

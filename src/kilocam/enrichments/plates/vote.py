@@ -35,20 +35,20 @@ class PlateVote:
     """The best first."""
     readings: list[PlateReading] = field(default_factory=list)
     misses: list[TimedBox] = field(default_factory=list)
-    _tried_us: list[int] = field(default_factory=list)
+    tried_us: list[int] = field(default_factory=list)
 
     def offer(self, boxes: Sequence[TimedBox]) -> None:
         """Add pictures of the vehicle."""
         offered, self.waiting = sorted({*self.waiting, *boxes}, key=_rank), []
         for box in filter(self._is_promising, offered):
-            times = (*self._tried_us, *(each.at_us for each in self.waiting))
+            times = (*self.tried_us, *(each.at_us for each in self.waiting))
             is_new = all(abs(box.at_us - at_us) >= MIN_SPACING_US for at_us in times)
             if is_new and len(self.waiting) < MAX_WAITING:
                 self.waiting.append(box)
 
     def take(self) -> TimedBox:
         """Remove and return the best picture that waits."""
-        self._tried_us.append(self.waiting[0].at_us)
+        self.tried_us.append(self.waiting[0].at_us)
         return self.waiting.pop(0)
 
     def add(self, box: TimedBox, reading: PlateReading | None) -> None:

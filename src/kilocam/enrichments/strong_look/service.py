@@ -6,14 +6,16 @@ Their objects continue the events that live analysis knows, and live analysis co
 
 import itertools
 import logging
+from collections import deque
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import Protocol
+from typing import Any, Protocol
 
 from typing_extensions import override
 
 from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
 from kilocam.analysis.detection.state_store import DetectionStateStore
+from kilocam.analysis.detection.tracking.tracked_object import REJOIN_US
 from kilocam.analysis.errors import ModelError, WorkerError
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.analysis.pictures import StoredPieces
@@ -25,9 +27,9 @@ from kilocam.core.types.analysis_results import (
     ResultRejected,
     TimedBox,
 )
-from kilocam.core.types.object_classes import kind_of_label
+from kilocam.core.types.object_classes import UNKNOWN, kind_of_label
 from kilocam.core.types.stored_analysis import StoredAnalysis
-from kilocam.enrichments.declaration import DatabaseAway, EnrichmentService
+from kilocam.enrichments.declaration import DatabaseAway, EnrichmentService, PastWindows
 from kilocam.enrichments.embeddings.types import ObjectEmbeddingTask
 from kilocam.enrichments.strong_look.camera_queue import StrongLookQueue, StrongLookRequest
 from kilocam.enrichments.strong_look.class_votes import (
@@ -126,6 +128,20 @@ class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
                 each.window, [each.contribution], self.clock.monotonic_us(), objects
             ):
                 yield
+
+    @override
+    def replay_windows(
+        self, past: PastWindows, _memory: dict[str, Any]
+    ) -> Iterator[AnalysisSummary]:
+        """Analysis is over and continues no event, so the next seconds' events are known, too."""
+        self.states, self.labels = DetectionStateStore(), lambda _: past.labels
+        coming = deque([*past.objects, *(e for summary in past.summaries for e in summary.objects)])
+        named = {each.event_id for each in coming if each.label != UNKNOWN}
+        for summary in past.summaries:
+            while coming and coming[0].first_us <= summary.window.start_us + REJOIN_US:
+                self.states.add_objects(past.key, [coming.popleft()])
+            unknown = tuple(each for each in summary.objects if each.event_id not in named)
+            yield replace(summary, objects=unknown)
 
     @override
     def take_urgent(self) -> OpinionRequest | None:

@@ -48,5 +48,6 @@ class TagService(BestPictureService):
         footage = await self.read_picture(key, best.at_us)
         task = TagTask(key=key, at_us=best.at_us, box=best.box, label=found.label, footage=footage)
         if tags := (await self.compute(self.workers, task)).tags:
+            self.check_not_erased(key, best.at_us)
             await self.store("storing tags", lambda: self.add_tags(key, found.event_id, tags))
         self.counts["kept" if tags else "none"] += 1

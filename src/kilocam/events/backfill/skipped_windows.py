@@ -3,7 +3,13 @@
 from collections.abc import Sequence
 
 from kilocam.core import CameraKey, Window
-from kilocam.core.types.analysis_results import Contribution, ResultDeferred, WindowResult
+from kilocam.core.types.analysis_results import (
+    Contribution,
+    OfferedWindow,
+    ResultDeferred,
+    SkippedWindow,
+    WindowResult,
+)
 from kilocam.database import Row, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
@@ -14,7 +20,7 @@ from kilocam.events.store.contributions import (
     contribution_from_row,
 )
 from kilocam.events.store.window_folding import unfold_windows
-from kilocam.events.store.window_rows import replace_windows
+from kilocam.events.store.window_rows import replace_windows, save_skipped_windows
 
 _SQL = {**load_event_queries(), **load_queries("kilocam.events.backfill")}
 
@@ -35,22 +41,29 @@ async def load_objects(
 
 
 async def save_late_results(
-    transaction: Transaction, results: Sequence[WindowResult], rules_of: LoadRules
+    transaction: Transaction,
+    results: Sequence[WindowResult],
+    rules_of: LoadRules,
+    skipped: Sequence[SkippedWindow] = (),
 ) -> None:
-    """Store one camera's windows, given in order of time, as live analysis would have.
+    """Store one camera's windows, at least one, as live analysis would have.
 
     Raises:
         ResultDeferred: another analysis has stored one of them meanwhile.
     """
-    first, last = results[0].window, results[-1].window
+    offered: list[OfferedWindow] = [*results, *skipped]
+    offered.sort(key=lambda each: each.window.start_us)
+    first, last = offered[0].window, offered[-1].window
     tenant, camera = key = first.key
     await transaction.execute(_SQL["hold"], tenant, [key.partition])
     stored = await load_windows(transaction, key, first.start_us, last.start_us + 1)
     done = {row["start_us"] for row in stored if not row["is_due"]}
     if any(each.window.start_us in done for each in results):
         raise ResultDeferred(f"camera {key}: another analysis has stored these windows")
-    await unfold_windows(transaction, tenant, results)
+    await unfold_windows(transaction, tenant, offered)
     await transaction.execute(_SQL["put_cameras"], tenant, [camera], [last.start_us])
+    if skipped:
+        await save_skipped_windows(transaction, skipped)
     lost = {id_ for _, ids in await replace_windows(transaction, results) for id_ in ids}
     added = [(result.window, each) for result in results for each in result.objects]
     touched = await add_contributions(transaction, tenant, ContributionKind.DETECTION, added, lost)

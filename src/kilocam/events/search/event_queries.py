@@ -13,6 +13,7 @@ from kilocam.core.units import DAY_US
 from kilocam.database import Row, TenantDatabase, Transaction, repeat_on_primary
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
+from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.cyclists import exclude_parked_bicycles
 from kilocam.events.search.event_search import (
@@ -94,6 +95,7 @@ class EventQueries(EventSearch):
         self._clock = clock or SystemClock()
         self._zone = zone
         self._trigrams: bool | None = None
+        self.imported = ImportedRanges(database)
 
     async def events(
         self,

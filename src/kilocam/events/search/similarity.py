@@ -14,6 +14,7 @@ from kilocam.core.units import DAY_US
 from kilocam.database import TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import InvalidEventRequest, NoVectorSupport
+from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.event_queries import check_limit
 from kilocam.events.search.ranking import LONG_EVENT_US, fetch_events, filter_parameters
@@ -92,12 +93,18 @@ class SimilarityIndex:
         check_limit(limit)
         from_us, to_us = self._search_range(wanted)
         check_time_range(from_us, to_us)
-        wanted = replace(wanted, from_us=from_us, to_us=to_us)
+        parts = [replace(wanted, from_us=from_us, to_us=to_us)]
+        parts += await ImportedRanges(self._database).earlier_days(tenant, wanted, from_us)
         async with event_transaction(self._database, tenant) as transaction:
             if not await self._stores_vectors(transaction):
                 raise NoVectorSupport(NO_VECTORS_MESSAGE)
             query_vector = vector_literal(embedding.vector), embedding.model
-            return await find_nearest(transaction, tenant, query_vector, wanted, limit)
+            found = {
+                each.event.id: each
+                for part in parts
+                for each in await find_nearest(transaction, tenant, query_vector, part, limit)
+            }
+        return tuple(sorted(found.values(), key=lambda each: -each.likeness)[:limit])
 
     def _search_range(self, wanted: EventFilter) -> tuple[int, int]:
         """Return start and end of the search; by default, the last week."""

@@ -1,7 +1,7 @@
 """Contributions of windows to events, and rebuilding events from them.
 
 An event is computed from all contributions with its id. So the same windows give the same rows, in
-whatever order and however often they are written. Corrections of users are applied here too, so
+whatever order and however often they are written. Corrections and erasures are applied here too, so
 that no later write undoes them.
 """
 
@@ -17,6 +17,7 @@ from kilocam.database import Row, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.columns import encode_attributes, load_event_queries
 from kilocam.events.partitions import earliest_row_us
+from kilocam.events.store.erased_times import leave_out_erased
 from kilocam.events.types import ChangeKind, EventChange
 
 _SQL = load_event_queries()
@@ -74,6 +75,7 @@ async def add_contributions(
     published once, however many windows add to it. Returns the ids of all events that were
     created, rebuilt or withdrawn.
     """
+    added = await leave_out_erased(transaction, tenant, added)
     parts = Counter(each.event_id for _, each in added)
     touched = sorted({*parts, *lost})
     if not touched:
@@ -234,6 +236,7 @@ def compare_events(tenant: str, before: Sequence[Row], after: Sequence[Row]) -> 
 
 def _change(tenant: str, row: Row, kind: ChangeKind) -> EventChange:
     x, y, w, h = row["box"]
+    has_words = kind is not ChangeKind.WITHDRAWN  # the event may have been erased
     return EventChange(
         tenant=tenant,
         camera=row["camera"],
@@ -245,6 +248,6 @@ def _change(tenant: str, row: Row, kind: ChangeKind) -> EventChange:
         end_us=row["end_us"],
         best_us=row["best_us"],
         box=(x, y, w, h),
-        text=row["text"],
-        description=row["description"],
+        text=row["text"] if has_words else "",
+        description=row["description"] if has_words else "",
     )

@@ -76,7 +76,7 @@ def _by_camera(tenant: str, windows: Sequence[Row], objects: Sequence[Row]) -> l
     names = sorted({row["camera"] for row in (*windows, *objects)})
     cameras = {name: StoredAnalysis(CameraKey(tenant, name)) for name in names}
     for row in windows:
-        window = _window(tenant, row, row["start_us"])
+        window = window_from_row(tenant, row, row["start_us"])
         cameras[row["camera"]].windows.append(
             ChangedWindow(window=window, looked_us=row["looked_us"], changed=tuple(row["changed"]))
         )
@@ -86,16 +86,18 @@ def _by_camera(tenant: str, windows: Sequence[Row], objects: Sequence[Row]) -> l
     last_start_us = {(row["camera"], row["end_us"]): row["start_us"] for row in objects}
     for rows in by_event.values():
         last = rows[-1]
-        window = _window(tenant, last, last_start_us[last["camera"], last["end_us"]])
-        cameras[window.camera].events.append(_event(window, rows))
+        window = window_from_row(tenant, last, last_start_us[last["camera"], last["end_us"]])
+        cameras[window.camera].events.append(event_from_rows(window, rows))
     return list(cameras.values())
 
 
-def _window(tenant: str, row: Row, start_us: int) -> Window:
+def window_from_row(tenant: str, row: Row, start_us: int) -> Window:
+    """The window of a row with `camera` and `end_us`."""
     return Window(tenant=tenant, camera=row["camera"], start_us=start_us, end_us=row["end_us"])
 
 
-def _event(window: Window, rows: Sequence[Row]) -> StoredEvent:
+def event_from_rows(window: Window, rows: Sequence[Row]) -> StoredEvent:
+    """An event from rows of its contributions, as the query `objects` gives them."""
     boxes = {
         at: TimedBox(at_us=at, box=tuple(box), score=s, quality=r["quality"] * (at == r["best_us"]))
         for r in rows

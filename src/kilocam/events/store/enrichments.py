@@ -44,6 +44,17 @@ def _audio_queries(table: str, *, keeps_first: bool = False) -> Mapping[str, str
     return load_queries("kilocam.events.store", "audio_progress.sql", lambda: fragments)
 
 
+def text_from_row(row: Row) -> Contribution:
+    """A stored text event, with a box at its start and at its end."""
+    return Contribution(
+        event_id=row["id"], opens=False, label=TEXT, still=False, text=row["text"],
+        boxes=[
+            TimedBox(at_us=row[name], box=tuple(row["box"]), score=row["score"])
+            for name in ("start", "ends")
+        ],
+    )  # fmt: skip
+
+
 class EnrichmentStore:
     """Stores OCR text, transcripts, plates, captions and tags.
 
@@ -74,16 +85,7 @@ class EnrichmentStore:
             async with storage_transaction(self._database, key.tenant) as transaction:
                 at = (key.tenant, key.camera, since_us, limit)
                 rows = await transaction.fetch(_OCR_SQL["recent_texts"], *at)
-        return [
-            Contribution(
-                event_id=row["id"], opens=False, label=TEXT, still=False, text=row["text"],
-                boxes=[
-                    TimedBox(at_us=row[name], box=tuple(row["box"]), score=row["score"])
-                    for name in ("start", "ends")
-                ],
-            )
-            for row in rows
-        ]  # fmt: skip
+        return [text_from_row(row) for row in rows]
 
     async def audio_progress(self, key: CameraKey) -> tuple[AudioProgress, ...]:
         """The audio ranges of a camera that are being transcribed, sorted by time.

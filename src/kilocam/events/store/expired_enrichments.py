@@ -65,10 +65,16 @@ class EnrichmentExpiry:
         for location in await self._control.schema_locations() if groups else ():
             for (expiry, sweeps), keys in groups.items():
                 before_us = now_us - expiry.age_us
-                recent = [(before_us - _RECENT_US, before_us)]
-                for span in await self._days(location, before_us) if sweeps else recent:
+                for span in await (self._days if sweeps else self._recent)(location, before_us):
                     await self._delete(location, keys, span, before_us, is_sound=expiry.is_sound)
         self._swept_us = swept_us
+
+    async def _recent(self, location: SchemaLocation, before_us: int) -> list[tuple[int, int]]:
+        """The times of the footage that was recorded or imported shortly before a time."""
+        recent = before_us - _RECENT_US, before_us
+        async with self._control.all_tenants(location) as transaction:
+            rows = await transaction.fetch(_SQL["expired_imports"], *recent)
+        return [recent, *((row["start_us"], min(row["end_us"], before_us)) for row in rows)]
 
     async def _days(self, location: SchemaLocation, before_us: int) -> list[tuple[int, int]]:
         """The stored days, as far as they are before a time."""
@@ -91,9 +97,14 @@ class EnrichmentExpiry:
             async with self._control.all_tenants(location) as transaction:
                 fenced = await load_fenced_tenants(transaction)
                 some = [k for k in keys[first : first + _CAMERAS_AT_ONCE] if k.tenant not in fenced]
-                where = ([key.tenant for key in some], [key.camera for key in some], *span)
+                where = (
+                    [key.tenant for key in some],
+                    [key.camera for key in some],
+                    *span,
+                    before_us,
+                )
                 label = SPEECH if is_sound else TEXT
-                await transaction.execute(_SQL["delete_texts"], *where, before_us, label)
+                await transaction.execute(_SQL["delete_texts"], *where, label)
                 if not is_sound:
                     await transaction.execute(_SQL["delete_captions"], *where)
                     await transaction.execute(_SQL["delete_plates"], *where)

@@ -1,9 +1,12 @@
+-- Rows of footage that was imported at $5 or later stay.
+
 -- name: delete_texts
 -- Deletes OCR text or transcripts ($6) of some cameras that began in [$3, $4) and ended before $5.
 with gone as (
   delete from event using unnest($1::text[], $2::text[]) each (tenant, camera)
   where event.tenant = each.tenant and event.camera = each.camera and class = $6
-    and start >= $3 and start < $4 and ends < $5
+    and start >= $3 and start < $4
+    and coalesce(imported_at(each.tenant, each.camera, start) < $5, true) and ends < $5
   returning event.tenant, event.id
 )
 delete from contribution using gone
@@ -17,6 +20,7 @@ update event set description = '', described_by = '',
   words = concat_ws(' ', {{attribute_words}}, class, event.camera, nullif(text, ''))
 from unnest($1::text[], $2::text[]) each (tenant, camera)
 where event.tenant = each.tenant and event.camera = each.camera and start >= $3 and start < $4
+    and coalesce(imported_at(each.tenant, each.camera, start) < $5, true)
   and description <> '';
 
 -- name: delete_plates
@@ -25,6 +29,7 @@ where event.tenant = each.tenant and event.camera = each.camera and start >= $3 
 with cleared as (
   update event set plate = '' from unnest($1::text[], $2::text[]) each (tenant, camera)
   where event.tenant = each.tenant and event.camera = each.camera and start >= $3 and start < $4
+    and coalesce(imported_at(each.tenant, each.camera, start) < $5, true)
     and plate_key <> ''
   returning event.tenant, event.id
 )
@@ -37,6 +42,7 @@ where contribution.tenant = cleared.tenant and event = cleared.id
 with cleared as (
   update event set face = '', person_id = '' from unnest($1::text[], $2::text[]) each (tenant, camera)
   where event.tenant = each.tenant and event.camera = each.camera and start >= $3 and start < $4
+    and coalesce(imported_at(each.tenant, each.camera, start) < $5, true)
     and face <> ''
   returning event.tenant, event.id
 )
@@ -52,6 +58,7 @@ with cleared as (
     from (select '' as tags) emptied)
   from unnest($1::text[], $2::text[]) each (tenant, camera)
   where event.tenant = each.tenant and event.camera = each.camera and start >= $3 and start < $4
+    and coalesce(imported_at(each.tenant, each.camera, start) < $5, true)
     and tags <> ''
   returning event.tenant, event.id
 )
@@ -62,14 +69,22 @@ where contribution.tenant = cleared.tenant and event = cleared.id
 -- name: delete_embeddings
 -- Deletes the embeddings of some cameras' pictures of [$3, $4).
 delete from likeness using unnest($1::text[], $2::text[]) each (tenant, camera)
-where likeness.tenant = each.tenant and likeness.camera = each.camera and start >= $3 and start < $4;
+where likeness.tenant = each.tenant and likeness.camera = each.camera and start >= $3 and start < $4
+    and coalesce(imported_at(each.tenant, each.camera, start) < $5, true);
 
 -- name: delete_picture_checks
 -- Deletes a vision model's answers about some cameras' pictures of [$3, $4).
 delete from picture_check checked using unnest($1::text[], $2::text[]) each (tenant, camera)
-where checked.tenant = each.tenant and checked.camera = each.camera and at >= $3 and at < $4;
+where checked.tenant = each.tenant and checked.camera = each.camera and at >= $3 and at < $4
+    and coalesce(imported_at(each.tenant, each.camera, at) < $5, true);
 
 -- name: delete_window_pictures
 -- Deletes the motion and the boxes of some cameras' windows of [$3, $4).
 delete from window_pictures stored using unnest($1::text[], $2::text[]) each (tenant, camera)
-where stored.tenant = each.tenant and stored.camera = each.camera and start >= $3 and start < $4;
+where stored.tenant = each.tenant and stored.camera = each.camera and start >= $3 and start < $4
+    and coalesce(imported_at(each.tenant, each.camera, start) < $5, true);
+
+-- name: expired_imports
+-- For each day, the time of the footage that was imported in [$1, $2).
+select min(start) as start_us, max(ends) as end_us from imported_range
+where imported >= $1 and imported < $2 group by date_trunc('day', start, 'UTC');

@@ -34,6 +34,7 @@ from kilocam.events.partitions import day_of, day_start_us
 from kilocam.events.store.window_folding import fold_closed_days
 
 _SQL = load_event_queries()
+_IMPORT_SQL = load_event_queries(file="imported_days.sql")
 
 _log = logging.getLogger(__name__)
 
@@ -86,11 +87,13 @@ class PartitionMaintenance:
                     continue  # another control process does it
                 await session.execute(_SQL["limit_memory"], _MEMORY)
                 moves = await session.fetchval(_SQL["moves_seen"])  # they add rows to past days
-                for day in _days_over(now_us, since_us):
-                    if now_us >= self._due_us.get((place, moves, day), 0):
+                days = dict.fromkeys(_days_over(now_us, since_us), 0)
+                for day, imported_us in (days | await _imported_days(session, now_us)).items():
+                    key = place, (moves, imported_us), day
+                    if now_us >= self._due_us.get(key, 0):
                         self._build_error = ""
                         made += await self._maintain_day(session, day)
-                        self._finish_day((place, moves, day), now_us)
+                        self._finish_day(key, now_us)
                 await fold_closed_days(
                     self._control, place, session, first_open, pausing=self._pausing
                 )
@@ -178,6 +181,13 @@ def index_name(day: date, tenant: str, model: str) -> str:
     """The name of the index for a tenant's vectors of one day and model."""
     of = blake3(f"{tenant}\0{model}".encode()).hexdigest(8)
     return f"likeness_{day:%Y%m%d}_near_{of}"
+
+
+async def _imported_days(session: Transaction, now_us: int) -> dict[date, int]:
+    """Past days of any age that got rows from an import, with the time of the last one."""
+    before_us = day_start_us(_first_open_day(now_us))
+    rows = await session.fetch(_IMPORT_SQL["settled_days"], before_us, now_us - _WRITE_GRACE_US)
+    return {day_of(row["day_us"]).date(): row["imported_us"] for row in rows}
 
 
 def _first_open_day(now_us: int) -> date:

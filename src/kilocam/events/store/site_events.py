@@ -9,14 +9,16 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from kilocam.core import CameraKey, SystemClock, Window
+from kilocam.core import CameraKey, Span, SystemClock, Window
 from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT, Contribution, TimedBox
 from kilocam.core.types.event_attributes import STATE
 from kilocam.core.types.reported_status import CameraFault
+from kilocam.core.units import DAY_US
 from kilocam.database import NoPartition, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import InvalidEventRequest, map_event_errors
+from kilocam.events.imported_ranges import ImportedRange, ImportedRanges, load_last_imports
 from kilocam.events.partitions import earliest_row_us, valid_day
 from kilocam.events.public_event import SITE_SCORE_DIGITS
 from kilocam.events.rules.hits import LoadRules, apply_rules
@@ -27,6 +29,7 @@ from kilocam.events.store.unstorable_windows import UnstorableWindows
 from kilocam.events.transactions import event_transaction
 
 _SQL = load_event_queries()
+_IMPORT_SQL = load_event_queries(file="imported_ranges.sql")
 
 MAX_POSITIONS = 12
 """Positions sent per event: enough to show its path."""
@@ -37,6 +40,8 @@ _KIND_BY_CLASS = {
     STATE: ContributionKind.STATE,
 }
 """The contribution kind by class; all other classes are detections."""
+MAX_IMPORTED_DAYS = 400
+"""Each day needs its partitions, so sites must not add any number of them."""
 _VERSION = "site"
 """Stands for the site's pipeline version, which is not known here."""
 
@@ -155,6 +160,28 @@ class SiteEventStore:
                 caption = (copy.description, copy.described_by)
                 await transaction.execute(_SQL["save_caption"], tenant, copy.event_id, *caption)
 
+    async def save_imported_ranges(self, tenant: str, ranges: Sequence[ImportedRange]) -> None:
+        """Note times as imported, before their events are saved.
+
+        Raises:
+            InvalidEventRequest: a range is not within one day, or there are too many days.
+        """
+        async with event_transaction(self._database, tenant) as transaction:
+            days = set(await load_last_imports(transaction, tenant))
+        for each in ranges:
+            day_us = each.start_us // DAY_US * DAY_US
+            if not each.start_us < each.end_us <= day_us + DAY_US:
+                raise InvalidEventRequest("an imported range must lie within one UTC day")
+            if day_us not in days and len(days) >= MAX_IMPORTED_DAYS:
+                raise InvalidEventRequest(
+                    f"the central server has imported footage of {MAX_IMPORTED_DAYS} days already: "
+                    "search further days at the site"
+                )
+            days.add(day_us)
+            span = Span(start_us=each.start_us, end_us=each.end_us)
+            key = CameraKey(tenant, each.camera)
+            await ImportedRanges(self._database).add(key, [span], each.imported_us)
+
     async def save_window_counts(self, tenant: str, hours: Sequence[HourlyWindowCount]) -> None:
         """Replace the window counts of some hours.
 
@@ -189,6 +216,17 @@ async def hourly_window_counts(
     """Window counts since the hour that contains `since_us`, for sending to the central server."""
     async with event_transaction(database, tenant) as transaction:
         rows = await transaction.fetch(_SQL["hours"], tenant, since_us)
+    return tuple(HourlyWindowCount(**row) for row in rows)
+
+
+async def imported_window_counts(
+    database: TenantDatabase, tenant: str, imported: ImportedRange
+) -> tuple[HourlyWindowCount, ...]:
+    """The same for the hours of an imported range."""
+    async with event_transaction(database, tenant) as transaction:
+        rows = await transaction.fetch(
+            _IMPORT_SQL["hours"], tenant, imported.camera, imported.start_us, imported.end_us
+        )
     return tuple(HourlyWindowCount(**row) for row in rows)
 
 

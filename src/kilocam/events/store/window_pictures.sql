@@ -1,6 +1,6 @@
 -- name: put_window_pictures
 -- Replaces the pictures of some windows; null deletes them. Windows older than $5 seconds are left
--- out, as their partition may be dropped already.
+-- out, as their partition may be dropped already. The age of imported ones counts from the import.
 with given as (
   select * from unnest($2::text[], $3::timestamptz[], $4::bytea[]) each (camera, start, pictures)
 ), emptied as (
@@ -10,7 +10,8 @@ with given as (
 )
 insert into window_pictures (tenant, camera, start, pictures)
 select $1, camera, start, pictures from given
-where pictures is not null and start > now() - $5::int * interval '1 second'
+where pictures is not null and (start > now() - $5::int * interval '1 second'
+  or imported_at($1, camera, start) > now() - $5::int * interval '1 second')
 on conflict (tenant, camera, start) do update set pictures = excluded.pictures;
 
 -- name: analysed_windows

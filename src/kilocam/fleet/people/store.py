@@ -3,10 +3,12 @@
 import struct
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import astuple
 
 from kilocam.core.cache import Cache
 from kilocam.core.types.known_names import name_key
 from kilocam.database import TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.fleet.documents import (
     DocumentStore,
     change_document,
@@ -26,11 +28,13 @@ from kilocam.fleet.people.types import (
     EnrolledVector,
     FaceSettings,
     KnownPerson,
+    PhotoOrigin,
     SealedFacePart,
     SealedFacePhoto,
     SealedFaceVector,
 )
 
+_SQL = load_queries("kilocam.fleet.people")
 _MAX_TENANTS = 200
 
 
@@ -73,14 +77,21 @@ class PeopleStore:
         return self._unseal(tenant, person_id, stored)
 
     async def enrol(
-        self, tenant: str, name: str, vector: Sequence[float], photo: bytes
+        self,
+        tenant: str,
+        name: str,
+        vector: Sequence[float],
+        photo: bytes,
+        origin: PhotoOrigin | None = None,
     ) -> KnownPerson:
         """Add a photo to the person with this name, who may be new.
 
         Raises:
-            InvalidField: there are too many people or photos.
+            InvalidField: there are too many people or photos, or the origin was erased.
         """
         async with tenant_transaction(self._database, tenant) as transaction:
+            if origin and await transaction.fetchval(_SQL["is_erased"], tenant, *astuple(origin)):
+                raise InvalidField("event_id", "a part of this event was erased: choose another")
             people = await _hold_people(transaction, tenant)
             person = find_person(people, name) or KnownPerson(name=name)
             if person not in people and sum(bool(each.name) for each in people) >= MAX_PEOPLE:
@@ -90,6 +101,8 @@ class PeopleStore:
             person = person.replace(photos=(*person.photos, photo_id := random_id()))
             for kind, data in ((SealedFaceVector, _pack(vector)), (SealedFacePhoto, photo)):
                 part = self._seal(tenant, person.id, photo_id, kind, data)
+                if kind is SealedFacePhoto:
+                    part = part.replace(origin=origin)
                 await put_document(transaction, tenant, part)
             await put_document(transaction, tenant, person)
         return person

@@ -40,6 +40,15 @@ class KnownPerson(Document):
     """Each is the id of a `SealedFaceVector` and of a `SealedFacePhoto`."""
 
 
+@dataclass(frozen=True, slots=True)
+class PhotoOrigin:
+    """The event from which a photo was taken. An erasure of its time removes the photo."""
+
+    camera: str
+    start_us: int
+    end_us: int
+
+
 class SealedFacePart(Document):
     """Encrypted data of one photo."""
 
@@ -58,6 +67,8 @@ class SealedFacePhoto(SealedFacePart):
     """A small JPEG of the face."""
 
     KIND = "face photo"
+
+    origin: PhotoOrigin | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

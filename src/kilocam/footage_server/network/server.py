@@ -10,7 +10,7 @@ import socket
 import ssl
 import time
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -61,6 +61,8 @@ class MachineServer:
         self.sent_bytes = 0
         self.upload: Callable[[Frame], Frame] | None = None
         """Stores a part of a site's footage; blocks."""
+        self.imports: Callable[[Frame], Awaitable[Frame]] | None = None
+        """Takes uploads of video files, and imports them."""
         self._name = name
         self._files = files
         self._follow = follow
@@ -139,6 +141,8 @@ class MachineServer:
                 answer = await run(self._threads, self._read, request)
             case "upload" if self.upload:
                 answer = await run(self._threads, self.upload, request)
+            case "import" if self.imports:
+                answer = await self.imports(request)
             case other:
                 raise RequestRefusedError(
                     f"it does not know the request {other!r}; upgrade Kilocam there"

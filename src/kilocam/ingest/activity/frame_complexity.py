@@ -113,11 +113,12 @@ class ComplexitySampler(SamplerState):
     of its calls of `classify`.
     """
 
-    __slots__ = ("_reader",)
+    __slots__ = ("_reader", "samples_all")
 
     def __init__(self) -> None:
         self._reader: SliceQpReader | None = None
         """None until the parameter sets are known."""
+        self.samples_all = False
         self._stride = 1
         self._frames = 0
         """Frames from the key frame to the last sampled one."""
@@ -147,7 +148,7 @@ class ComplexitySampler(SamplerState):
 
     def _key(self) -> int:
         frames = self._frames + self._skip_total - self.skip
-        if frames:
+        if frames and not self.samples_all:
             self._stride = max(1, round(frames / SAMPLES_PER_GOP))
         self._frames = self._skip_total = self.skip = 0
         return KEY

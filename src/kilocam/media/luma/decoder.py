@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from kilocam.bitstream import BitstreamError, H264NalKind, h264_nal_kind, split_avcc, unescape
 from kilocam.core.compiled import load_compiled
 from kilocam.media.luma.headers import LumaFormat, read_luma_format, read_slice_start
+from kilocam.media.rotation import rotate_plane
 from kilocam.media.samples import H264Format, PictureFormat, Sample
 
 _SliceDecoder: TypeAlias = Callable[..., int]
@@ -37,9 +38,10 @@ def decode_luma(sample: Sample, picture_format: PictureFormat) -> NDArray[np.uin
     if (luma_format := read_luma_format(picture_format.config)) is None:
         return None
     try:
-        return _decode_picture(sample.data, luma_format, decode_slice)
+        plane = _decode_picture(sample.data, luma_format, decode_slice)
     except BitstreamError:
         return None
+    return None if plane is None else rotate_plane(plane, picture_format.rotation)
 
 
 @cache

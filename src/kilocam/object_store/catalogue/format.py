@@ -99,6 +99,13 @@ class PageRef:
     last_origin_us: int
     file_count: int
     size: int
+    import_times: tuple[int, int] | None = None
+    """`first_us` and `last_us` as if imported files were recorded at their import, if any."""
+
+    @property
+    def age_from_us(self) -> tuple[int, int]:
+        """The ages of all its files count from between these moments."""
+        return self.import_times or (self.first_us, self.last_us)
 
     def may_have(self, identity: Identity) -> bool:
         """Whether a file of this identity can be in the page."""
@@ -215,6 +222,8 @@ class Page:
     def pack(self, key: str) -> tuple[bytes, PageRef]:
         """The object of a page that has files, and what the root says about it."""
         head, files = zlib.compress(_HEAD.dump_json(self.head), 1), self.head.files
+        names = [file.name for file in files]
+        times = min(each.oldest_us for each in names), max(each.age_from_us for each in names)
         return b"".join((head, *self.bodies)), PageRef(
             key=key,
             head_length=len(head),
@@ -226,6 +235,7 @@ class Page:
             last_origin_us=max(file.origin_us for file in files),
             file_count=len(files),
             size=sum(file.size for file in files),
+            import_times=times if any(each.is_from_video for each in names) else None,
         )
 
     def changed(self, removed: Iterable[str], added: Sequence[FileDescription]) -> "Page":

@@ -1,5 +1,6 @@
 """Reads the coverage of a camera, and notes the gaps that its card may fill."""
 
+from collections.abc import Iterator, Sequence
 from operator import attrgetter
 
 from kilocam.core import CameraKey, Gap, GapCause, Span
@@ -29,6 +30,8 @@ def note_gaps(archive: Archive, key: CameraKey, ledger: CardLedger, within: Span
     """Add the gaps since the last call to the ledger. Blocks."""
     # The clock may have been set back.
     ledger.checked_us = min(max(ledger.checked_us, within.start_us), within.end_us)
+    erased = archive.erasures.current().within(key, 0, within.end_us)
+    ledger.fills = [part for fill in ledger.fills for part in _around(fill, erased)]
     unfinished = sum(not fill.is_finished for fill in ledger.fills)
     for from_us in range(ledger.checked_us, within.end_us, _STEP_US):
         spans, gaps = archive.coverage(key, from_us, min(from_us + _STEP_US, within.end_us))
@@ -38,6 +41,25 @@ def note_gaps(archive: Archive, key: CameraKey, ledger: CardLedger, within: Span
             ledger.checked_us = part.end_us
             if unfinished > MAX_UNFINISHED:
                 return
+
+
+def _around(fill: CardFill, erased: Sequence[Span]) -> Iterator[CardFill]:
+    """Divide a fill where the time that it still has to fetch was erased meanwhile."""
+    for span in () if fill.is_finished else erased:
+        cut_us, at_us = max(span.start_us, fill.position_us), span.end_us
+        if cut_us >= min(at_us, fill.end_us):
+            continue
+        rest = CardFill(
+            start_us=at_us, end_us=fill.end_us, cause=fill.cause, state=fill.state,
+            position_us=at_us, announced_us=at_us,
+        )  # fmt: skip
+        if cut_us > fill.start_us:
+            fill.end_us, fill.state = cut_us, FillState.WAITING
+            yield fill
+        if rest.start_us >= rest.end_us:
+            return
+        fill = rest
+    yield fill
 
 
 def _note(ledger: CardLedger, part: Span | Gap) -> bool:

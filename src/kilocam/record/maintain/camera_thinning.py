@@ -52,6 +52,22 @@ class FrameCutter(Protocol):
         """The payload without a frame at its end that continues in the next payload."""
         ...
 
+    def packet_times(
+        self, track: Track, payload: bytes, timestamp: int
+    ) -> list[tuple[int, int, int]]:
+        """Start and end of each video packet, and the ticks from `timestamp` to its picture."""
+        ...
+
+    def sound_times(
+        self, sound: Track, video: Track, payload: bytes, timestamp: int
+    ) -> list[tuple[int, int]]:
+        """Start of each sound packet whose time is known, and microseconds since `timestamp`."""
+        ...
+
+    def empty_packet(self, packet: bytes) -> bytes:
+        """What takes the place of a packet, so that readers see no loss."""
+        ...
+
 
 class CameraRecords:
     """Reads the records of one camera in a sealed file, and packs new ones like them."""
@@ -62,7 +78,7 @@ class CameraRecords:
         self.entries = entries
         self._fd, self._file, self._key, self._cipher = fd, file, key, cipher
         self._videos: dict[int, Track] = {}
-        self._sound_channels: dict[int, set[int]] = {}
+        self._sounds: dict[int, list[Track]] = {}
         self._templates: dict[int, HeaderTemplate] = {}
         self._encrypted: set[int] = set()
 
@@ -85,17 +101,16 @@ class CameraRecords:
 
     def _read_session(self, entry: IndexEntry) -> None:
         header, record = read_raw_record(self._fd, entry.offset, entry.length, self._file)
-        if header.key_id:
-            self._encrypted.add(entry.session)
+        is_encrypted = bool(header.key_id)
         header, record = self._cipher.decrypt(header, record)
+        if is_encrypted:  # and the key exists
+            self._encrypted.add(entry.session)
         payload = record[header.header_length :]
         if not payload_matches(header, payload):
             raise FormatError("the record of a session was changed", self._file, entry.offset)
         tracks = session_of(payload).tracks
         self._templates[entry.session] = HeaderTemplate(self._key, header.epoch, entry.session)
-        self._sound_channels[entry.session] = {
-            track.rtp_channel for track in tracks if track.media == "audio"
-        }
+        self._sounds[entry.session] = [track for track in tracks if track.media == "audio"]
         video = next((track for track in tracks if track.media == "video"), None)
         if video is not None and video.clock_rate > 0:
             self._videos[entry.session] = video
@@ -104,12 +119,16 @@ class CameraRecords:
         """The video track of a piece's session."""
         return self._videos.get(entry.session)
 
+    def sounds(self, session: int) -> Sequence[Track]:
+        """The audio tracks of a session."""
+        return self._sounds.get(session, ())
+
     def has_sound(self, entries: Iterable[IndexEntry]) -> bool:
         """Whether one of some pieces has sound, or had before it became a still."""
         return any(
             entry.flags & PieceFlag.MUTED
             or (
-                (channels := self._sound_channels.get(entry.session))
+                (channels := {track.rtp_channel for track in self.sounds(entry.session)})
                 and not channels.isdisjoint(_packet_channels(self.piece(entry).payload))
             )
             for entry in entries
@@ -132,12 +151,16 @@ class CameraRecords:
         return self._stored(entry, header, piece.payload)
 
     def pack_expired(self, entry: IndexEntry, start_us: int, end_us: int) -> OrderedRecord:
-        """A gap that takes the place of the pieces from `entry` on."""
+        """`pack_gap` for footage that a rule has deleted."""
         gap = Gap(start_us=start_us, end_us=end_us, cause=GapCause.EXPIRED, detail=_EXPIRED_DETAIL)
+        return self.pack_gap(entry, gap)
+
+    def pack_gap(self, entry: IndexEntry, gap: Gap) -> OrderedRecord:
+        """A gap that takes the place of the pieces from `entry` on."""
         payload = gap_payload(gap)
         header = pack_record(
             self._template(entry), RecordKind.GAP, entry.sequence, payload,
-            wall_us=start_us, duration_us=end_us - start_us,
+            wall_us=gap.start_us, duration_us=gap.end_us - gap.start_us,
         )  # fmt: skip
         return self._stored(entry, header, payload)
 
@@ -211,7 +234,7 @@ class CameraThinning:
         if piece.flags & PieceFlag.DAMAGED:
             return self._records.copy(entry)  # a new hash would hide the damage
         if is_first:
-            cut = _from_key(piece, track)
+            cut = from_key_frame(piece, track)
         else:
             cut = piece._replace(payload=self._cutter.whole_frames(track, piece.payload))
             if len(cut.payload) == len(piece.payload):
@@ -248,7 +271,7 @@ class CameraThinning:
                 continue
             piece = self._records.piece(entry)
             if entry.key_us and not piece.flags & PieceFlag.DAMAGED:
-                key = _from_key(piece, track)
+                key = from_key_frame(piece, track)
                 payloads = chain([key.payload], self._payloads_after(number))
                 if packets := self._cutter.key_frame(track, payloads, key.media_ts):
                     yield (
@@ -280,7 +303,7 @@ class CameraThinning:
             yield self._records.pack_expired(entry, end_us, until_us)
 
 
-def _from_key(piece: Piece, track: Track) -> Piece:
+def from_key_frame(piece: Piece, track: Track) -> Piece:
     """A piece without the packets before its key frame."""
     skipped_us = piece.key_us - piece.wall_us
     return piece._replace(

@@ -118,8 +118,8 @@ class ExpiryQueue:
                 self.plan(name, policy.earliest_due(name))
                 continue
             if (alike := (id(contents), name.keep_s)) not in ages:
-                ages[alike] = policy.next_due(name, contents) - name.last_us
-            self.plan(name, name.last_us + ages[alike])
+                ages[alike] = policy.next_due(name, contents) - name.age_from_us
+            self.plan(name, name.age_from_us + ages[alike])
         return True
 
     def contents(self, name: FileName, read: Callable[[Path], FileContents]) -> FileContents:
@@ -185,7 +185,7 @@ class ExpiryQueue:
         self._names[file_name] = name
         self._identities[name.identity] += 1
         self._recent.add(file_name)
-        self.newest_us = max(self.newest_us or name.last_us, name.last_us)
+        self.newest_us = max(self.newest_us or name.age_from_us, name.age_from_us)
         self._longest_keep_s = max(self._longest_keep_s, name.keep_s)
         heapq.heappush(self._by_age, (name.stored_us, file_name))
         self.plan(name, self._policy.earliest_due(name))

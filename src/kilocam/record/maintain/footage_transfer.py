@@ -14,11 +14,12 @@ from dataclasses import replace
 from pathlib import Path
 
 from kilocam.core import CameraKey, Gap, GapCause, now_us
+from kilocam.core.types.late_footage import IMPORT_EPOCH
 from kilocam.core.units import DAY_S, DAY_US
 from kilocam.record.disk import Disk
 from kilocam.record.encryption import NO_KEYS, RecordCipher
 from kilocam.record.errors import FormatError
-from kilocam.record.file_names import IMPORTER, VERSION_FILE, FileName, importer_of
+from kilocam.record.file_names import IMPORTER, VERSION_FILE, VIDEO_SUFFIX, FileName, importer_of
 from kilocam.record.format import (
     CUT_OFF,
     HEADER_MAX,
@@ -57,7 +58,7 @@ def tolerated_ahead_us(keep_us: int) -> int:
 
 
 def coverage_records(
-    archive: Archive, keys: Iterable[CameraKey], from_us: int, to_us: int
+    archive: Archive, keys: Iterable[CameraKey], from_us: int, to_us: int, epoch: int = 0
 ) -> Iterator[bytes]:
     """The coverage of some cameras as gap records; footage becomes a gap with the cause `AT_SITE`.
 
@@ -74,7 +75,9 @@ def coverage_records(
             payload = gap_payload(gap)
             at = {"wall_us": gap.start_us, "duration_us": gap.end_us - gap.start_us}
             yield (
-                pack_record(HeaderTemplate(key, 0, 0), RecordKind.GAP, gap.start_us, payload, **at)
+                pack_record(
+                    HeaderTemplate(key, epoch, 0), RecordKind.GAP, gap.start_us, payload, **at
+                )
                 + payload
             )
 
@@ -225,15 +228,18 @@ def import_footage(
     Raises:
         FormatError: a record was changed or is from the future; nothing is imported.
     """
-    last_us, has_footage = _survey(upload, key)
+    last_us, has_footage, is_from_video = _survey(upload, key)
     age_s = (moment_us - last_us) // 1_000_000
     if age_s * 1_000_000 < -tolerated_ahead_us(keep_s * 1_000_000):
         raise FormatError(
             "its footage is from the future: set the clock of the machine that recorded it"
         )
-    # Retention counts from the time of recording. Whole days limit the number of retentions in use.
-    keep_s += -(-max(0, age_s) // DAY_S) * DAY_S
     recorder = importer_of(sender) if has_footage else IMPORTER
+    if is_from_video:
+        recorder += VIDEO_SUFFIX
+    else:
+        # Retention counts from the time of recording. Whole days limit the number of retentions.
+        keep_s += -(-max(0, age_s) // DAY_S) * DAY_S
     name = FileName(created_us=moment_us, recorder=recorder, keep_s=keep_s)
     disk = Disk()
     # Not a log file until it is complete. After a crash the next import overwrites it.
@@ -252,13 +258,14 @@ def import_footage(
     return recover_file(path, name, disk, moment_us, RecoveryResult())
 
 
-def _survey(upload: Path, key: ScratchKey | None) -> tuple[int, bool]:
-    """The last moment of an upload, and whether it has more than gaps."""
-    last_us, has_footage = 0, False
+def _survey(upload: Path, key: ScratchKey | None) -> tuple[int, bool, bool]:
+    """The last moment of an upload, whether it has more than gaps, and whether of a video file."""
+    last_us, has_footage, is_from_video = 0, False, False
     for _, header, _ in _received_records(upload, key):
         last_us = max(last_us, header.wall_us + header.duration_us)
         has_footage |= header.kind != RecordKind.GAP
-    return last_us, has_footage
+        is_from_video |= header.epoch == IMPORT_EPOCH
+    return last_us, has_footage, is_from_video
 
 
 def _received_records(

@@ -160,7 +160,7 @@ class Retention:
         keeps = [rule.keep_us for rule in self._policy.cameras.values()] if self._policy else []
         since_us = self.now_us - min([DAY_US, self._options.keep_us, *keeps])
         recent = [file for each in storages for file in each.files.written_since(since_us)]
-        oldest = [name.first_us for each in storages if (name := each.files.oldest())]
+        oldest = [name.oldest_us for each in storages if (name := each.files.oldest())]
         free = dict(filter(None, map(self._spare_space, storages)))
         usage = StorageUsage(
             used_bytes=sum(each.files.total for each in storages),
@@ -333,14 +333,14 @@ class Retention:
             rules = [policy.rule_of(key, name) for key in self._contents(storage, name)]
             rules = rules or [RetentionRule(keep_us=name.keep_s * 1_000_000)]
             promised_us = max(rule.promised_us for rule in rules)
-            is_early = max(0, self.now_us - name.last_us) < promised_us
+            is_early = max(0, self.now_us - name.age_from_us) < promised_us
         if not self._delete(storage, name, deleted):
             return False
         if is_early:
             self._early = EarlyDeletions(
                 bytes=self._early.bytes + size,
                 last_us=self._clock.wall_us(),
-                age_us=max(0, self.now_us - name.last_us),
+                age_us=max(0, self.now_us - name.age_from_us),
             )
         return True
 

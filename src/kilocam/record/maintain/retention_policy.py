@@ -1,7 +1,7 @@
 """Decides what retention does with a sealed file, and when (P10, P11). It reads no file.
 
 Footage follows the current rule of its camera, not the one from the day of recording. The age of
-all footage in a file is that of its newest record, so footage never goes early.
+all footage in a file is that of its newest record or of its import, so footage never goes early.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -54,16 +54,16 @@ class RetentionPolicy:
 
     def earliest_due(self, name: FileName) -> int:
         """Until this time no footage in the file expires, whichever cameras it has."""
-        return name.last_us + min((name.keep_s * _S, *self._bounds))
+        return name.age_from_us + min((name.keep_s * _S, *self._bounds))
 
     def latest_due(self, name: FileName) -> int:
         """After this time all footage in the file has expired, so it need not be read."""
-        return name.last_us + max((name.keep_s * _S, *self._bounds))
+        return name.age_from_us + max((name.keep_s * _S, *self._bounds))
 
     def next_due(self, name: FileName, contents: FileContents) -> int:
         """Until this time nothing expires of `contents`."""
         ages = [self.rule_of(key, name).next_change_us(parts) for key, parts in contents.items()]
-        return name.last_us + min(ages) if ages else self.latest_due(name)
+        return name.age_from_us + min(ages) if ages else self.latest_due(name)
 
     @cached_property
     def _bounds(self) -> tuple[int, ...]:
@@ -137,7 +137,7 @@ def plan_rewrite(
     needing: dict[CameraKey, FootageChange] = {}
     for key, stored in contents.items():
         rule = policy.rule_of(key, name)
-        parts = rule.remaining(stored, now_us - name.last_us)
+        parts = rule.remaining(stored, now_us - name.age_from_us)
         if parts != stored:
             needs_events = stored == FootageParts.ALL and FootageParts.EVENTS in parts
             (needing if needs_events else changes)[key] = FootageChange(parts=parts, rule=rule)

@@ -19,7 +19,13 @@ from kilocam.record.disk import Disk, lock_if_free, write_all
 from kilocam.record.encryption import NO_KEYS, RecordCipher
 from kilocam.record.errors import FootageLocked, FormatError
 from kilocam.record.file_names import FileName, parse_name
-from kilocam.record.format import HeaderTemplate, RecordKind, pack_record, unpack_header
+from kilocam.record.format import (
+    HeaderTemplate,
+    RecordKind,
+    file_payload,
+    pack_record,
+    unpack_header,
+)
 from kilocam.record.index import IndexBuilder, seal_tail
 from kilocam.record.maintain.camera_thinning import (
     CameraRecords,
@@ -28,7 +34,7 @@ from kilocam.record.maintain.camera_thinning import (
     OrderedRecord,
 )
 from kilocam.record.maintain.retention_policy import RewritePlan
-from kilocam.record.sealed_file import SealedFile, read_first_payload
+from kilocam.record.sealed_file import DamagedFile, SealedFile, read_first_payload
 from kilocam.record.write.recovery import THINNING_FILE
 
 _WRITE_BYTES = 1 << 20
@@ -141,14 +147,23 @@ def replace_file(
     disk: Disk,
     is_taken: IsTaken,
     sealed_us: int,
+    repairs: bool = False,
 ) -> Path:
-    """Write a sealed file of `records`, and delete `file`, which is open as `source`."""
+    """Write a sealed file of `records`, and delete `file`, which is open as `source`.
+
+    With `repairs`, a damaged footer or first record is made anew.
+    """
     name = parse_name(file.name)
     if name is None:
         raise FormatError("its name is not that of a log file", file, 0)
     written = file.with_name(temporary)
-    epoch = SealedFile(source, file, check=False).epoch
-    first = _changed_first_record(_first_values(source, file), changed, epoch)
+    try:
+        epoch, values = SealedFile(source, file, check=False).epoch, _first_values(source, file)
+    except FormatError:
+        if not repairs:
+            raise
+        epoch, values = _repaired_origin(source, file, name)
+    first = _changed_first_record(values, changed, epoch)
     written.unlink(missing_ok=True)
     try:
         fd = disk.create(written)
@@ -166,6 +181,15 @@ def replace_file(
         written.unlink(missing_ok=True)
     disk.unlink(file)  # for a moment both files exist; readers skip duplicates (I12)
     return new
+
+
+def _repaired_origin(fd: int, file: Path, name: FileName) -> tuple[int, dict[str, Any]]:
+    """The epoch and the first record of a damaged file."""
+    epoch = DamagedFile(fd, file).epoch
+    try:
+        return epoch, _first_values(fd, file)
+    except FormatError:
+        return epoch, json.loads(file_payload(name, epoch, {}))
 
 
 def _can_be_cut(records: CameraRecords) -> bool:

@@ -30,7 +30,7 @@ class StorageUsage:
     bytes_per_s: float
     """Of all recorders, while they recorded; 0 until it is measured."""
     oldest_us: int | None
-    """First moment of the oldest sealed file."""
+    """First moment of the oldest sealed file, or the moment of its import."""
     longest_keep_us: int
     """The longest retention in the name of a file."""
     early: EarlyDeletions
@@ -40,6 +40,8 @@ def write_rate(files: Iterable[tuple[FileName, int]], now_us: int) -> float:
     """Bytes a second in the time that some files with their sizes cover."""
     spans, size = [], 0
     for name, file_bytes in files:
+        if name.is_from_video:  # it says nothing about the rate of recording
+            continue
         size += file_bytes
         if name.sealed:
             spans.append(Span(start_us=name.first_us, end_us=name.last_us))

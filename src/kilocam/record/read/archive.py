@@ -7,13 +7,15 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from kilocam.core import CameraKey, CameraSession, Gap, Piece, PieceFlag, Span
+from kilocam.core.erasure_list import NO_ERASURES, ErasureList
 from kilocam.core.types.sub_streams import is_sub_stream
 from kilocam.record.encryption import NO_KEYS, RecordCipher
 from kilocam.record.format import RecordKind
 from kilocam.record.gop_tracker import MAX_GOP_US
 from kilocam.record.index import JITTER_TOLERANCE_US, IndexEntry
-from kilocam.record.read.coverage import build_coverage, footage_spans, with_away
+from kilocam.record.read.coverage import build_coverage, footage_spans, with_away, with_erased
 from kilocam.record.read.entry_finder import CopyFinder, EntryFinder
+from kilocam.record.read.erased import is_erased
 from kilocam.record.read.file_cache import FileCache
 from kilocam.record.read.file_listing import LogFile
 from kilocam.record.read.merge import SEAM_US, PieceRef, may_overlap, merge_epochs, pieces_by_epoch
@@ -37,6 +39,7 @@ class Archive:
         *,
         fallback: RecordSource | None = None,
         cipher: RecordCipher = NO_KEYS,
+        erasures: ErasureList = NO_ERASURES,
     ) -> None:
         """Prepare an archive; a record that exists several times is read from the first place.
 
@@ -46,9 +49,11 @@ class Archive:
             sources: are asked for each request.
             fallback: is asked only for times of which the others have no footage.
             cipher: decrypts records.
+            erasures: times that are not read, wherever they may still be stored.
         """
         self._files = FileCache(paths, live)
-        self._finder = EntryFinder(self._files, sources, fallback)
+        self._finder = EntryFinder(self._files, sources, fallback, erasures)
+        self.erasures = erasures
         self._cipher = cipher
 
     @property
@@ -89,6 +94,8 @@ class Archive:
                 if entry.kind == RecordKind.GAP and entry.overlaps(low, high)
             ]
         gaps = with_away(gaps, footage, found)
+        if erased := self.erasures.current().within(key, low, high):
+            footage, gaps = with_erased(footage, gaps, erased)
         lower, upper = self._bounds(key, low, high, [*footage, *gaps])
         if lower >= upper:
             return [], []
@@ -136,7 +143,7 @@ class Archive:
         """
         copies = CopyFinder(self._finder)
         with RecordReader(self._files, self._cipher) as reader:
-            for mark in reader.prefetched(marks):
+            for mark in filter(self._is_shown, reader.prefetched(marks)):
                 read = reader.piece(mark.holding, mark.entry)
                 if read is None or int(read[1].flags) & _DAMAGED & ~mark.entry.flags:
                     read = next(filter(None, (reader.piece(*c) for c in copies.of(mark))), read)
@@ -153,7 +160,7 @@ class Archive:
         sent_session: tuple[int, int] | None = None
         copies = CopyFinder(self._finder)
         with RecordReader(self._files, self._cipher) as reader:
-            for mark in reader.prefetched(marks):
+            for mark in filter(self._is_shown, reader.prefetched(marks)):
                 read = reader.raw(mark.holding, mark.entry) or next(
                     filter(None, (reader.raw(*copy) for copy in copies.of(mark))), None
                 )
@@ -164,6 +171,10 @@ class Archive:
                     sent_session = mark.epoch, mark.entry.session
                     yield read[0]
                 yield record_part(*read, mark.part)
+
+    def _is_shown(self, mark: PieceRef) -> bool:
+        """A long read may have begun before an erasure."""
+        return not is_erased(self.erasures.current(), mark.holding.key, mark.entry)
 
     def _piece_refs_from(
         self, key: CameraKey, from_us: int, to_us: int, *, exact: bool

@@ -1,6 +1,6 @@
 """Computes the coverage of a camera: footage and gaps that fill the time without overlap.
 
-docs/design/record.md, "Coverage", has the rules C1 to C5.
+docs/design/record.md, "Coverage", has the rules C1 to C6.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -8,9 +8,11 @@ from dataclasses import replace
 from operator import attrgetter
 
 from kilocam.core import Gap, GapCause, PieceFlag, Span, merge_spans
+from kilocam.core.types.erasures import erased_gap
 from kilocam.record.format import RecordKind
 from kilocam.record.index import JITTER_TOLERANCE_US, IndexEntry
 from kilocam.record.read.sources import CameraEntries, SourceEntries
+from kilocam.record.read.stills import split_spans
 
 _MIN_GAP_REST_US = 100_000
 """The rest of a stored gap beside footage counts from this length."""
@@ -74,6 +76,15 @@ def with_away(stored: list[Gap], footage: Sequence[Span], found: SourceEntries) 
         for gap in _remaining(gaps, merge_spans(footage))
         if gap.cause is not GapCause.AWAY or gap.end_us - gap.start_us >= _MIN_AWAY_US
     ]
+
+
+def with_erased(
+    footage: list[Span], gaps: list[Gap], erased: Sequence[Span]
+) -> tuple[list[Span], list[Gap]]:
+    """Put the erased times in the place of footage and of other gaps (C6)."""
+    kept = [part for part, is_erased in split_spans(merge_spans(footage), erased) if not is_erased]
+    own = (erased_gap(span.start_us, span.end_us) for span in erased)
+    return kept, [*_remaining(gaps, list(erased)), *own]
 
 
 def _times(gaps: Iterable[Gap]) -> list[Span]:

@@ -4,10 +4,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.core import CameraKey, Gap, Span, format_time, merge_spans, now_us
+from kilocam.core.erasure_list import ErasureList
 from kilocam.record.errors import FootageAway
 from kilocam.record.format import RecordKind
 from kilocam.record.index import JITTER_TOLERANCE_US, IndexEntry
 from kilocam.record.read.coverage import footage_spans
+from kilocam.record.read.erased import without_erased
 from kilocam.record.read.file_cache import FileCache
 from kilocam.record.read.file_listing import FileIdentity
 from kilocam.record.read.merge import PieceRef
@@ -25,10 +27,15 @@ class EntryFinder:
     """Asks disks, sources and the fallback, in this order; can be used from several threads."""
 
     def __init__(
-        self, files: FileCache, sources: Sequence[RecordSource], fallback: RecordSource | None
+        self,
+        files: FileCache,
+        sources: Sequence[RecordSource],
+        fallback: RecordSource | None,
+        erasures: ErasureList,
     ) -> None:
         self.sources = [*sources, *([] if fallback is None else [fallback])]
         self._files = files
+        self._erasures = erasures
         self._first = sources
         self._fallback = fallback
 
@@ -47,7 +54,7 @@ class EntryFinder:
             return found
         start_us, end_us = max(from_us, holes[0].start_us), min(to_us, holes[-1].end_us)
         more = self._fallback.entries(key, start_us, end_us, outline=outline)
-        files = [*found.files, *(_within(file, holes) for file in more.files)]
+        files = [*found.files, *(_within(file, holes) for file in self._shown(more.files, outline))]
         away, unreported = [*found.away, *more.away], [*found.unreported, *more.unreported]
         return replace(found, files=files, away=away, unreported=unreported)
 
@@ -69,7 +76,12 @@ class EntryFinder:
             files += found.files
             away += found.away
             unreported += found.unreported
-        return SourceEntries(files=files, away=away, unreported=unreported)
+        return SourceEntries(files=self._shown(files, outline), away=away, unreported=unreported)
+
+    def _shown(self, files: Sequence[CameraEntries], is_outline: bool) -> Sequence[CameraEntries]:
+        """Without erased pieces. An entry of an outline stands for many, and is never read."""
+        times = self._erasures.current()
+        return files if is_outline else [without_erased(times, file) for file in files]
 
 
 class CopyFinder:

@@ -5,11 +5,13 @@ from dataclasses import replace
 from pathlib import Path
 
 from kilocam.core import CameraKey
+from kilocam.core.erasure_list import NO_ERASURES, ErasureList
 from kilocam.record.encryption import NO_KEYS
 from kilocam.record.file_names import parse_name
 from kilocam.record.format import RecordKind
-from kilocam.record.index import IndexEntry
+from kilocam.record.index import IndexEntry, entry_of
 from kilocam.record.read.coverage import joined_pieces
+from kilocam.record.read.erased import is_erased
 from kilocam.record.read.file_cache import FileCache
 from kilocam.record.read.file_listing import LogFile
 from kilocam.record.read.record_reader import RecordReader
@@ -20,7 +22,13 @@ from kilocam.record.unsealed_files import UnsealedFileLookup
 class LocalFiles:
     """The log files of some storage paths; can be used from several threads. Decrypts nothing."""
 
-    def __init__(self, paths: Sequence[Path], live: UnsealedFileLookup | None = None) -> None:
+    def __init__(
+        self,
+        paths: Sequence[Path],
+        live: UnsealedFileLookup | None = None,
+        erasures: ErasureList = NO_ERASURES,
+    ) -> None:
+        self._erasures = erasures
         self._paths = frozenset(paths)
         self._files = FileCache(paths, live)
 
@@ -53,9 +61,12 @@ class LocalFiles:
         identity = LogFile(name=name, path=path).identity
         file = CameraEntries(key=key, path=path, identity=identity, epoch=0, entries=[])
         records: list[bytes | None] = []
+        times = self._erasures.current()
         with RecordReader(self._files, NO_KEYS) as reader:
             for entry in entries:
                 read = reader.stored(file, entry)
+                if read and is_erased(times, key, entry_of(entry.offset, read[0])):
+                    read = None
                 is_wanted = read and (read[0].key, read[0].sequence) == (key, entry.sequence)
                 records.append(read[1] if read and is_wanted else None)
         return records

@@ -22,10 +22,10 @@ def mark_stills(spans: list[Span], files: Sequence[CameraEntries]) -> list[Span]
         for entry in file.entries
         if entry.kind == RecordKind.PIECE and not entry.flags & _STILL
     )
-    only = [part for part, is_complete in _split(stills, complete) if not is_complete]
+    only = [part for part, is_complete in split_spans(stills, complete) if not is_complete]
     return [
         Span(start_us=part.start_us, end_us=part.end_us, key_frames_only=is_inside)
-        for part, is_inside in _split(spans, only)
+        for part, is_inside in split_spans(spans, only)
     ]
 
 
@@ -38,7 +38,7 @@ def _joined(entries: Iterable[IndexEntry]) -> list[Span]:
     ]
 
 
-def _split(spans: list[Span], others: list[Span]) -> Iterator[tuple[Span, bool]]:
+def split_spans(spans: list[Span], others: Sequence[Span]) -> Iterator[tuple[Span, bool]]:
     """The parts of `spans`, each with whether it lies in one of `others`; both are in order."""
     for span in spans:
         start_us = span.start_us

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from kilocam.core import CameraKey
+from kilocam.core.types.late_footage import IMPORT_RECORDER
 from kilocam.record.disk import Disk, lock_if_free, write_all
 from kilocam.record.errors import FormatError
 from kilocam.record.file_names import FileName, list_names
@@ -75,7 +76,8 @@ def recover(path: Path, recorder: str, disk: Disk, now_us: int, result: Recovery
                 result.unsealed.append(name)
     newest = {(name.recorder, name.keep_s): name for name in list_names(path) if name.sealed}
     for name in newest.values():
-        _read_newest(path / str(name), name.recorder == recorder, result)
+        if name.recorder != IMPORT_RECORDER:  # no recorder has stopped at the end of a video file
+            _read_newest(path / str(name), name.recorder == recorder, result)
     marker = path / f"{recorder}{STOPPED_SUFFIX}"
     if marker.exists():
         result.stopped = True

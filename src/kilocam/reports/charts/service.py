@@ -19,6 +19,7 @@ from kilocam.database import Row, TenantDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.search.query_parser import stored_labels
+from kilocam.events.store.erased_times import load_erasure_version
 from kilocam.events.transactions import custom_plan_transaction
 from kilocam.events.types import ANALYSED, EventFilter
 from kilocam.reports.charts.heat_map import count_tracks
@@ -82,7 +83,9 @@ class ChartService:
         self._database = database
         self._clock = clock
         self._digests = DigestService(database, UTC, clock)
-        self._days = Cache[tuple[ChartScope, int, int], CountedDay](_MAX_CACHED_CAMERA_DAYS, clock)
+        self._days = Cache[tuple[ChartScope, int, int, str], CountedDay](
+            _MAX_CACHED_CAMERA_DAYS, clock
+        )
         self._reading = asyncio.Lock()
         """One day at a time, so that charts leave the database to analysis."""
 
@@ -143,8 +146,9 @@ class ChartService:
         return np.clip(first_hits, 0, changed_us)
 
     async def _day(self, scope: ChartScope, bounds: Sequence[int]) -> CountedDay:
-        key = (scope, bounds[0], bounds[-1])
         async with self._reading:
+            version = await load_erasure_version(self._database, scope.tenant)
+            key = (scope, bounds[0], bounds[-1], version)
             if (day := self._days.get(key)) is not None:
                 return day
             counts = await self._counts(scope, bounds)

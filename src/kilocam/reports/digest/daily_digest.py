@@ -24,6 +24,7 @@ from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
 from kilocam.events.search.clock_times import local_time_us
 from kilocam.events.search.ranking import filter_parameters
+from kilocam.events.store.erased_times import load_erasure_version
 from kilocam.events.transactions import custom_plan_transaction, event_transaction
 from kilocam.events.types import ANALYSED, Event, EventFilter, event_from_row
 from kilocam.reports.digest.anomalies import (
@@ -135,6 +136,10 @@ class DigestService:
     def in_zone(self, zone: tzinfo) -> "DigestService":
         """A service whose days are those of another time zone."""
         return DigestService(self._database, zone, self._clock)
+
+    async def erasure_version(self, tenant: str) -> str:
+        """A cached digest holds only while this stays the same."""
+        return await load_erasure_version(self._database, tenant)
 
     def yesterday(self) -> date:
         """The last complete day."""

@@ -112,8 +112,11 @@ select id::text as id, {{seen_by}} as seen_by from event e where {{named}};
 delete from seen_mark where tenant = $1 and id = $2::text::uuid and actor = $3;
 
 -- name: faults
--- The longest faults of some cameras within a time. Those that still last end now.
+-- The longest faults and erased times of some cameras within a time. Faults that still last end now.
 select camera, class as label, greatest(start, $2) as start_us, until as end_us
-from event, lateral (select least(case when still then now() else ends end, $3::timestamptz) as until) shown
-where tenant = $1 and class = any($5::text[]) and start < $3 and until > $2 and camera = any($4)
+from (
+  select camera, class, start, ends, still from event where tenant = $1 and class = any($5::text[])
+  union all select camera, 'erased', start, ends, false from erasure where tenant = $1
+) blind, lateral (select least(case when still then now() else ends end, $3::timestamptz) as until) shown
+where start < $3 and until > $2 and camera = any($4)
 order by until - greatest(start, $2) desc, camera limit $6;

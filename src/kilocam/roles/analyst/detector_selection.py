@@ -42,9 +42,11 @@ from kilocam.analysis.detection.default_detector import (
 )
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.errors import WorkerStartError
+from kilocam.analysis.imports.types import ImportOutcome, ImportTask
 from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.analysis.models.manifest import YOLOX_MODEL
 from kilocam.analysis.models.speech_models import SpeechModelChoice
+from kilocam.analysis.workers.worker_pool import WorkerPool
 from kilocam.bus import Bus, BusError
 from kilocam.core import Clock
 from kilocam.core.failures import task_failure
@@ -54,6 +56,7 @@ from kilocam.core.types.accelerators import with_accelerator
 from kilocam.roles.analyst.model_status_file import model_list, write_model_status
 from kilocam.supervisor.role_process import RoleProcess
 
+_DetectingPool = AnalysisPool | WorkerPool[ImportTask, ImportOutcome]
 _log = logging.getLogger(__name__)
 _STATUS_INTERVAL_S = 5.0
 _RETRY_US = 300_000_000
@@ -92,7 +95,7 @@ class DetectorSelection:
         self._problem = ""
         self.start_error = ""
         """Why no detector could be started, for the user; empty if one was."""
-        self._pools: list[tuple[AnalysisPool, Callable[[str], tuple[str, ...]]]] = []
+        self._pools: list[tuple[_DetectingPool, Callable[[str], tuple[str, ...]]]] = []
         """The pools that run the detector in use, with their commands."""
         self._fallback = ""
         """Why the default detector does not run; empty if it does, or another one is configured."""
@@ -183,7 +186,7 @@ class DetectorSelection:
         if self._canary is not None:
             self._canary.dropped(partition)
 
-    def add_pool(self, pool: AnalysisPool, command: Callable[[str], tuple[str, ...]]) -> None:
+    def add_pool(self, pool: _DetectingPool, command: Callable[[str], tuple[str, ...]]) -> None:
         """Make a further pool run the detector in use, now and after each change."""
         self._pools.append((pool, command))
         if self._active is not None:

@@ -12,7 +12,13 @@ from functools import partial
 from importlib.metadata import entry_points
 from typing import Any
 
-from kilocam.analysis import PieceSource, PoolOptions, WorkerPool, models_directory
+from kilocam.analysis import (
+    PIPELINE_VERSION,
+    PieceSource,
+    PoolOptions,
+    WorkerPool,
+    models_directory,
+)
 from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.models.manifest import (
@@ -29,7 +35,7 @@ from kilocam.core.types.state_boxes import StateBox
 from kilocam.database import TenantDatabase
 from kilocam.enrichments.audio.service import AudioService
 from kilocam.enrichments.captions.service import CaptionOptions, CaptionService
-from kilocam.enrichments.declaration import Enrichment
+from kilocam.enrichments.declaration import Enrichment, ErasedTimes
 from kilocam.enrichments.embeddings.image_model import is_joint_model
 from kilocam.enrichments.embeddings.service import EmbeddingService
 from kilocam.enrichments.ocr.service import OcrService
@@ -39,8 +45,9 @@ from kilocam.enrichments.runner import EnrichmentRunner
 from kilocam.enrichments.strong_look.service import ObjectStorage, StrongLookService
 from kilocam.enrichments.tags.service import TagService
 from kilocam.enrichments.worker import enrichment_command
-from kilocam.events import EnrichmentStore, SimilarityIndex
-from kilocam.fleet import Keyring
+from kilocam.events import EnrichmentStore, SimilarityIndex, WindowWriter
+from kilocam.events.store.past_enrichments import PastAudioStore
+from kilocam.fleet import Keyring, load_camera_rules
 from kilocam.llm import llm_endpoint
 from kilocam.llm.client import LanguageModel
 from kilocam.roles.analyst.enrichment_switches import EnrichmentSwitches
@@ -51,9 +58,11 @@ from kilocam.roles.analyst.states import state_enrichment
 
 _log = logging.getLogger(__name__)
 
+AUDIO = "audio"
 _POOL = PoolOptions(workers=1, idle_s=1800.0, start_s=300.0, task_s=120.0)
 """Long timeouts, because these workers get only a tenth of a core while detection is busy."""
 _PLUGIN_POOL = replace(_POOL, start_s=120.0, task_s=60.0, max_rss_bytes=3 * 1024**3)
+_STORED_POOL = replace(_POOL, idle_s=60.0)
 _SETTLE_US, _PLUGIN_SETTLE_US = 8_000_000, 2_000_000
 
 
@@ -75,6 +84,7 @@ class EnrichmentParts:
     parcel_areas: Callable[[CameraKey], Sequence[ParcelArea]] = lambda _: ()
     state_boxes: Callable[[CameraKey], Sequence[StateBox]] = lambda _: ()
     recording_gaps: Callable[[CameraKey, int, int], Sequence[Gap]] = lambda *_: ()
+    erased: ErasedTimes = lambda *_: ()
 
 
 @asynccontextmanager
@@ -83,15 +93,17 @@ async def enrichment_runner(parts: EnrichmentParts) -> AsyncIterator[EnrichmentR
     async with AsyncExitStack() as stack:
         embeddings = list(_embeddings(parts))
         declared = [*_text(parts), _audio(parts), *embeddings, _strong_look(parts, embeddings)]
-        declared.append(sound_enrichment(parts.sound, parts.database, parts.clock, _pool("sounds")))
+        declared.append(_sounds(parts))
         declared.append(_faces(parts))
         describer = _description_pool(embeddings, stack)
         declared += [_parcels(parts, describer), _states(parts, describer)]
         declared += (_plugin(parts, name) for name in entry_points(group=ENTRY_POINT_GROUP).names)
         if parts.settings.llm.describes:
             declared.append(await _captions(parts, stack))
+        for each in declared:
+            each.service.erased = (each.stored_service or each.service).erased = parts.erased
         runner = EnrichmentRunner(declared, models_directory(), parts.clock)
-        for pool in runner.pools:
+        for pool in runner.pools | runner.stored_pools:
             stack.push_async_exit(pool)  # not entered, because that would start a worker
         yield runner
 
@@ -107,13 +119,13 @@ def _text(parts: EnrichmentParts) -> Iterator[Enrichment]:
     yield Enrichment(
         name="ocr", title="OCR", service=ocr, switch=switches.reads_text,
         share=lambda shares: shares.ocr, overload_share=0.01,
-        models=lambda: [OCR_MODEL], workers=pool,
+        models=lambda: [OCR_MODEL], workers=pool, feed="windows",
     )  # fmt: skip
     plates = PlateService(parts.footage, parts.clock, pool, store, switches.masks)
     yield Enrichment(
         name="plates", title="reading plates", service=plates, switch=switches.reads_plates,
         share=lambda shares: shares.plates, overload_share=0.02,
-        models=lambda: [OCR_MODEL], workers=pool,
+        models=lambda: [OCR_MODEL], workers=pool, feed="tracks",
     )  # fmt: skip
 
 
@@ -128,9 +140,16 @@ def _audio(parts: EnrichmentParts) -> Enrichment:
         is_wanted=parts.switches.transcribes,
     )  # fmt: skip
     return Enrichment(
-        name="audio", title="audio analysis", service=service, share=lambda shares: shares.speech,
-        models=lambda: [speech.name], workers=pool,
+        name=AUDIO, title="audio analysis", service=service, share=lambda shares: shares.speech,
+        models=lambda: [speech.name], workers=pool, feed="audio",
+        stored_service=replace(service, sink=PastAudioStore(parts.database)),
+        stored_workers=_pool("loudness", options=_STORED_POOL),
     )  # fmt: skip
+
+
+def _sounds(parts: EnrichmentParts) -> Enrichment:
+    stored_pool = _pool("stored_sounds", options=_STORED_POOL)
+    return sound_enrichment(parts.sound, parts.database, parts.clock, _pool("sounds"), stored_pool)
 
 
 def _faces(parts: EnrichmentParts) -> Enrichment:
@@ -193,9 +212,12 @@ def _strong_look(parts: EnrichmentParts, embeddings: list[Enrichment]) -> Enrich
         is_installed=partial(is_installed, STRONG_MODEL, models),
         find_embedder=lambda: embedder if is_installed(DESCRIPTION_MODEL, models) else None,
     )  # fmt: skip
+    # `parts.objects` would pass the objects of stored footage on to the live queues.
+    writer = WindowWriter(parts.database, PIPELINE_VERSION, rules_of=load_camera_rules)
     return Enrichment(
         name="strong_look", title="strong look", service=service, advance_s=20.0,
         share=lambda shares: shares.strong_look, models=lambda: [STRONG_MODEL], workers=pool,
+        feed="windows", stored_service=replace(service, sink=writer),
     )  # fmt: skip
 
 
@@ -209,9 +231,10 @@ async def _captions(parts: EnrichmentParts, stack: AsyncExitStack) -> Enrichment
     options = CaptionOptions(budget=settings.descriptions_per_day, model=settings.model)
     store = EnrichmentStore(parts.database)
     service = CaptionService(parts.footage, parts.clock, pool, model, store, options)
+    half = replace(options, budget=(options.budget + 1) // 2)  # the rest stays for live events
     return Enrichment(
         name="captions", title="captions", service=service, workers=pool,
-        share=lambda _: 0.05, overload_share=0.01,
+        share=lambda _: 0.05, overload_share=0.01, stored_service=replace(service, options=half),
     )  # fmt: skip
 
 

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -78,6 +79,7 @@ def face_enrichment(
     service = FaceService(footage, clock, pool, StoredFaces(database, keyring), switch, has_model)
     return Enrichment(
         name="faces", title=TITLE, models=lambda: [FACE_MODEL], workers=pool,
-        service=service, switch=switch,
+        service=service, switch=switch, feed="tracks",
+        stored_service=replace(service, is_installed=lambda: True),  # its worker names the model
         share=lambda shares: shares.faces, overload_share=0.05, advance_s=20.0, max_failures=2,
     )  # fmt: skip

@@ -47,6 +47,7 @@ from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.database import DatabaseError, TenantDatabase
 from kilocam.enrichments.runner import EnrichmentRunner
 from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
+from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ORDER_TOPIC
 from kilocam.events.backfill.skipped_windows import load_objects
 from kilocam.events.store.enrichment_progress import EnrichmentProgress
 from kilocam.fleet import DocumentStore
@@ -68,6 +69,7 @@ from kilocam.roles.analyst.detector_selection import DetectorSelection
 from kilocam.roles.analyst.enrichment_metrics import show_enrichment_metrics
 from kilocam.roles.analyst.enrichment_switches import EnrichmentSwitches
 from kilocam.roles.analyst.enrichments import EnrichmentParts, enrichment_runner
+from kilocam.roles.analyst.imports import ImportAnalysis, ImportAnalysisPool
 from kilocam.roles.analyst.machine_share import (
     BusyWorkers,
     follow_shares,
@@ -80,6 +82,7 @@ from kilocam.roles.analyst.picture_health import picture_health_service
 from kilocam.roles.analyst.skipped_windows import SkippedWindowAnalysis
 from kilocam.roles.analyst.state_history import StateHistory
 from kilocam.roles.analyst.states import STATES
+from kilocam.roles.analyst.stored_enrichments import StoredEnrichments
 from kilocam.roles.analyst.worker import analysis_worker_command, installation_worker_command
 from kilocam.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
@@ -202,7 +205,7 @@ class _AnalystProcess:
             await asyncio.to_thread(_save_lease_holder, lease_file, leases.name)
             analyst, loops = await self._live_analysis(leases, pool, archive, storage, enrichments)
             backfill = await stack.enter_async_context(self._backfill(analyst, enrichments))
-            loops.append(self._operations(archive, backfill, enrichments).run)
+            loops += self._operations(stack, analyst, archive, backfill, enrichments)
             show_enrichment_metrics(child, enrichments)
             models.show_metrics(child)
             show_metrics(child, backfill)
@@ -245,6 +248,7 @@ class _AnalystProcess:
             states=self._states, labels=by_camera.labels_of, keyring=self._installation.keyring,
             parcel_areas=self._corrections.parcel_areas, state_boxes=self._corrections.state_boxes,
             corrections=self._corrections.of_camera, recording_gaps=archive.gaps,
+            erased=lambda *time: self._installation.erasures.current().within(*time),
         )  # fmt: skip
         enrichments = await stack.enter_async_context(enrichment_runner(parts))
         storage.on_saved = enrichments.add_objects
@@ -304,15 +308,41 @@ class _AnalystProcess:
         ]
 
     def _operations(
-        self, archive: Archive, backfill: BackfillService, enrichments: EnrichmentRunner
-    ) -> OperationWorker:
+        self,
+        stack: AsyncExitStack,
+        analyst: AnalysisService,
+        archive: Archive,
+        backfill: BackfillService,
+        enrichments: EnrichmentRunner,
+    ) -> list[_Loop]:
         database, name = self._database, f"{self._installation.machine_name}/{self._child.name}"
         late = SkippedWindowAnalysis(database, archive, backfill, self._settings.analysis.classes)
         worker = OperationWorker(OperationStore(database), name)
         worker.add(OperationKind("analyse_windows", late.step))
         history = StateHistory(database, archive, enrichments.loops[STATES])
         worker.add(OperationKind(HISTORY_KIND, history.step))
-        return worker
+        stored = StoredEnrichments(database, archive, enrichments, history, self._corrections)
+        pool = self._import_workers(stack, analyst)
+        imports = ImportAnalysis(
+            database=database, workers=pool, worker_count=pool.size, enrichments=stored,
+            corrections=self._corrections, classes=self._settings.analysis.classes,
+        )  # fmt: skip
+        worker.add(OperationKind(ANALYSE_IMPORT_KIND, imports.step, imports.undo))
+        listen = partial(self._bus.broadcast(ORDER_TOPIC).listen, lambda _: worker.wake())
+        return [worker.run, listen, pool.yield_to_live_cameras]
+
+    def _import_workers(
+        self, stack: AsyncExitStack, analyst: AnalysisService
+    ) -> ImportAnalysisPool:
+        command = partial(self._command, kind="import")
+        pool = ImportAnalysisPool(
+            with_accelerator(command(self._models.looking), self._settings.analysis.accelerator),
+            self._limits.workers,
+            has_live_cameras=lambda: analyst.status().cameras > 0,
+        )
+        self._models.add_pool(pool, command)
+        stack.push_async_exit(pool)
+        return pool
 
     def _backfill(
         self, analyst: AnalysisService, enrichments: EnrichmentRunner

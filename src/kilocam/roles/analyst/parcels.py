@@ -1,6 +1,7 @@
 """Declares the enrichment that finds parcels."""
 
 from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -20,7 +21,7 @@ from kilocam.events.store.lasting_events import ParcelStore
 from kilocam.fleet.rules import CameraRuleStore, load_camera_rules
 
 _DECODER = PoolOptions(workers=1, idle_s=60.0, start_s=300.0, task_s=120.0)
-"""It works only after a takeover."""
+"""It works only after a takeover, and for stored footage."""
 
 
 def parcel_enrichment(
@@ -46,8 +47,14 @@ def parcel_enrichment(
         masks_of=lambda key: rules.masks(*key), corrections_of=corrections_of,
         load_objects=stored_objects, add_parcel=ParcelStore(database, load_camera_rules).add,
     )  # fmt: skip
+    # An area also applies to imported footage from before it was drawn. The worker names a missing
+    # model.
+    stored = replace(
+        service, areas_of=lambda key: [replace(each, since_us=0) for each in areas_of(key)],
+        is_installed=lambda: True,
+    )  # fmt: skip
     return Enrichment(
         name="parcels", title="finding parcels", service=service, advance_s=20.0,
         share=lambda shares: shares.parcels, overload_share=0.02,
-        models=lambda: [DESCRIPTION_MODEL], workers=decoder,
+        models=lambda: [DESCRIPTION_MODEL], workers=decoder, feed="windows", stored_service=stored,
     )  # fmt: skip

@@ -37,10 +37,25 @@ from kilocam.roles.analyst.unoffered_windows import (
 )
 
 _COUNTS = ("analysed", "events", "unreadable", "away", "no_footage", "waiting")
-_SETTLED = StreamPosition(2**62, 0)
+SETTLED = StreamPosition(2**62, 0)
 """After every checkpoint, so an analyst that reads the queue again passes over these windows."""
 _SEARCH_SHARE = 0.2
 """The search runs in the process of live analysis."""
+
+
+def late_results(
+    found: Sequence[WindowFindings], rows: Sequence[Row], now_us: int
+) -> list[WindowResult]:
+    """The results of windows that do not come from the queue; `rows` are the stored windows."""
+    versions = {row["start_us"]: row["version"] for row in rows}
+    return [
+        WindowResult(
+            window=each.window, version=versions.get(each.window.start_us, PIPELINE_VERSION),
+            partition=each.window.key.partition, position=SETTLED, objects=each.objects,
+            looked_us=now_us, changed=each.changed, stages=each.stages, pictures=each.pictures,
+        )
+        for each in found
+    ]  # fmt: skip
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,16 +138,7 @@ class SkippedWindowAnalysis:
     async def _store(
         self, run: OperationRun, outcome: NextStep, found: list[WindowFindings], rows: list[Row]
     ) -> None:
-        versions = {row["start_us"]: row["version"] for row in rows}
-        results = [
-            WindowResult(
-                window=each.window, version=versions.get(each.window.start_us, PIPELINE_VERSION),
-                partition=each.window.key.partition, position=_SETTLED, objects=each.objects,
-                looked_us=self.backfill.clock.wall_us(), changed=each.changed, stages=each.stages,
-                pictures=each.pictures,
-            )
-            for each in found
-        ]  # fmt: skip
+        results = late_results(found, rows, self.backfill.clock.wall_us())
         async with run.transaction(outcome) as transaction:
             await save_late_results(transaction, results, load_camera_rules)
         for each in found:

@@ -14,10 +14,13 @@ from kilocam.core.failures import task_failure
 from kilocam.core.types.analysis_results import SOUND
 from kilocam.database import TenantDatabase
 from kilocam.enrichments.audio.service import SOUND_OPTIONS, AudioService
+from kilocam.enrichments.audio.sound_events import MAX_PAUSE_US
 from kilocam.enrichments.audio.types import AudioOutcome, AudioTask
 from kilocam.enrichments.declaration import Enrichment
 from kilocam.events.store.enrichments import SoundStore
+from kilocam.events.store.past_enrichments import PastAudioStore
 
+SOUNDS = "sounds"
 _TITLE = "sound recognition"
 _FAILURE_VALID_S = 30.0
 
@@ -70,11 +73,18 @@ def sound_enrichment(
     database: TenantDatabase,
     clock: Clock,
     pool: WorkerPool[AudioTask, AudioOutcome],
+    stored_pool: WorkerPool[AudioTask, AudioOutcome] | None = None,
 ) -> Enrichment:
-    """It runs for each camera with audio, also if its speech is not transcribed."""
+    """It runs for each camera with audio, also if its speech is not transcribed.
+
+    `stored_pool` has a low priority, because `pool` comes even before object detection.
+    """
     store, models = SoundStore(database), models_directory()
     service = SoundService(footage, clock, pool, store, SOUND_OPTIONS, models=models)
+    past = PastAudioStore(database, MAX_PAUSE_US)
     return Enrichment(
-        name="sounds", title=_TITLE, service=service, share=lambda shares: shares.speech / 2,
-        models=lambda: [SOUND_MODEL, FORMER_SOUND_MODEL], workers=pool,
+        name=SOUNDS, title=_TITLE, service=service, share=lambda shares: shares.speech / 2,
+        models=lambda: [SOUND_MODEL, FORMER_SOUND_MODEL], workers=pool, feed="audio",
+        stored_service=AudioService(footage, clock, stored_pool or pool, past),
+        stored_workers=stored_pool,
     )  # fmt: skip

@@ -6,6 +6,7 @@ found in its time, so it can be repeated and needs no undo.
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import AbstractAsyncContextManager
 
 from kilocam.analysis.throttled_service import throttle
 from kilocam.core import CameraKey, Span
@@ -14,8 +15,9 @@ from kilocam.core.spans import uncovered_parts
 from kilocam.core.types.camera_rules import touches_mask
 from kilocam.core.types.state_boxes import STALE_US, StateBox
 from kilocam.core.units import HOUR_US
-from kilocam.database import NoPartition, TenantDatabase
+from kilocam.database import NoPartition, TenantDatabase, Transaction
 from kilocam.enrichments.enrichment_loop import EnrichmentLoop
+from kilocam.enrichments.replay import Replay
 from kilocam.enrichments.states.box_reader import BoxReader
 from kilocam.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.enrichments.states.footage_scan import FootageScan
@@ -53,12 +55,29 @@ class StateHistory:
         outcome = NextStep({"at_us": hour.end_us}, (hour.end_us - from_us) / (to_us - from_us))
         if parts := await self._find_parts(key, box, hour):
             try:
-                await self._rewrite(run, outcome, await self._load_reader(key, box), parts)
+                reader = await self._load_reader(key, box)
+                await self._rewrite(run.transaction(outcome), reader, parts)
             except OperationRefused as error:
                 if isinstance(error.__cause__, NoPartition):
                     await request_partitions(self._database, day_of(at_us).date())
                 raise
         return outcome
+
+    async def replay(self, replay: Replay, key: CameraKey, box: StateBox, time: Span) -> None:
+        """Work out the states in some minutes of stored footage, without a share."""
+
+        async def view(task: BoxViewTask) -> BoxView:
+            return await replay.in_turn(lambda: replay.service.compute(self._live.workers, task))
+
+        if touches_mask(box.box, await self._live.masks_of(key)):
+            return
+        model = await asyncio.to_thread(self._live.find_model)
+        reader = await self._live.make_reader(key, box.id, model, view)
+        if not reader.classifier.is_ready:
+            problem = find_problem(reader) or MISSING_MODEL
+            replay.state.problem = f"the box {box.name} has no states: {problem}"
+        elif parts := await self._find_parts(key, box, time):
+            await self._rewrite(self._database.for_tenant(key.tenant), reader, parts)
 
     async def _find_parts(self, key: CameraKey, box: StateBox, hour: Span) -> list[Span]:
         """The recorded times that are not those of live analysis."""
@@ -82,14 +101,17 @@ class StateHistory:
         return self._readers.put((box.id, box.changed_us, model), reader)
 
     async def _rewrite(
-        self, run: OperationRun, outcome: NextStep, reader: BoxReader, parts: Sequence[Span]
+        self,
+        storing: AbstractAsyncContextManager[Transaction],
+        reader: BoxReader,
+        parts: Sequence[Span],
     ) -> None:
         scan = FootageScan(reader, self._live.read_picture, self._live.periods)
         found = [(part, await scan.find_states(part)) for part in parts]
         gaps = await self._live.find_gaps(reader.key, [e for _, spans in found for e in spans])
         while reader.doubts:
-            await self._live.boxes.add_doubt(run.tenant, reader.box.id, reader.doubts.pop())
-        async with run.transaction(outcome) as transaction:
+            await self._live.boxes.add_doubt(reader.key.tenant, reader.box.id, reader.doubts.pop())
+        async with storing as transaction:
             for part, spans in found:
                 await rewrite_history(transaction, reader.key, reader.box, part, spans, gaps=gaps)
 

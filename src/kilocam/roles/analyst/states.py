@@ -41,6 +41,7 @@ def state_enrichment(
     return Enrichment(
         name=STATES, title="states", service=service, share=lambda shares: shares.states,
         overload_share=0.05, advance_s=20.0, models=lambda: [DESCRIPTION_MODEL], workers=pool,
+        feed="boxes",
     )  # fmt: skip
 
 

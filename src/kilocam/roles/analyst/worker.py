@@ -14,17 +14,22 @@ from functools import cache, partial
 from pathlib import Path
 
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
+from kilocam.analysis.detection.plugins import make_detector
 from kilocam.analysis.errors import AnalysisError, FootageAwayError, FootageError
+from kilocam.analysis.imports.types import ImportOutcome, ImportTask
+from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.analysis.retry import TEMPORARY_ERRORS
 from kilocam.analysis.sub_stream_analysis import analyse_sub_stream, footage_to_read
 from kilocam.analysis.workers.worker import load_analyser, prepare_process, serve_tasks
 from kilocam.core import CameraKey, GapCause
-from kilocam.core.types.accelerators import split_accelerator
+from kilocam.core.machine.heap import return_freed_memory
+from kilocam.core.types.accelerators import Accelerator, split_accelerator
 from kilocam.footage_server import UnsealedFileClient
 from kilocam.record import Archive
 from kilocam.record.read.batch_reader import BatchReader
+from kilocam.roles.analyst.imported_pieces import ImportedPieces
 
 
 def analysis_worker_command(
@@ -37,7 +42,8 @@ def analysis_worker_command(
         log: Data paths of the log.
         recorders: Sockets of the recorders, which serve files that are still being written.
         detector: Reference of the model.
-        kind: `look` for live analysis, `seek` for back-fill with the lowest priority.
+        kind: `look` for live analysis, `seek` for back-fill with the lowest priority, `import`
+            for imported footage.
     """
     paths = map(str, (models, len(recorders), *recorders, *log))
     return (sys.executable, "-m", "kilocam.roles.analyst.worker", kind, detector, *paths)
@@ -113,7 +119,9 @@ def _read(
         raise FootageError(f"{task.what}: footage cannot be read: {error}") from error
 
 
-def _check_not_away(archive: Archive, task: AnalysisTask, times: tuple[int, int]) -> None:
+def _check_not_away(
+    archive: Archive, task: AnalysisTask | ImportTask, times: tuple[int, int]
+) -> None:
     for gap in archive.gaps(task.key, *times) if archive.has_sources else ():
         if gap.cause is GapCause.AWAY:
             raise FootageAwayError(f"{task.what}: {gap.detail}")
@@ -132,6 +140,24 @@ def _open_installation(file: Path) -> Archive:
     return open_archive(Installation.from_json(json.loads(text)))
 
 
+def _load_importer(
+    archive: Archive, models: Path, detector: str, accelerator: Accelerator
+) -> Callable[[ImportTask], ImportOutcome]:
+    from kilocam.analysis.imports.part_analyser import PartAnalyser
+
+    analyser = PartAnalyser(
+        partial(ImportedPieces, archive), make_detector(load_model(detector, models), accelerator)
+    )
+
+    def analyse(task: ImportTask) -> ImportOutcome:
+        _check_not_away(archive, task, (task.part.span.start_us, task.part.span.end_us))
+        outcome = analyser.analyse(task)
+        return_freed_memory()  # else the gaps in the heap add up over hours of footage
+        return outcome
+
+    return analyse
+
+
 def main() -> None:
     """`python -m kilocam.roles.analyst.worker KIND DETECTOR MODELS COUNT SOCKET... DATA_PATH...`.
 
@@ -140,7 +166,7 @@ def main() -> None:
     accelerator, (_, kind, detector, folder, count, *names) = split_accelerator(sys.argv)
     models, paths = Path(folder), list(map(Path, names))
     sockets, log = paths[: int(count)], paths[int(count) :]
-    pipes = prepare_process(kind, accelerator)
+    pipes = prepare_process("look" if kind == "import" else kind, accelerator)
     archive: Callable[[], Archive]
     if log:
         recorder = UnsealedFileClient(sockets)
@@ -149,6 +175,9 @@ def main() -> None:
     else:
         archive = cache(partial(_open_installation, sockets[0]))
         first_step = partial(_read_each_ahead, archive)
+    if kind == "import":
+        serve_tasks(lambda: _load_importer(archive(), models, detector, accelerator), *pipes)
+        return
     load = partial(load_analyser, models, detector, accelerator=accelerator)
     serve_tasks(lambda: with_footage(archive(), load().analyse), *pipes, first_step)
 

@@ -29,6 +29,7 @@ from kilocam.api.operations.cameras.camera_controls import CameraControlOperatio
 from kilocam.api.operations.cameras.camera_device import CameraDeviceOperations
 from kilocam.api.operations.cameras.layouts import LayoutOperations
 from kilocam.api.operations.cases.cases import CaseOperations
+from kilocam.api.operations.erasure.site_erasures import SiteErasures
 from kilocam.api.operations.events.event_addresses import EventAddressOperations
 from kilocam.api.operations.events.plate_lists import PlateListOperations
 from kilocam.api.operations.footage.exports import ExportOperations
@@ -71,7 +72,9 @@ from kilocam.onvif.controls import CameraControls
 from kilocam.outputs import OutputStatusReader
 from kilocam.roles.api.camera_controls import open_camera_controls
 from kilocam.roles.api.camera_health import CameraHealthMonitor
+from kilocam.roles.api.erasing import erasure_operations
 from kilocam.roles.api.health_overview import health_operations, wall_operations
+from kilocam.roles.api.imports import import_operations
 from kilocam.roles.api.known_people import people_operations
 from kilocam.roles.api.machine_admin import MachineAdmin
 from kilocam.roles.api.notifying import build_notifying
@@ -103,6 +106,7 @@ class ApiApplication:
     overview: HealthOperations
     follower: RegionFollower
     site_people: SitePeople
+    site_erasures: SiteErasures
 
 
 async def build_application(
@@ -158,9 +162,11 @@ async def build_application(
     on_people, site_people = await people_operations(
         installation.keyring, stores, notifications.rules, stack
     )
+    erasing, site_erasures = erasure_operations(installation, stores, clips, server.bus)
     subjects: Sequence[OperationGroup] = (
         *camera_operations(installation, stores, health, networks),
         *on_events,
+        *import_operations(installation, stores, server.bus, stack),
         UserOperations(
             stores.users, sign_in.credentials, notifications.inbox, authors
         ),
@@ -182,6 +188,8 @@ async def build_application(
         *on_people,
         servers,
         SiteListOperations(stores.site_links),
+        erasing,
+        site_erasures,
     )  # fmt: skip
     for operations in subjects:
         operations.register(catalogue)
@@ -194,7 +202,7 @@ async def build_application(
     ).mount(app)  # fmt: skip
     return ApiApplication(
         app, catalogue, https, notifications, services.limit, servers, clips, health, alerts,
-        overview, notifying.follower, site_people,
+        overview, notifying.follower, site_people, site_erasures,
     )  # fmt: skip
 
 

@@ -5,6 +5,7 @@ import socket
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import AsyncExitStack, contextmanager
+from dataclasses import replace
 
 import uvicorn
 from typing_extensions import override
@@ -33,6 +34,7 @@ from kilocam.fleet import (
 from kilocam.installation.device_report_exchange import receive_device_reports
 from kilocam.installation.effort_exchange import receive_effort_reports
 from kilocam.installation.installation import API_NAME, Installation
+from kilocam.installation.machine_erasures import catch_up_with_erasures
 from kilocam.installation.message_schemas import create_bus
 from kilocam.media.hwaccel import DecoderSelector, try_devices
 from kilocam.roles.api.application import build_application
@@ -91,6 +93,7 @@ async def main(child: RoleProcess) -> None:
     """Run the HTTP server until the process must stop."""
     installation = Installation.from_json(child.config)
     log_only_warnings_on_terminal(sys.stderr)
+    await catch_up_with_erasures(installation)
     async with AsyncExitStack() as stack:
         stack.enter_context(use_language(installation.settings.site.language))
         database = await stack.enter_async_context(
@@ -103,7 +106,7 @@ async def main(child: RoleProcess) -> None:
         stores = await open_stores(
             installation, database, _change_notifications(bus), stack, child.name
         )
-        server = shared.server if shared else ApiServer()
+        server = replace(shared.server if shared else ApiServer(), bus=bus)
         metrics = child.metrics("api")
         application = await build_application(installation, stores, metrics, stack, server)
         work = [
@@ -117,6 +120,7 @@ async def main(child: RoleProcess) -> None:
             application.notifications.run(),
             application.follower.run(stores.fleet.tenant_ids),
             application.site_people.run(stores.fleet.tenant_ids),
+            application.site_erasures.run(stores.fleet.tenant_ids),
             application.health.run(),
             application.overview.run(),
             _choose_decoder(stores.decoders),

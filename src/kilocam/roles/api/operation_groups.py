@@ -108,7 +108,7 @@ def camera_operations(
 ) -> Sequence[OperationGroup]:
     """Operations that set up cameras and their retention."""
     fleet, storage = stores.fleet, installation.settings.storage
-    cameras = CameraOperations(fleet, health, stores.users, networks)
+    cameras = CameraOperations(fleet, health, stores.users, networks, stores.events.imported)
     has_copies = installation.is_shared or storage.cold
     copies = report_reader(StoreReport, installation, stores) if has_copies else None
     retention = RetentionOperations(

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from kilocam.api.draining import Drain
 from kilocam.api.operations.sites.sites import FootageReceiver
 from kilocam.api.peers import ApiPeers
-from kilocam.bus import PeerGroup
+from kilocam.bus import Bus, PeerGroup
 from kilocam.core import RetryDelay, SystemClock
 from kilocam.core.types.analysis_effort import EffortReports
 from kilocam.core.types.device_reports import DeviceReports
@@ -37,6 +37,8 @@ class ApiServer:
     """The ONVIF devices of all machines."""
     efforts: EffortReports = field(default_factory=lambda: EffortReports(SystemClock()))
     """How closely the analysts of all machines watch their cameras."""
+    bus: Bus | None = None
+    """The queue, for imports and erasures."""
     is_first: bool = True
     """Whether it is the first API process of its machine, which always runs."""
 

@@ -41,6 +41,7 @@ from kilocam.installation.assignment_file import AssignedCamera, declared_camera
 from kilocam.installation.first_token import create_first_token
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.installation.local_assignments import LocalAssignments
+from kilocam.installation.machine_erasures import erasure_copy
 from kilocam.installation.message_schemas import create_bus
 from kilocam.notifications.digest_mailer import DigestMailer
 from kilocam.outputs.stored_outputs import load_stored_outputs
@@ -158,6 +159,9 @@ class _ControlLoop:
                 group.create_task(self._mail.run())
             await self._retry(self._assign)
             rules_known.set()  # retention of events follows that of the cameras
+            if not self._installation.is_shared:  # else the process `machine` does it
+                copy = erasure_copy(self._installation, self._control, database, records=True)
+                group.create_task(copy.run())
             group.create_task(run_tenant_operations(self._control, database, self._installation))
             while True:
                 await asyncio.sleep(_ASSIGN_EVERY_S)

@@ -22,6 +22,7 @@ from kilocam.fleet import AddressCipher
 from kilocam.installation.corrected_clock import ClockCorrection
 from kilocam.installation.installation import Installation
 from kilocam.installation.local_machine import announced_address
+from kilocam.installation.machine_erasures import follow_erasures
 from kilocam.installation.machine_identity import remember_declared
 from kilocam.installation.message_schemas import create_bus
 from kilocam.machines import (
@@ -118,6 +119,7 @@ class _Machine:
             "following the machines": (self._registry.follow, 1),
             "renewing the machine's lease": (self._renew, RENEW_S),
             "publishing the cameras of the settings file": (self._declare, 0.5),
+            "following erasures": (self._follow_erasures, 1),
             "looking for an old release": (self._find_old_release, _OLD_RELEASE_EVERY_S),
             "writing the list of machines": (self._show, 0.25),
             "reading the failures of processes": (self._read_failures, _FAILURES_EVERY_S),
@@ -194,6 +196,9 @@ class _Machine:
     async def _read_failures(self) -> None:
         found = await asyncio.to_thread(read_failures, self._child.run_dir)
         self._failures = tuple(found[:_MAX_FAILURES])
+
+    async def _follow_erasures(self) -> None:
+        await follow_erasures(self._installation, records=self._recording is not None)
 
     async def _declare(self) -> None:
         installation, view = self._installation, self._registry.view

@@ -98,7 +98,9 @@ async def _record(
     )
 
     data = installation.data
-    archive = Archive(installation.footage, cipher=installation.record_cipher)
+    archive = Archive(
+        installation.footage, cipher=installation.record_cipher, erasures=installation.erasures
+    )
     server = FootageServer(data.recorder_socket(child.name), writer, archive, ingest.watch)
     await server.start()
     problem = publisher.selector.problem if publisher else lambda _: ""

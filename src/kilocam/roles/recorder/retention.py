@@ -26,6 +26,7 @@ from kilocam.installation.assignment_file import AssignedCamera
 from kilocam.installation.installation import Installation
 from kilocam.record import LogWriter, StorageUsage
 from kilocam.record.disk_identity import hidden_footage_problem
+from kilocam.record.erase.checked_files import CheckedFiles
 from kilocam.retention.report_builder import StorageReporter, ThinningStatus, read_thinning_status
 from kilocam.retention.rule_file import MachineRules, RetentionRuleFile
 from kilocam.retention.storage_reports import StorageReport
@@ -67,6 +68,7 @@ class RecorderRetention:
         self._reported_for: tuple[StorageUsage | None, MachineRules | None] = None, None
         self._report: StorageReport | None = None
         self._thinning = ThinningStatus()
+        self._checked = CheckedFiles(installation.data.run, installation.footage)
         self._warned_s = self._reported_s = -math.inf
 
     def set_sub_streams(self, cameras: Sequence[AssignedCamera]) -> None:
@@ -129,6 +131,7 @@ class RecorderRetention:
         """Work until cancelled."""
         steps = [
             ("reading retention rules", self._follow_rules, _FOLLOW_EVERY_S),
+            ("sealing files for an erasure", self._follow_erasures, _FOLLOW_EVERY_S),
             ("reporting disk space", self._write_report, _FOLLOW_EVERY_S),
         ]
         if self._name == self._installation.recorder_names[0]:
@@ -144,6 +147,16 @@ class RecorderRetention:
         find = partial(hidden_footage_problem, self._installation.footage)
         problem = await asyncio.shield(asyncio.wrap_future(start_in_thread(find, "log-path")))
         LastingFailure("footage_hidden", "disks").update(problem)
+
+    async def _follow_erasures(self) -> None:
+        """Only sealed files can be rewritten, so the process `retention` may ask for a seal."""
+        request = self._installation.data.seal_request(self._name)
+        if await asyncio.to_thread(request.exists):
+            accepted = self._writer.status().accepted
+            self._writer.seal_soon()
+            while self._writer.durable() < accepted:  # noqa: ASYNC110 - the writer has no event
+                await asyncio.sleep(_FOLLOW_EVERY_S / 10)
+            await asyncio.to_thread(request.unlink, missing_ok=True)
 
     async def _follow_rules(self) -> None:
         async with self._following:
@@ -196,20 +209,22 @@ class RecorderRetention:
             bitrates[key] = round(8 * (status.bytes - first_bytes) / max(1.0, now_s - first_s))
         return bitrates
 
-    @property
     def _needs_process(self) -> bool:
-        return self._installation.is_shared or bool(self._followed and self._followed.policy.thins)
+        """Blocks."""
+        if self._installation.is_shared or (self._followed and self._followed.policy.thins):
+            return True
+        return self._checked.has_work(self._installation.erasures.current().erasures, now_us())
 
     async def _run_process(self) -> None:
         """Run the process `retention` as long as it is needed."""
-        if not self._needs_process:
+        if not await asyncio.to_thread(self._needs_process):
             return
         process = await start_process([sys.executable, "-P", "-m", "kilocam.roles.retention"])
         try:
             start = {"parent": os.getpid(), "config": self._installation.to_json()}
             process.stdin.write(json.dumps(start).encode() + b"\n")
             async with in_background(_report_failures(process.stdout)):
-                while self._needs_process:
+                while await asyncio.to_thread(self._needs_process):
                     if process.returncode is not None:
                         raise KilocamError(f"its process ended with status {process.returncode}")
                     await asyncio.sleep(_FOLLOW_EVERY_S)

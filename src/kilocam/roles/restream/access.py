@@ -15,7 +15,7 @@ from kilocam.core.background import cancel_tasks
 from kilocam.core.cache import Cache
 from kilocam.core.token_bucket import TokenBucket
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.reported_status import ReportedCameraStatus
+from kilocam.core.types.reported_status import IMPORTED_REASON, ReportedCameraStatus
 from kilocam.core.units import HOUR_US, SECOND_US
 from kilocam.fleet import (
     AuditLog,
@@ -133,6 +133,8 @@ class RestreamAccess:
             if url_scheme(camera.url) == SITE_SCHEME:
                 text = f"{name} belongs to a site: set rtsp.listen there, and read it from the site"
                 raise Problem(404, "at-site", text)
+            if not camera.has_address:
+                raise Problem(404, "not-found", f"{name} has no live stream: {IMPORTED_REASON}")
             cause = "has no recorder now: try again" if camera.enabled else "is switched off"
             raise Problem(503, "no-pictures", f"{name} {cause}")
         if is_sub and not status.sub_state:

@@ -96,6 +96,7 @@ class SharedStream:
         self._gop: bytearray | None = None
         """The relayed packets from the last key frame on; None until the session has one."""
         self._is_gop_whole = False
+        self._gop_from_us = self._gop_to_us = 0
         self._piece_s = -math.inf
         self.used_s = time.monotonic()
         self._changed = asyncio.Event()
@@ -120,6 +121,9 @@ class SharedStream:
 
     def first_frames(self) -> bytes:
         """What a new client gets at once: the packets from the last key frame on."""
+        times = self._gop_from_us, self._gop_to_us
+        if self._archive and self._archive.erasures.current().within(self._key, *times):
+            return b""
         gop = bytes(self._gop or b"")
         return self._media.shorten(gop, _MAX_GOP_S, is_whole=self._is_gop_whole)
 
@@ -202,6 +206,7 @@ class SharedStream:
     def _publish(self, piece: Piece, at_s: float) -> None:
         """Relay a piece that began to arrive at `at_s`; a session begins at a key frame."""
         key_offset = piece.key_offset if self._media.has_key_frames else 0
+        self._gop_to_us = max(self._gop_to_us, piece.wall_us + piece.duration_us)
         before_key = piece.payload if key_offset < 0 else piece.payload[:key_offset]
         if self._gop is not None and before_key:
             frames = self._media.relay(before_key, at_s)
@@ -214,6 +219,7 @@ class SharedStream:
             frames = self._media.relay(piece.payload[key_offset:], at_s)
             self._send(frames, is_key=True)
             self._gop, self._is_gop_whole = bytearray(frames), True
+            self._gop_from_us = piece.key_us or piece.wall_us
             self._relayed_session = self._session
 
     def _send(self, frames: bytes, *, is_key: bool) -> None:

@@ -9,6 +9,7 @@ from kilocam.core import Clock
 from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.database import TenantDatabase
 from kilocam.events.errors import EventsUnavailable
+from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.search.hybrid import RankPictures
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.search.similarity import MAX_RANGE_US
@@ -65,12 +66,14 @@ class DescriptionSearch:
             return None
         to_us = self._clock.wall_us() if wanted.to_us is None else wanted.to_us
         from_us = max(wanted.from_us or 0, to_us - MAX_RANGE_US)
-        wanted = replace(wanted, labels=tuple(labels), from_us=from_us, to_us=to_us)
+        wanted = replace(wanted, labels=tuple(labels))
+        earlier = await ImportedRanges(self._database).earlier_days(tenant, wanted, from_us)
+        wanted = replace(wanted, from_us=from_us, to_us=to_us)
         scale = self._texts.logit_scale(model)
         empty = PictureMatches(model=model, from_us=from_us, judges=bool(scale))
         description, order = await asyncio.gather(
             Description.encode(text, labels, lambda each: self._texts.encode(model, each), scale),
-            self._missing.order_missing(tenant, model, wanted),
+            self._missing.order_missing(tenant, model, wanted, earlier=earlier),
             return_exceptions=True,
         )
 
@@ -83,7 +86,7 @@ class DescriptionSearch:
                 await order.wait(wait_s)
                 # The progress is taken before the vectors are read, so it is never too hopeful.
                 waited = replace(empty, progress=order.progress)
-                return await self._rank(tenant, waited, description, wanted, limit)
+                return await self._rank(tenant, waited, description, [wanted, *earlier], limit)
             except EventsUnavailable as error:
                 return replace(empty, problem=str(error), judges=False)
 
@@ -94,13 +97,18 @@ class DescriptionSearch:
         tenant: str,
         empty: PictureMatches,
         description: Description,
-        wanted: EventFilter,
+        parts: list[EventFilter],
         limit: int,
     ) -> PictureMatches:
+        """The `parts` differ only in their times."""
+        wanted, vector, most = parts[0], description.search_vector, limit + EXTRA_CANDIDATES
         async with read_vectors(self._database, tenant) as vectors:
-            found = await self._nearest.find(
-                vectors, empty.model, description.search_vector, wanted, limit + EXTRA_CANDIDATES
-            )
+            found = [
+                each
+                for part in parts
+                for each in await self._nearest.find(vectors, empty.model, vector, part, most)
+            ]
+            found = sorted(found, key=lambda each: -float(each.vector @ vector))[:most]
             found = [each for each in found if each.label in description.neutral]
             ranks = {each.id: description.rank(each.vector, each.label) for each in found}
             good = {each.id for each in found if description.is_good_match(each.vector, each.label)}

@@ -14,6 +14,7 @@ from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
+from kilocam.events.imported_ranges import load_last_imports
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.transactions import custom_plan_transaction
 from kilocam.events.types import EventFilter
@@ -73,7 +74,12 @@ class MissingEmbeddingFinder:
         self._days = Cache[tuple[str, str, int], MissingEmbeddings](_MAX_CACHED, clock)
 
     async def find(
-        self, tenant: str, model: str, wanted: EventFilter, excluded: Collection[str] = ()
+        self,
+        tenant: str,
+        model: str,
+        wanted: EventFilter,
+        excluded: Collection[str] = (),
+        earlier: Sequence[EventFilter] = (),
     ) -> MissingEmbeddings:
         """Find events of objects; `wanted` has both times, and `excluded` ids do not count.
 
@@ -84,14 +90,16 @@ class MissingEmbeddingFinder:
         count, until_us = 0, self._clock.monotonic_us() + MAX_COUNTING_US
         async with custom_plan_transaction(self._database, tenant) as transaction:
             query = _DayQuery(transaction, tenant, model)
-            for day_us in _days(wanted, self._clock.wall_us()):
+            imports, now_us = await load_last_imports(transaction, tenant), self._clock.wall_us()
+            for part, day_us in ((e, day) for e in (wanted, *earlier) for day in _days(e, now_us)):
                 if count >= MAX_COUNTED or self._clock.monotonic_us() > until_us:
                     count = min(count, MAX_COUNTED)
                     return MissingEmbeddings(newest=found, count=count, is_whole=False)
-                if (known := await self._of_past_day(query, day_us)) is None:
-                    of_day = await query.fetch(day_us, wanted, excluded, MAX_COUNTED - count)
+                may_grow = now_us - imports.get(day_us, 0) < DAY_US  # an import is being analysed
+                if may_grow or (known := await self._of_past_day(query, day_us)) is None:
+                    of_day = await query.fetch(day_us, part, excluded, MAX_COUNTED - count)
                 else:
-                    passed = [e for e in known if e.id not in excluded and e.passes(wanted)]
+                    passed = [e for e in known if e.id not in excluded and e.passes(part)]
                     of_day = await query.recheck(day_us, passed)
                 found += of_day.newest[: MAX_LISTED - len(found)]
                 count += of_day.count

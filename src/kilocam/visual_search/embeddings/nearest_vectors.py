@@ -9,16 +9,17 @@ without one; a search has those copied in the background.
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Collection, Iterator
-from contextlib import AbstractAsyncContextManager
+from contextlib import AbstractAsyncContextManager, suppress
 from dataclasses import dataclass, replace
 from itertools import groupby
 from typing import NamedTuple
 
 from kilocam.core import Clock, KilocamError
-from kilocam.core.background import in_background
+from kilocam.core.background import in_background, wait_for_event
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import TenantDatabase
+from kilocam.events.store.erased_times import load_erasure_version
 from kilocam.events.types import EventFilter
 from kilocam.visual_search.embeddings.coded_vectors import Floats
 from kilocam.visual_search.embeddings.day_copy import DayCopy, best_candidates
@@ -39,6 +40,7 @@ COMMIT_US = 30_000_000
 """An embedding is visible at most this long after the time that is stored with it."""
 _UNUSED_US = HOUR_US
 """A copy that was not used for this time gives way to others."""
+ERASURE_CHECK_S = 10.0
 _FAILURE_SHOWN_S = 3_600.0
 """Only a search asks for a copy, so no further attempt may come."""
 
@@ -54,6 +56,7 @@ class _Kept:
     copy: DayCopy
     made_us: int
     used_us: int
+    erasure_version: str
 
 
 class NearestVectors:
@@ -139,8 +142,9 @@ class NearestVectors:
 
     async def _run(self) -> None:
         while True:
-            await self._wake.wait()
+            await wait_for_event(self._wake, ERASURE_CHECK_S)
             self._wake.clear()
+            await self._drop_erased()
             while day := next(iter(self._wanted), None):
                 failure = LastingFailure(
                     TASK_FAILING, "database", "copying embeddings for search",
@@ -156,11 +160,23 @@ class NearestVectors:
                     failure.clear()
                 self._wanted.pop(day, None)
 
+    async def _drop_erased(self) -> None:
+        """No search returns erased vectors from a copy, but they must leave the memory too."""
+        for tenant in {day.tenant for day in self._kept}:
+            with suppress(KilocamError):  # the next round tries again
+                version = await load_erasure_version(self._database, tenant)
+                self._kept = {
+                    day: each
+                    for day, each in self._kept.items()
+                    if day.tenant != tenant or each.erasure_version == version
+                }
+
     async def _copy(self, day: _Day) -> None:
         now_us = self._clock.monotonic_us()
         room = self._room(day, DAY_US)
         async with read_vectors(self._database, day.tenant) as vectors:
             copy = DayCopy(await vectors.now_us() - COMMIT_US)
+        version = await load_erasure_version(self._database, day.tenant)
         async for page in self._pages(day):
             await asyncio.to_thread(copy.add, page)
             if copy.size > room and copy.size > (room := self._room(day, _UNUSED_US)):
@@ -168,7 +184,7 @@ class NearestVectors:
                 self._full_until_us = now_us + _UNUSED_US
                 self._wanted.clear()
                 return
-        self._kept[day] = _Kept(copy, now_us, now_us)
+        self._kept[day] = _Kept(copy, now_us, now_us, version)
 
     async def _pages(self, day: _Day) -> AsyncIterator[VectorPage]:
         after = day.start_us, bytes(16)

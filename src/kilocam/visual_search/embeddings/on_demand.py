@@ -138,9 +138,12 @@ class OnDemandEmbeddings:
         return text if self._clock.monotonic_us() < until_us else ""
 
     async def order_missing(
-        self, tenant: str, model: str, wanted: EventFilter, first: Sequence[Event] = ()
-    ) -> EmbeddingOrder:
+        self, tenant: str, model: str, wanted: EventFilter, first: Sequence[Event] = (),
+        earlier: Sequence[EventFilter] = (),
+    ) -> EmbeddingOrder:  # fmt: skip
         """Request the embeddings that the events of a filter lack: `first`, then the newest.
+
+        `earlier` has the same filter for further times.
 
         Raises:
             EventsUnavailable: the database cannot be reached.
@@ -149,7 +152,7 @@ class OnDemandEmbeddings:
         counting = _Counting(tenant, model)
         self._countings.add(counting)
         try:
-            missing = await self._finder.find(tenant, model, wanted, set(unreadable))
+            missing = await self._finder.find(tenant, model, wanted, set(unreadable), earlier)
         finally:
             self._countings.remove(counting)
         unreadable = self._unreadable_events(tenant, model)

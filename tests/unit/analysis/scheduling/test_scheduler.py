@@ -921,7 +921,7 @@ def test_paused_backlog_is_not_analysed() -> None:
     harness.offer("yard", 96)
     harness.offer("yard", 98)
     harness.offer("gate", 98)
-    harness.scheduler.pause_backlog(partition)
+    harness.scheduler.pause_backlog(partition, StreamPosition(1, 0))
     assert sorted(harness.drain()) == [98, 98]
     for start in (10, 20, 30):
         harness.offer("yard", start)
@@ -930,11 +930,27 @@ def test_paused_backlog_is_not_analysed() -> None:
     assert harness.drain() == [96, 30, 20, 10]
 
 
+@pytest.mark.parametrize("live", [[], [100]], ids=["offline", "late live window"])
+def test_backlog_that_is_read_before_a_live_window_goes_newest_first(live: list[int]) -> None:
+    harness = SchedulerWithClock()
+    partition = _key("yard").partition
+    harness.now = 100.0
+    harness.scheduler.pause_backlog(partition, StreamPosition(1, 3))
+    for start in (10, 20, 30):
+        harness.offer("yard", start)
+        assert harness.drain() == []
+    for start in live:
+        harness.offer("yard", start)
+    assert harness.drain() == live
+    harness.scheduler.resume_backlog(partition)
+    assert harness.drain() == [30, 20, 10]
+
+
 def test_new_lease_starts_the_backlog_again() -> None:
     harness = SchedulerWithClock()
     harness.now = 100.0
     harness.offer("yard", 98)
-    harness.scheduler.pause_backlog(_key("yard").partition)
+    harness.scheduler.pause_backlog(_key("yard").partition, StreamPosition(1, 9))
     harness.scheduler.drop_partition(_key("yard").partition)
     harness.offer("yard", 98)
     harness.offer("yard", 20)

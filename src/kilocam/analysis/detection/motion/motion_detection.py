@@ -125,7 +125,7 @@ def compare_cells(
     slow, normal = np.float32(slow_rate), np.float32(normal_rate)
     next_mean = fitted + np.where(mask, slow, normal) * step
     next_noise = noise + np.where(mask, np.float32(0), normal) * (deviation - noise)
-    return mask.tobytes(), _pack_cells(next_mean, next_noise)
+    return mask.tobytes(), pack_cells(next_mean, next_noise)
 
 
 def absorb_change(
@@ -148,7 +148,7 @@ def absorb_change(
     slow_rate, normal_rate = map(np.float32, _learning_rates(elapsed))
     next_mean = fitted + np.where(object_cells, slow_rate, normal_rate) * (now - fitted)
     next_noise = np.where(differs, noise, noise + normal_rate * (np.abs(now - fitted) - noise))
-    return Background(at_us, _pack_cells(next_mean, next_noise))
+    return Background(at_us, pack_cells(next_mean, next_noise))
 
 
 def background_picture(background: Background) -> Grey:
@@ -187,10 +187,11 @@ def share_under(cells: Mask, box: Box) -> float:
 
 def _new_background(grey: Grey, at_us: int) -> Background:
     now = grey.astype(np.float32)
-    return Background(at_us, _pack_cells(now, np.full_like(now, NOISE_FLOOR)))
+    return Background(at_us, pack_cells(now, np.full_like(now, NOISE_FLOOR)))
 
 
-def _pack_cells(mean: Cells, noise: Cells) -> bytes:
+def pack_cells(mean: Cells, noise: Cells) -> bytes:
+    """The cells of a background."""
     cells = np.stack((mean, np.maximum(noise, NOISE_FLOOR)))
     scaled: Cells = np.clip(cells * _FIXED + np.float32(0.5), 0, 65535)
     return scaled.astype(np.uint16).tobytes()

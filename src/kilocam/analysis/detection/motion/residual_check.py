@@ -60,8 +60,11 @@ class ResidualState:
     """For each cell, the strength of marks that were no change, as of leaves; empty without any."""
 
     def find_marks(self, residual: NDArray[np.uint8]) -> Marks:
+        """What a residual shows."""
+        return self.judge(mark_strengths(residual))
+
+    def judge(self, strengths: Grey) -> Marks:
         """Motion needs two neighbouring cells with marks that noise does not explain."""
-        strengths = _strengths(residual)
         ranks = [_NOISE_RANK, _CLUTTER_RANK]
         noise, clutter = np.partition(strengths, ranks, axis=None)[ranks].tolist()
         marked = strengths > min(_MAX_LIMIT, int(_NOISE_FACTOR * noise) + _MIN_STRENGTH)
@@ -128,7 +131,7 @@ class ResidualCheck:
         self.state = replace(self.state, doubt=min(MAX_DOUBT, max(0, doubt)))
 
 
-def _strengths(residual: NDArray[np.uint8]) -> Grey:
+def mark_strengths(residual: NDArray[np.uint8]) -> Grey:
     """For each cell, the mean step between nearby pixels.
 
     Brightness itself does not count, because a block that is coded without a reference is smeared

@@ -51,11 +51,12 @@ class ConditionTargets:
     async def watched_cameras(self, user: Principal, condition: Condition) -> list[str]:
         """The cameras of a user at which an event can fit: those that are set up for it."""
         needs_setup = condition.zones or condition.rules or condition.implied_classes
+        silent = await self._cameras.without_address(user.tenant)
         if condition.cameras and not (condition.groups or needs_setup):
-            return [each for each in condition.cameras if user.sees(each)]
+            return [each for each in condition.cameras if user.sees(each) and each not in silent]
         caller = Caller(tenant=user.tenant, principal=user)
         targets = await self.load(caller, [condition])
-        cameras = targets.cameras_of(condition, user)
+        cameras = targets.cameras_of(condition, user) - silent
         for names, drawn in (
             (condition.zones, targets.zones),
             (condition.rules, targets.drawn_rules),

@@ -39,11 +39,11 @@ from kilocam.ask import (
 )
 from kilocam.ask.countable_events import countable_events
 from kilocam.ask.recognition_setup import RecognitionSetup
-from kilocam.core import KilocamError, format_time
+from kilocam.core import KilocamError, Span, format_time
 from kilocam.core.names import NamedCamera
 from kilocam.core.tracing import child_span
 from kilocam.core.types.plates import KnownPlates
-from kilocam.core.types.reported_status import ReportedCameraStatus
+from kilocam.core.types.reported_status import IMPORTED_STATE, ReportedCameraStatus
 from kilocam.core.types.state_boxes import StateBox
 from kilocam.events import (
     Event,
@@ -151,9 +151,10 @@ class PermittedData:
         statuses = await self._sources.statuses.figures()
         context = await self._sources.cameras.query_context(self._caller)
         names = {each.id: self._reads.inquiry.with_region(each) for each in context.cameras}
-        return [
-            self._camera_state(each, names.get(each.id), statuses.get(each.key)) for each in found
-        ]
+        extents = await self._sources.events.imported.extents(self._tenant)
+        spans = {id_: Span(start_us=e.start_us, end_us=e.end_us) for id_, e in extents.items()}
+        states = (self._camera_state(e, names.get(e.id), statuses.get(e.key)) for e in found)
+        return [replace(each, imported=spans.get(each.id)) for each in states]
 
     def _camera_state(
         self, camera: Camera, names: NamedCamera | None, status: ReportedCameraStatus | None
@@ -166,6 +167,8 @@ class PermittedData:
             state = replace(
                 state, name=names.name, groups=names.groups, region=region.name if region else ""
             )
+        if not camera.has_address:
+            return replace(state, state=IMPORTED_STATE, reason="")
         if status is None:
             return state
         reason = redact_urls_for(self._caller, status.reason)

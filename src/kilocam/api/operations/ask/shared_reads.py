@@ -10,9 +10,10 @@ from pydantic import Field
 
 from kilocam.alerts.types import Alert
 from kilocam.api.catalogue import Caller, Nothing
+from kilocam.api.gap_causes import SharedFootage
 from kilocam.api.operations.ask.reads import AnswerSources, LocalReads
 from kilocam.api.sites.regions import Regions
-from kilocam.ask import AnalysisCoverage, CameraRule, RecordedFootage
+from kilocam.ask import AnalysisCoverage, CameraRule
 from kilocam.ask.service import ASK_TIMEOUT_S
 from kilocam.core import KilocamError
 from kilocam.core.languages import translate
@@ -85,7 +86,7 @@ class QuestionAboutNow:
 
 @dataclass(frozen=True, slots=True)
 class _Footage:
-    by_camera: Mapping[str, RecordedFootage]
+    by_camera: Mapping[str, SharedFootage]
 
 
 class SharedReads:
@@ -136,7 +137,8 @@ class SharedReads:
         found, reads = {}, self._reads(caller)
         for camera in given.cameras:
             with suppress(KilocamError):  # the answer says that this camera was not checked
-                found[camera] = await reads.footage(camera, given.from_us, given.to_us)
+                footage = await reads.footage(camera, given.from_us, given.to_us)
+                found[camera] = SharedFootage.of(footage)
         return _Footage(found)
 
     async def _rules(self, caller: Caller, given: CamerasInTime) -> list[CameraRule]:

@@ -50,6 +50,7 @@ _FIELDS = {
     "dismissed": translatable("Dismissed"),
     "password": translatable("Password"),
     "method": translatable("Method"),
+    "reason": translatable("Reason"),
 }
 _VALUES = {
     "admin": translatable("administrator"),

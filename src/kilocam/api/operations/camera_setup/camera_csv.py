@@ -353,6 +353,8 @@ def _request(id_: str, cells: _Cells, before: _Cells | None) -> AddCamera | Chan
     values["id"] = id_
     request: AddCamera | ChangeCamera
     if before is None:
+        if cells.get("url") == "" and values.get("enabled") is False:
+            values["url"] = ""  # as the export writes a camera without an address
         if "url" not in values:
             raise InvalidFleetRequest("a new camera needs an address: write it in the column url")
         request = parse_input(AddCamera, values)
@@ -360,7 +362,7 @@ def _request(id_: str, cells: _Cells, before: _Cells | None) -> AddCamera | Chan
         if values.keys() & {"user", "password"}:
             values.setdefault("url", before["url"])
         request = parse_input(ChangeCamera, values)
-    if "url" in values:
+    if "url" in values and (before or request.url):
         check_camera_url(id_, request.full_url())
     if request.detect_url:
         check_camera_url(id_, request.detect_url)

@@ -5,8 +5,9 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
+from kilocam.api.gap_causes import ReleasedGapCause
 from kilocam.api.operations.cameras.cameras import OneCamera
-from kilocam.core import CameraKey, GapCause, format_time
+from kilocam.core import CameraKey, format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.card_fills import CardFill, FillState
 from kilocam.core.types.device_reports import DeviceReports
@@ -23,7 +24,7 @@ class CardFillOut(ApiModel):
 
     start: str
     end: str
-    cause: GapCause
+    cause: ReleasedGapCause
     state: Annotated[
         FillState,
         Field(

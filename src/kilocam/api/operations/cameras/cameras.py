@@ -1,6 +1,6 @@
 """Operations on cameras, with their state."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Annotated, Protocol
@@ -17,8 +17,9 @@ from kilocam.core import CameraKey, format_duration, format_time
 from kilocam.core.settings import MAX_WEIGHT, MIN_WEIGHT
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_options import CameraOptions, Transport
-from kilocam.core.types.reported_status import ReportedCameraStatus
+from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
 from kilocam.events import explain_unknown_class
+from kilocam.events.imported_ranges import ImportedExtent, ImportedRanges
 from kilocam.fleet import (
     UNSET,
     Camera,
@@ -123,6 +124,14 @@ class PipelineOut(ApiModel):
     ]
 
 
+class ImportedFootageOut(ApiModel):
+    """From when to when a camera has footage from files; there may be gaps."""
+
+    start: str
+    end: str
+    last_start: Annotated[str, Field(description="Start of the last stretch without a gap.")]
+
+
 class CameraOut(CameraOptions, ApiModel):
     """A camera. Its URL has no password; viewers see the host only."""
 
@@ -145,6 +154,10 @@ class CameraOut(CameraOptions, ApiModel):
     status: CameraStatusOut
     site: Annotated[str, Field(description="Its site, if that answers requests from here.")] = ""
     site_allows: Annotated[str, Field(description="That site's `edge.allow`.")] = ""
+    has_address: Annotated[
+        bool, Field(description="False: it only has imported footage, and is not recorded.")
+    ] = True
+    imported: ImportedFootageOut | None = None
 
 
 class CameraList(ApiModel):
@@ -274,6 +287,7 @@ _UNKNOWN = CameraStatusOut(
     state="unknown", since=None, reason=UNREPORTED,
     bitrate_bps=0, fps=0.0, last_packet_at=None,
 )  # fmt: skip
+_WITHOUT_ADDRESS = _UNKNOWN.model_copy(update={"state": IMPORTED_STATE, "reason": IMPORTED_REASON})
 
 
 @dataclass(eq=False, repr=False)
@@ -284,6 +298,7 @@ class CameraOperations(OperationSet):
     states: CameraStatusSource
     users: UserDirectory
     networks: NetworkGuard
+    imported: ImportedRanges | None = None
 
     @operation(
         name="list_cameras", summary="List the cameras with their state.",
@@ -294,8 +309,7 @@ class CameraOperations(OperationSet):
         page = await self.fleet.cameras(
             caller.tenant, cursor=given.cursor, limit=given.limit, only=caller.principal.cameras
         )
-        figures = await self.states.figures()
-        items = [self._out(caller, camera, figures) for camera in page.items]
+        items = [*await self._show_all(caller, page.items)]
         return CameraList(items=items, next_cursor=page.next_cursor)
 
     @operation(
@@ -444,13 +458,19 @@ class CameraOperations(OperationSet):
         return await self._show(caller, camera)
 
     async def _show(self, caller: Caller, camera: Camera) -> CameraOut:
-        return self._out(caller, camera, await self.states.figures())
+        return (await self._show_all(caller, [camera]))[0]
 
-    def _out(
-        self, caller: Caller, camera: Camera, figures: Mapping[CameraKey, ReportedCameraStatus]
-    ) -> CameraOut:
-        details = self.users.cameras(caller.tenant).get(camera.id, _NO_DETAILS)
-        return _camera_out(caller, camera, details, figures.get(camera.key))
+    async def _show_all(self, caller: Caller, cameras: Sequence[Camera]) -> Sequence[CameraOut]:
+        figures, details = await self.states.figures(), self.users.cameras(caller.tenant)
+        extents = {}
+        if self.imported and not caller.principal.live_only:
+            extents = await self.imported.extents(caller.tenant, [each.id for each in cameras])
+        return [
+            _camera_out(
+                caller, e, details.get(e.id, _NO_DETAILS), figures.get(e.key), extents.get(e.id)
+            )
+            for e in cameras
+        ]
 
 
 def _change(given: ChangeCamera) -> CameraChange:
@@ -496,8 +516,14 @@ def _status_out(caller: Caller, figures: ReportedCameraStatus) -> CameraStatusOu
 
 
 def _camera_out(
-    caller: Caller, camera: Camera, details: CameraDetails, figures: ReportedCameraStatus | None
+    caller: Caller,
+    camera: Camera,
+    details: CameraDetails,
+    figures: ReportedCameraStatus | None,
+    extent: ImportedExtent | None,
 ) -> CameraOut:
+    status = _UNKNOWN if figures is None else _status_out(caller, figures)
+    status = status if camera.has_address else _WITHOUT_ADDRESS
     return CameraOut(
         id=camera.id,
         name=details.name or camera.id,
@@ -517,5 +543,15 @@ def _camera_out(
         version=camera.version,
         created=format_time(camera.created_us),
         updated=format_time(camera.updated_us),
-        status=_UNKNOWN if figures is None else _status_out(caller, figures),
+        status=status,
+        has_address=status.state != IMPORTED_STATE,
+        imported=_imported_out(extent) if extent else None,
+    )
+
+
+def _imported_out(extent: ImportedExtent) -> ImportedFootageOut:
+    return ImportedFootageOut(
+        start=format_time(extent.start_us),
+        end=format_time(extent.end_us),
+        last_start=format_time(extent.last_start_us),
     )

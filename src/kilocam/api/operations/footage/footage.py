@@ -244,9 +244,10 @@ class FootageOperations(OperationSet):
         if caller.principal.live_only and given.at is not None:
             raise Problem(403, "forbidden", "a wall screen sees only the newest picture")
         key, view = await self._cameras.view(caller, given.id)
-        at = now_us() if given.at is None else given.at
+        moment = await self._cameras.cover_moment(caller, key) if given.at is None else given.at
+        at = now_us() if moment is None else moment
         part = check_picture_part(given.part) if given.part else None
-        span = None if given.at is None else Span(start_us=at, end_us=at + 1)
+        span = None if moment is None else Span(start_us=at, end_us=at + 1)
         # A part is given in fractions of the main stream.
         wanted = "main" if part and given.stream == "auto" else given.stream
         stream, shown = await self._cameras.stream(
@@ -256,7 +257,7 @@ class FootageOperations(OperationSet):
         )
         async with self._explain_gaps(caller, stream, at, at + 1):
             take = self._playback.preview if given.key_frame else self._playback.snapshot
-            picture = await take(stream, given.at, max_width=given.width, part=part, view=shown)
+            picture = await take(stream, moment, max_width=given.width, part=part, view=shown)
         await self._cameras.check_view(caller, key, view)  # decoding may have waited in a queue
         caching = _CACHED if given.key_frame and given.at is not None else _PRIVATE
         headers = {"Kilocam-Taken": format_time(picture.taken_us), **caching}

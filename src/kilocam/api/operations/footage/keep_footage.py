@@ -10,7 +10,7 @@ from kilocam.api.catalogue import Caller
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.footage.stored_files import check_case
 from kilocam.api.problems import Problem
-from kilocam.core import now_us
+from kilocam.core import Span, now_us
 from kilocam.evidence import Case, KeptClip, OperationFiles
 from kilocam.fleet import (
     FleetNotFound,
@@ -22,6 +22,7 @@ from kilocam.fleet import (
 from kilocam.fleet.documents import change_document, put_document
 from kilocam.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 from kilocam.playback import FootageTimeline, Playback
+from kilocam.retention.erased_rows.tables import was_erased_since
 
 _KIND = "keep_footage"
 _TOLERANCE_US = 500_000
@@ -159,6 +160,10 @@ async def _write_case(run: OperationRun, caller: Caller, order: KeepOrder) -> Fi
 
     outcome = Finished({"id": added.id, "link": f"#/saved/{added.id}"})
     async with run.transaction(outcome) as transaction:
+        span, record = Span(start_us=order.start_us, end_us=order.end_us), run.record
+        if await was_erased_since(transaction, run.tenant, record.cameras, span, record.created_us):
+            detail = "some of this footage was being erased while it was saved: save the rest again"
+            raise Problem(409, "conflict", detail)
         if order.is_new:
             await put_document(transaction, run.tenant, added)
         else:

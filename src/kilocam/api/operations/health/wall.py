@@ -96,7 +96,7 @@ class WallOperations(OperationSet):
     async def still(self, caller: Caller, given: StillIn) -> BinaryAnswer:
         """A picture that all callers with the same masks share; works without the database."""
         key, view = await self._cameras.view(caller, given.id)
-        until_us = await self._offline_since(key)
+        until_us = await self._offline_since(caller, key)
         wanted = "main" if until_us or given.width > _MAX_SUB_WIDTH else "auto"
         request = StreamRequest(key=key, view=view, stream=wanted, with_sound=False)
         stream, shown = await self._cameras.stream(request)
@@ -123,12 +123,14 @@ class WallOperations(OperationSet):
             headers["Kilocam-Pause-Ms"] = str(pause_ms)
         return BinaryAnswer(content_type="image/jpeg", body=picture.data, headers=headers)
 
-    async def _offline_since(self, key: CameraKey) -> int | None:
+    async def _offline_since(self, caller: Caller, key: CameraKey) -> int | None:
         """Statuses come for the whole fleet, so an older one will do if it says "recording"."""
         status = (await self._fleet.get(None, _RECORDING_US, self._statuses.figures)).get(key)
         if status is None or offline_reason(status.state):
             status = (await self._statuses.figures()).get(key)
-        return status.since_us if status and offline_reason(status.state) else None
+        if status is None:
+            return await self._cameras.cover_moment(caller, key)
+        return status.since_us if offline_reason(status.state) else None
 
     @operation(
         name="list_active_cameras", summary="List the cameras in which an object moves now.",

@@ -32,7 +32,7 @@ from kilocam.core.types.faces import MAX_PHOTO_BYTES, FaceSample
 from kilocam.core.types.known_names import name_key
 from kilocam.fleet import DecryptionFailed, DisplayName, InvalidField, Role
 from kilocam.fleet.documents import missing_document
-from kilocam.fleet.people.types import FaceSettings, KnownPerson
+from kilocam.fleet.people.types import FaceSettings, KnownPerson, PhotoOrigin
 
 _PHOTO_TYPES = ("image/jpeg", "image/heic", "image/png", "image/webp")
 _Name = Annotated[
@@ -159,7 +159,8 @@ class PeopleOperations(OperationSet):
         event = (await self._lookup.find(caller, str(given.event_id))).event
         with use_language(given.language or current_language()):
             sample = await self._faces.sample(caller, event)
-        person = await self._enrol(caller, name, sample)
+        origin = PhotoOrigin(event.camera, event.start_us, event.end_us)
+        person = await self._enrol(caller, name, sample, origin)
         await self._faces.name(caller, event, person.id)
         return person
 
@@ -232,8 +233,12 @@ class PeopleOperations(OperationSet):
             detail = "faces are switched off: an administrator chooses cameras in Known names"
             raise Problem(409, "conflict", detail)
 
-    async def _enrol(self, caller: Caller, name: str, sample: FaceSample) -> ChangedPerson:
-        person = await self._stores.people.enrol(caller.tenant, name, sample.vector, sample.jpeg)
+    async def _enrol(
+        self, caller: Caller, name: str, sample: FaceSample, origin: PhotoOrigin | None = None
+    ) -> ChangedPerson:
+        person = await self._stores.people.enrol(
+            caller.tenant, name, sample.vector, sample.jpeg, origin
+        )
         return await self._publish(caller, person)
 
     async def _publish(self, caller: Caller, person: KnownPerson) -> ChangedPerson:

@@ -198,7 +198,7 @@ class DigestOperations(OperationSet):
         self._cameras = cameras
         self._build_lock = asyncio.Lock()
         self._requests: Counter[str] = Counter()
-        self._cache = Cache[tuple[str, tzinfo, date, tuple[str, ...]], Digest](_MAX_CACHED, clock)
+        self._cache = Cache[tuple[object, ...], Digest](_MAX_CACHED, clock)
 
     @operation(
         name="show_digest", summary="Get the digest of a day: what was unusual, totals, gaps.",
@@ -263,7 +263,7 @@ class DigestOperations(OperationSet):
         self._requests[tenant] += 1
         try:
             async with self._build_lock:
-                key = (tenant, zone, day, cameras)
+                key = (tenant, zone, day, cameras, await self.digests.erasure_version(tenant))
                 if (digest := self._cache.get(key)) is None:
                     expected = await self._fleet.enabled_cameras(tenant)
                     digest = await self.digests.in_zone(zone).build(tenant, day, expected, cameras)

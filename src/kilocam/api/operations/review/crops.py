@@ -53,7 +53,9 @@ class CropOperations(OperationSet):
             raise InvalidField("part", "give x,y,width,height as fractions, such as 0.5,0,0.5,1")
         key, view = await self._cameras.view(caller, given.id)
         name = key, given.at, part, view
-        if (data := self._cache.get(name)) is None:
+        if (data := self._cache.get(name)) is None or self._playback.erased(
+            key, given.at, given.at
+        ):
             picture = await self._playback.snapshot(
                 key, given.at, max_width=_MAX_WIDTH, part=part, view=view
             )

@@ -38,18 +38,18 @@ class ReviewDigests:
 
     def __init__(self, digests: DigestOperations) -> None:
         self._digests = digests
-        self._cache = Cache[tuple[str, tzinfo, date, tuple[str, ...]], Digest](_MAX_CACHED)
+        self._cache = Cache[tuple[object, ...], Digest](_MAX_CACHED)
 
     async def load(self, caller: Caller, zone: tzinfo, days: Iterable[date]) -> list[Digest]:
         """The digests of those days that have begun and are stored."""
-        found = []
+        found, version = [], await self._digests.digests.erasure_version(caller.tenant)
         for day in days:
             key = caller.tenant, zone, day, caller.narrow(())
             with suppress(DayNotStored, InvalidEventRequest):
-                if (digest := self._cache.get(key)) is None:
+                if (digest := self._cache.get((key, version))) is None:
                     digest = await self._digests.load(*key)
                     if sum(count for _, count in digest.classes) >= _MIN_COSTLY_EVENTS:
-                        self._cache.put(key, digest, lifetime_us=_COSTLY_CACHE_US)
+                        self._cache.put((key, version), digest, lifetime_us=_COSTLY_CACHE_US)
                 found.append(digest)
         return found
 

@@ -160,8 +160,9 @@ class BlindTimeOut(ApiModel):
     cause: Annotated[
         str,
         Field(
-            description="`offline`, `frozen`, `black` or `covered`. `no_windows`: full hours that "
-            "were not recorded, or not offered for analysis. `skipped`: analysis has missed a part."
+            description="`offline`, `frozen`, `black`, `covered` or `erased`. `no_windows`: full "
+            "hours that were not recorded, or not offered for analysis. `skipped`: analysis has "
+            "missed a part."
         ),
     ]
     share: Annotated[

@@ -109,6 +109,23 @@ class TaggedSiteEvents(SiteMessage):
     events: Annotated[list[TaggedSiteEventIn], Field(max_length=500)]
 
 
+class ImportedRangeIn(ApiModel):
+    """Footage from files without a gap, within one UTC day."""
+
+    camera: Ids
+    start_us: Micro
+    end_us: Micro
+    imported_us: Micro
+
+
+class SiteImports(SiteMessage):
+    """Imported footage of a site, with events and analysed windows of it."""
+
+    ranges: Annotated[tuple[ImportedRangeIn, ...], Field(max_length=500)] = ()
+    events: Annotated[tuple[TaggedSiteEventIn, ...], Field(max_length=500)] = ()
+    hours: Annotated[tuple[HourIn, ...], Field(max_length=10_000)] = ()
+
+
 class PartIn(ApiModel):
     """A part of a file with footage."""
 

@@ -15,12 +15,14 @@ from uuid import UUID
 from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.api.operations.cameras.cameras import CameraStatusSource
 from kilocam.api.operations.sites.site_messages import (
+    HourIn,
     PartIn,
     PartOut,
     SiteAnswer,
     SiteCameraIn,
     SiteEvents,
     SiteHours,
+    SiteImports,
     SiteMessage,
     SiteOrderOut,
     SiteReport,
@@ -32,8 +34,10 @@ from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, format_time, now_us
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.event_attributes import ATTRIBUTES
-from kilocam.core.types.reported_status import ReportedCameraStatus
+from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
+from kilocam.core.units import DAY_US
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
+from kilocam.events.imported_ranges import ImportedRange
 from kilocam.events.public_event import SiteEventIn
 from kilocam.fleet import Role, SiteCameras
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
@@ -93,7 +97,7 @@ class SiteCameraStatuses:
                 state="site_away", since_us=at_us, reason=reason, bitrate_bps=0, fps=0.0,
                 last_packet_us=0,
             )  # fmt: skip
-            found |= dict.fromkeys(cameras, away)
+            found |= {k: e if e.state == IMPORTED_STATE else away for k, e in cameras.items()}
         return found
 
     async def graph(self, key: CameraKey) -> str:
@@ -186,7 +190,8 @@ class SiteOperations(OperationSet):
             await self._sites.sync_switches(tenant, site, enabled, actor=caller.actor)
         await self._sharing.update_cameras(tenant, site, {
             local_ids[camera.id]: _reported_status(camera)
-            for camera in present if camera.state not in {"unreported", "off"}
+            for camera in present
+            if camera.state not in {"unreported", "off"} or camera.reason == IMPORTED_REASON
         })  # fmt: skip
         await self._sharing.update_site(LinkedSite(
             tenant=tenant, name=site, allow=given.allow, events=given.events,
@@ -248,12 +253,34 @@ class SiteOperations(OperationSet):
         names = await self._sites.camera_names(caller.tenant, _site(caller))
         is_storable = await self._storable_times()
         await self._events.save_window_counts(caller.tenant, [
-            HourlyWindowCount(
-                camera=names.local_id(hour.camera), hour_us=hour.hour_us, outcome=hour.outcome,
-                windows=hour.windows, last_us=hour.last_us,
-            )
-            for hour in given.hours
-            if is_storable(hour.hour_us)
+            _window_count(names, hour) for hour in given.hours if is_storable(hour.hour_us)
+        ])  # fmt: skip
+        return Nothing()
+
+    @operation(
+        name="tell_imports",
+        summary="For sites: send imported times with their events, which notify nobody.",
+        method="POST", path="/v1/site/imports", needs=Role.SITE, status=204,
+    )  # fmt: skip
+    async def imports(self, caller: Caller, given: SiteImports) -> Nothing:
+        """Store what is on the days of the ranges. Its age counts from the import."""
+        await self._sharing.admit(_turn(caller, given))
+        names = await self._sites.camera_names(caller.tenant, _site(caller))
+        is_storable = await self._storable_times()
+        ranges = [
+            ImportedRange(names.local_id(e.camera), e.start_us, e.end_us, e.imported_us)
+            for e in given.ranges
+            if is_storable(max(e.imported_us, e.end_us))
+        ]
+        await self._events.save_imported_ranges(caller.tenant, ranges)
+        days = {each.start_us // DAY_US for each in ranges}
+        await self._events.save(caller.tenant, [
+            _site_event(names.local_id(event.camera), event)
+            for event in given.events
+            if not event.sights or min(event.sights)[0] // DAY_US in days
+        ])  # fmt: skip
+        await self._events.save_window_counts(caller.tenant, [
+            _window_count(names, hour) for hour in given.hours if hour.hour_us // DAY_US in days
         ])  # fmt: skip
         return Nothing()
 
@@ -303,7 +330,13 @@ def _turn(caller: Caller, message: SiteMessage) -> SiteTurn:
 
 def _reported_status(camera: SiteCameraIn) -> ReportedCameraStatus:
     figures = ReportedCameraStatus(**camera.model_dump(exclude={"id", "hides"}))
+    if figures.reason == IMPORTED_REASON:  # sent as `off`, which servers of all releases know
+        return replace(figures, state=IMPORTED_STATE)
     return replace(figures, state="at_site") if figures.state == "recording" else figures
+
+
+def _window_count(names: SiteCameraNames, hour: HourIn) -> HourlyWindowCount:
+    return HourlyWindowCount(**dict(hour) | {"camera": names.local_id(hour.camera)})
 
 
 def _site_event(camera: str, event: SiteEventIn) -> SiteEvent:

@@ -1,0 +1,87 @@
+"""Joins the objects of a part to the stored events of the parts and files beside it."""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+
+from kilocam.analysis.backfill.joined_events import is_same_object, rename_events
+from kilocam.analysis.detection.pipeline import WindowFindings
+from kilocam.analysis.detection.tracking.tracked_object import STILL_OVERLAP
+from kilocam.analysis.imports.types import ImportOutcome
+from kilocam.analysis.scheduling.scheduler import WINDOW_US
+from kilocam.analysis.types import event_id
+from kilocam.core import parse_timed_id
+from kilocam.core.ids import MAX_BEFORE_ID_US
+from kilocam.core.types.analysis_results import Contribution
+from kilocam.core.types.geometry import iou
+from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
+
+REACH_US = 300_000_000
+"""An object that stands still may be missed for so long."""
+_ByEvent = dict[str, list[Contribution]]
+
+
+def join_events(outcome: ImportOutcome, stored: Sequence[Contribution]) -> list[WindowFindings]:
+    """The findings with their final ids; `stored` are the detections around the part, by time."""
+    found = [findings for findings, _ in outcome.analysed]
+    own = group_by_event(each for findings in found for each in findings.objects)
+    ids: dict[str, str] = {}
+    for mine, other in (
+        *_seen_twice(outcome.shared, stored),
+        *_standing(own, group_by_event(stored)),
+    ):
+        is_free = mine in own and mine not in ids and other not in ids.values()
+        if is_free and (parse_timed_id(other) or 0) - found[0].window.start_us <= MAX_BEFORE_ID_US:
+            ids[mine] = other
+    return [_with_final_ids(findings, ids) for findings in found]
+
+
+def _with_final_ids(findings: WindowFindings, ids: dict[str, str]) -> WindowFindings:
+    """Adds the events that open. One that began in the overlap may have a neighbour's id."""
+    window, new = findings.window, [e.event_id for e in findings.objects if e.event_id not in ids]
+    opened = {id_: event_id(window.key, window.start_us, n, "import") for n, id_ in enumerate(new)}
+    ids |= opened
+    shown = {box.event_id for picture in findings.pictures for box in picture.boxes}
+    findings = rename_events(findings, dict.fromkeys(shown, "") | ids)
+    objects = (replace(e, opens=e.event_id in opened.values()) for e in findings.objects)
+    return replace(findings, objects=tuple(objects))
+
+
+def group_by_event(objects: Iterable[Contribution]) -> _ByEvent:
+    """Contributions by the id of their event, in the given order."""
+    by_event: _ByEvent = defaultdict(list)
+    for each in objects:
+        by_event[each.event_id].append(each)
+    return by_event
+
+
+def _seen_twice(
+    shared: Sequence[Contribution], stored: Sequence[Contribution]
+) -> list[tuple[str, str]]:
+    """Events with equal boxes in the overlap, those with most windows first."""
+    votes = Counter(
+        (mine.event_id, other.event_id)
+        for mine in reversed(shared)
+        for other in stored
+        if abs(mine.first_us - other.first_us) < WINDOW_US and is_same_object(mine, other)
+    )
+    return [pair for pair, _ in votes.most_common()]
+
+
+def _standing(own: _ByEvent, stored: _ByEvent) -> Iterator[tuple[str, str]]:
+    """Events of which one ends at rest where the other begins. They report only now and then."""
+    for other, theirs in reversed(stored.items()):
+        for mine, ours in own.items():
+            if _stays(theirs[-1], ours[0]) or _stays(ours[-1], theirs[0]):
+                yield mine, other
+
+
+def _stays(before: Contribution, after: Contribution) -> bool:
+    kind = kind_of_label(before.label)
+    return (
+        before.still
+        and (after.still or kind not in THING_KINDS)
+        and kind == kind_of_label(after.label)
+        and 0 < after.first_us - before.last_us <= REACH_US
+        and iou(before.boxes[-1].box, after.boxes[0].box) >= STILL_OVERLAP
+    )

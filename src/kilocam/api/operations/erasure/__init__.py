@@ -1,0 +1,1 @@
+"""Erases an event, or a time of a camera."""

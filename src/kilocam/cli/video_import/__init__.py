@@ -1,0 +1,1 @@
+"""Imports video files from the command line: `kilocam import` and `kilocam demo FILE`."""

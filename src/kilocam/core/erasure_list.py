@@ -1,0 +1,81 @@
+"""The erasures of all tenants, as a file on each machine: it is read without the database.
+
+The list only grows. So neither a shard that is away nor a restored backup undoes an erasure.
+"""
+
+import fcntl
+import json
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterable, Sequence
+from dataclasses import asdict
+from operator import attrgetter
+from pathlib import Path
+
+from kilocam.core import CameraKey, Span, merge_spans
+from kilocam.core.files import write_atomic
+from kilocam.core.types.erasures import Erasure
+
+
+class ErasedTimes:
+    """An unchanging list of erasures."""
+
+    def __init__(self, erasures: Iterable[Erasure] = ()) -> None:
+        self.erasures = tuple(erasures)
+        spans: dict[CameraKey, list[Span]] = {}
+        for each in self.erasures:
+            for key in each.streams:
+                spans.setdefault(key, []).append(Span(start_us=each.start_us, end_us=each.end_us))
+        self._spans = {key: merge_spans(found) for key, found in spans.items()}
+
+    def __contains__(self, key: CameraKey) -> bool:
+        return key in self._spans
+
+    def within(self, key: CameraKey, from_us: int, to_us: int) -> Sequence[Span]:
+        """The erased times of a camera or sub stream that overlap a range, or contain its start."""
+        if (spans := self._spans.get(key)) is None:
+            return ()
+        first = bisect_right(spans, from_us, key=attrgetter("end_us"))
+        last = bisect_left(spans, max(to_us, from_us + 1), key=attrgetter("start_us"))
+        return tuple(spans[first:last])
+
+
+class ErasureList:
+    """The file, for several threads; without one, a list that stays empty."""
+
+    def __init__(self, file: Path | None = None) -> None:
+        self._file = file
+        self._read: tuple[object, ErasedTimes] = None, ErasedTimes()
+
+    def current(self) -> ErasedTimes:
+        """The list, for the cost of a `stat`; the same object while nothing has changed.
+
+        While the file is missing or damaged the last list counts, until `add` writes it again.
+        """
+        stored = self._stored()
+        return self._read[1] if stored is None else stored
+
+    def add(self, erasures: Sequence[Erasure]) -> None:
+        """Add the erasures that the file lacks; raises `OSError`."""
+        if self._file is None or not erasures:
+            return
+        with self._file.with_suffix(".lock").open("a") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            known = self.current().erasures
+            joined = dict.fromkeys((*known, *erasures))
+            if len(joined) > len(known) or self._stored() is None:
+                write_atomic(self._file, json.dumps({"erasures": list(map(asdict, joined))}))
+
+    def _stored(self) -> ErasedTimes | None:
+        if self._file is None:
+            return None
+        try:
+            status, read = self._file.stat(), self._read
+            if (state := (status.st_mtime_ns, status.st_size)) != read[0]:
+                listed = json.loads(self._file.read_bytes())["erasures"]
+                self._read = read = state, ErasedTimes(Erasure(**each) for each in listed)
+        except (OSError, ValueError, KeyError, TypeError):
+            return None
+        return read[1]
+
+
+NO_ERASURES = ErasureList()

@@ -1,0 +1,135 @@
+"""The times of footage from files. Its events are no news, and their age counts from the import.
+
+A range is stored before its footage is analysed, so writers of events know nothing of imports.
+"""
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import NamedTuple
+
+from kilocam.core import CameraKey, Span, merge_spans, now_us
+from kilocam.core.units import DAY_US
+from kilocam.database import TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
+from kilocam.events.errors import map_event_errors
+from kilocam.events.partitions import MAX_REQUESTED_DAYS, day_of, request_partitions
+from kilocam.events.transactions import event_transaction, locked_transaction
+from kilocam.events.types import Event, EventFilter, WithdrawnEvent
+
+_SQL = load_queries("kilocam.events", "imported_ranges.sql")
+_MAX_SEARCHED_DAYS = 31
+
+
+class ImportedRange(NamedTuple):
+    """Imported footage without a gap, within one UTC day."""
+
+    camera: str
+    start_us: int
+    end_us: int
+    imported_us: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ImportedExtent:
+    """From when to when a camera has imported footage; there may be gaps."""
+
+    start_us: int
+    end_us: int
+    last_start_us: int
+    """Start of the last stretch without a gap."""
+
+
+class ImportedRanges:
+    """All methods raise `EventsUnavailable` if the database does not answer."""
+
+    def __init__(self, database: TenantDatabase) -> None:
+        self._database = database
+
+    async def add(
+        self, key: CameraKey, spans: Iterable[Span], imported_us: int | None = None
+    ) -> None:
+        """Note times as imported, by default now, and request partitions for their first days."""
+        parts = [part for span in merge_spans(spans) for part in _split_by_day(span)]
+        async with locked_transaction(self._database, key) as transaction:
+            for part in parts:
+                await transaction.execute(
+                    _SQL["add"], key.tenant, key.camera, *part, imported_us or now_us()
+                )
+        with map_event_errors():
+            days = sorted({day_of(start_us).date() for start_us, _ in parts})
+            for day in days[:MAX_REQUESTED_DAYS]:
+                await request_partitions(self._database, day)
+
+    async def spans(self, key: CameraKey, from_us: int, to_us: int) -> list[Span]:
+        """The imported parts of a time, in order."""
+        async with event_transaction(self._database, key.tenant) as transaction:
+            rows = await transaction.fetch(_SQL["spans"], key.tenant, key.camera, from_us, to_us)
+        return merge_spans(Span(**row) for row in rows)
+
+    async def earlier_days(
+        self, tenant: str, wanted: EventFilter, before_us: int
+    ) -> list[EventFilter]:
+        """A filter for each of the last days with imported footage before a time, newest first.
+
+        Searches that read only recent days add these.
+        """
+        async with event_transaction(self._database, tenant) as transaction:
+            rows = await transaction.fetch(
+                _SQL["days"], tenant, list(wanted.cameras) or None, wanted.from_us or 0, before_us,
+                _MAX_SEARCHED_DAYS,
+            )  # fmt: skip
+        return [replace(wanted, from_us=row["start_us"], to_us=row["end_us"]) for row in rows]
+
+    async def imported_since(self, tenant: str, since_us: int) -> list[ImportedRange]:
+        """The ranges that were imported at a time or later."""
+        async with event_transaction(self._database, tenant) as transaction:
+            rows = await transaction.fetch(_SQL["imported_since"], tenant, since_us)
+        return [ImportedRange(**row) for row in rows]
+
+    async def extents(
+        self, tenant: str, cameras: Collection[str] | None = None
+    ) -> dict[str, ImportedExtent]:
+        """By camera, for those with imported footage."""
+        ids = None if cameras is None else list(cameras)
+        async with event_transaction(self._database, tenant) as transaction:
+            rows = await transaction.fetch(_SQL["extents"], tenant, ids)
+        return {
+            row["camera"]: ImportedExtent(
+                start_us=row["start_us"], end_us=row["end_us"], last_start_us=row["last_start_us"]
+            )
+            for row in rows
+        }
+
+    async def of_events(
+        self, tenant: str, events: Sequence[Event | WithdrawnEvent]
+    ) -> dict[str, ImportedRange]:
+        """See `load_event_ranges`."""
+        if not events:
+            return {}
+        async with event_transaction(self._database, tenant) as transaction:
+            return await load_event_ranges(transaction, tenant, events)
+
+
+async def load_event_ranges(
+    transaction: Transaction, tenant: str, events: Sequence[Event | WithdrawnEvent]
+) -> dict[str, ImportedRange]:
+    """By id, the ranges of those events that began in imported footage."""
+    columns = ([getattr(each, name) for each in events] for name in ("id", "camera", "start_us"))
+    rows = await transaction.fetch(_SQL["of_events"], tenant, *columns)
+    return {
+        row["id"]: ImportedRange(*(row[name] for name in ImportedRange._fields)) for row in rows
+    }
+
+
+async def load_last_imports(transaction: Transaction, tenant: str) -> dict[int, int]:
+    """By the start of each day with imported footage: the time of its last import."""
+    rows = await transaction.fetch(_SQL["last_imports"], tenant)
+    return {row["day_us"]: row["imported_us"] for row in rows}
+
+
+def _split_by_day(span: Span) -> Iterator[tuple[int, int]]:
+    start_us = span.start_us
+    while start_us < span.end_us:
+        end_us = min(span.end_us, (start_us // DAY_US + 1) * DAY_US)
+        yield start_us, end_us
+        start_us = end_us

@@ -1,0 +1,84 @@
+"""Takes erased time out of contributions: of stored ones, and of all that are written later."""
+
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+
+from kilocam.core import Span, Window
+from kilocam.core.ids import EventSource, source_of_event
+from kilocam.core.types.analysis_results import SPEECH, Contribution
+from kilocam.database import TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
+from kilocam.events.transactions import event_transaction
+
+_SQL = load_queries("kilocam.events.store", "erased_times.sql")
+
+Placed = tuple[Window, Contribution]
+
+
+async def load_erasure_version(database: TenantDatabase, tenant: str) -> str:
+    """For the keys of caches: it changes when an erasure of the tenant begins or ends."""
+    async with event_transaction(database, tenant, replica=True) as transaction:
+        return str(await transaction.fetchval(_SQL["erasure_version"], tenant))
+
+
+async def leave_out_erased(
+    transaction: Transaction, tenant: str, added: Sequence[Placed]
+) -> Sequence[Placed]:
+    """What may be stored of some contributions."""
+    if not added:
+        return added
+    erasures = await transaction.fetch(
+        _SQL["hold_erasures"], tenant, list({window.camera for window, _ in added}),
+        min(each.first_us for _, each in added), max(each.last_us for _, each in added),
+    )  # fmt: skip
+    moved: set[str] = set()
+    for row in erasures:
+        span, left = Span(start_us=row["start_us"], end_us=row["end_us"]), []
+        for window, each in added:
+            rest = cut_out(window, each, span) if window.camera == row["camera"] else (window, each)
+            left += [rest] if rest else []
+            if rest != (window, each) and _may_be_enriched_from(each, span):
+                moved.add(each.event_id)
+        added = left
+    await mark_erased_events(transaction, tenant, moved)
+    return added
+
+
+def _may_be_enriched_from(contribution: Contribution, span: Span) -> bool:
+    is_first_picture = contribution.opens and contribution.best.at_us >= span.start_us
+    return is_first_picture or not contribution.still or contribution.label == "person"
+
+
+async def mark_erased_events(transaction: Transaction, tenant: str, ids: Collection[str]) -> None:
+    """From now on the database refuses captions, plates, tags and faces for these events."""
+    if ids:
+        await transaction.execute(_SQL["mark_events"], tenant, sorted(ids))
+
+
+def cut_out(window: Window, contribution: Contribution, span: Span) -> Placed | None:
+    """A contribution without what it has from a time; None if nothing is left."""
+    if contribution.last_us < span.start_us or contribution.first_us >= span.end_us:
+        return window, contribution
+    boxes = [e for e in contribution.boxes if not span.start_us <= e.at_us < span.end_us]
+    if not boxes or contribution.label == SPEECH:  # a sentence has boxes only at its ends
+        return None
+    if len(boxes) == len(contribution.boxes):
+        return window, contribution
+    if contribution.state_box or source_of_event(contribution.event_id) is EventSource.HEALTH:
+        return _shorten_period(window, contribution, span)
+    if contribution.text:
+        return None
+    return window, replace(
+        contribution, boxes=boxes, appearance=b"", plate="", tags=(), face="", person_id=""
+    )
+
+
+def _shorten_period(window: Window, period: Contribution, span: Span) -> Placed | None:
+    """A state or a fault has boxes only at its ends. It keeps the time up to the erasure's edge."""
+    first, last = period.boxes[0], period.boxes[-1]
+    if first.at_us >= span.start_us:
+        first = replace(first, at_us=span.end_us)
+        window = replace(window, start_us=span.end_us, end_us=last.at_us)
+    elif last.at_us < span.end_us:
+        last = replace(last, at_us=span.start_us - 1)
+    return (window, replace(period, boxes=[first, last])) if first.at_us < last.at_us else None

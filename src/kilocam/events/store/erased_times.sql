@@ -1,0 +1,12 @@
+-- name: hold_erasures
+-- The erased times of some cameras between two moments; new erasures wait for this transaction.
+select camera, start as start_us, ends as end_us from hold_erasures($1, $2, $3, $4) order by start;
+
+-- name: mark_events
+-- Some events get no further enrichments.
+insert into erased_event (tenant, event) select $1, unnest($2::text[]::uuid[]) on conflict do nothing;
+
+-- name: erasure_version
+-- Changes when an erasure of the tenant begins or ends.
+select (select count(*) from erasure where tenant = $1) || '/' || count(*) from operation
+where tenant = $1 and kind = 'erase_footage' and state = 'running' and due is not null;

@@ -1,0 +1,115 @@
+"""Reads and writes for the enrichment of stored footage. Each call can be repeated."""
+
+from collections.abc import AsyncIterator, Sequence
+from dataclasses import replace
+from uuid import UUID
+
+from typing_extensions import override
+
+from kilocam.core import CameraKey, Span, Window
+from kilocam.core.types.analysis_results import Contribution
+from kilocam.core.types.object_classes import SEEN_LABELS
+from kilocam.core.types.stored_analysis import StoredEvent
+from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
+from kilocam.database import Row, TenantDatabase, Transaction
+from kilocam.events.columns import load_event_queries
+from kilocam.events.imported_ranges import ImportedRanges
+from kilocam.events.store.contributions import ContributionKind, add_contributions
+from kilocam.events.store.enrichment_progress import event_from_rows, window_from_row
+from kilocam.events.store.enrichments import EnrichmentStore, text_from_row
+from kilocam.events.transactions import storage_transaction
+
+_SQL = load_event_queries("kilocam.events.store", "past_enrichments.sql")
+_EVENT_SQL = load_event_queries()
+_PAGE = 100
+MAX_PARTS = 300
+"""Of a longer event, the first ten minutes and the best pictures are used."""
+
+
+class PastEnrichmentStore:
+    """Every call may raise `DatabaseError`."""
+
+    def __init__(self, database: TenantDatabase) -> None:
+        self._database = database
+
+    async def events(self, key: CameraKey, whole: Span, part: Span) -> AsyncIterator[StoredEvent]:
+        """The objects of a recording that show first in a part of it, each with its best window."""
+        is_first = part.start_us == whole.start_us
+        after = part.start_us - DAY_US * is_first, str(UUID(int=0))
+        wanted = part.end_us, part.start_us, _PAGE, [*SEEN_LABELS]
+        within = whole.start_us - SECOND_US, whole.end_us, MAX_PARTS
+        while page := await self._fetch("object_events", *key, *after, *wanted):
+            for each in page:
+                after = start_us, id_ = each["start_us"], each["id"]
+                if rows := await self._fetch("event_parts", key.tenant, id_, start_us, *within):
+                    window = window_from_row(key.tenant, rows[0], rows[0]["start_us"])
+                    yield event_from_rows(window, rows)
+
+    async def load_texts(
+        self, key: CameraKey, from_us: int, to_us: int, limit: int
+    ) -> list[Contribution]:
+        """Imported texts as they were at `to_us`, so a repeated step does not find its own.
+
+        They are those since the last gap, so that each of two separate films has its events.
+        """
+        since_us = to_us
+        for span in reversed(await ImportedRanges(self._database).spans(key, from_us, to_us)):
+            if since_us - span.end_us <= MINUTE_US:
+                since_us = span.start_us
+        rows = await self._fetch("earlier_texts", *key, since_us, to_us, limit)
+        return [text_from_row(each) for each in rows]
+
+    async def note_sounds(self, key: CameraKey, from_us: int) -> None:
+        """Note that a camera has sounds from this time on; its live range does not change."""
+        await self._fetch("note_sounds", *key, from_us)
+
+    async def _fetch(self, query: str, tenant: str, *values: object) -> list[Row]:
+        async with self._database.for_tenant(tenant) as transaction:
+            return await transaction.fetch(_SQL[query], tenant, *values)
+
+
+class PastAudioStore(EnrichmentStore):
+    """Stores speech and sounds without a position: what is stored for their time stays.
+
+    A sound continues the event of an equal one that is at most `max_pause_us` away.
+    """
+
+    def __init__(self, database: TenantDatabase, max_pause_us: int = 0) -> None:
+        super().__init__(database)
+        self._max_pause_us = max_pause_us
+
+    @override
+    async def save_transcript(
+        self,
+        key: CameraKey,
+        start_us: int,
+        from_us: int,
+        until_us: int,
+        contributions: Sequence[Contribution],
+    ) -> bool:
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            await transaction.execute(_EVENT_SQL["hold"], key.tenant, [key.partition])
+            for each in contributions:
+                # A sound begins a second before it is found, but no event before its footage.
+                boxes = [replace(box, at_us=max(box.at_us, start_us)) for box in each.boxes]
+                await self._add(transaction, key, replace(each, boxes=boxes))
+        return True
+
+    async def _add(self, transaction: Transaction, key: CameraKey, new: Contribution) -> None:
+        around = new.first_us - self._max_pause_us, new.last_us + self._max_pause_us
+        rows = await transaction.fetch(_SQL["audio_beside"], *key, new.label, new.sound, *around)
+        if any(_is_same(new, each) for each in rows):
+            return
+        if new.sound and (near := [each["id"] for each in rows if each["is_imported"]]):
+            new = replace(new, event_id=near[0], opens=False)
+        window = Window(
+            tenant=key.tenant, camera=key.camera, start_us=new.first_us, end_us=new.last_us
+        )
+        await add_contributions(transaction, key.tenant, ContributionKind.AUDIO, [(window, new)])
+
+
+def _is_same(new: Contribution, stored: Row) -> bool:
+    """Whether they begin together, or the stored one has the middle of the new one."""
+    middle_us = (new.first_us + new.last_us) // 2
+    is_inside = stored["first_us"] < middle_us < stored["last_us"]
+    return bool(is_inside or stored["start_us"] == new.first_us)

@@ -1,0 +1,1 @@
+"""Imports video files into the footage log (docs/design/importing.md)."""

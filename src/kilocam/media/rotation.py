@@ -1,0 +1,42 @@
+"""Turns the pictures of phones upright. A rotation is 0, 90, 180 or 270 degrees, clockwise."""
+
+import numpy as np
+from av.video.frame import VideoFrame
+from av.video.plane import VideoPlane
+from numpy.typing import NDArray
+
+from kilocam.media.deinterlace import YUV420_FORMATS
+
+
+def rotation_of(frame: VideoFrame) -> int:
+    """The rotation that the display matrix of a picture from a file asks for."""
+    return round(-frame.rotation / 90) % 4 * 90 if abs(frame.rotation) <= 180 else 0
+
+
+def upright_size(size: tuple[int, int], rotation: int) -> tuple[int, int]:
+    """Width and height after a rotation."""
+    return (size[1], size[0]) if rotation % 180 else size
+
+
+def rotate_plane(plane: NDArray[np.uint8], rotation: int) -> NDArray[np.uint8]:
+    """Turn height x width values."""
+    return np.ascontiguousarray(np.rot90(plane, -rotation // 90)) if rotation else plane
+
+
+def rotate(frame: VideoFrame, rotation: int) -> VideoFrame:
+    """Turn a picture."""
+    if not rotation:
+        return frame
+    if frame.format.name not in YUV420_FORMATS:
+        frame = frame.reformat(format="yuv420p")
+    made = VideoFrame(*upright_size((frame.width, frame.height), rotation), frame.format.name)
+    for source, target in zip(frame.planes, made.planes, strict=True):
+        plane_pixels(target)[:] = np.rot90(plane_pixels(source), -rotation // 90)
+    made.pts, made.colorspace, made.color_range = frame.pts, frame.colorspace, frame.color_range
+    return made
+
+
+def plane_pixels(plane: VideoPlane) -> NDArray[np.uint8]:
+    """Height x width values of a plane with 8 bits, without a copy."""
+    rows = np.frombuffer(memoryview(plane), np.uint8, plane.line_size * plane.height)
+    return rows.reshape(plane.height, -1)[:, : plane.width]

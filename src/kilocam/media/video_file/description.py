@@ -1,0 +1,106 @@
+"""Describes a video file before it is imported; only its beginning is read."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from itertools import islice
+from pathlib import Path
+from typing import BinaryIO
+
+from kilocam.media.media_file import VIDEO_CLOCK
+from kilocam.media.rotation import upright_size
+from kilocam.media.video_file.demuxer import FileDemuxer
+from kilocam.media.video_file.reader import VideoFileReader, check_length, open_video_file
+
+_SAMPLE_BYTES, _SAMPLE_FRAMES, _CONVERTED_FRAMES = 32 << 20, 20_000, 50
+_MAX_LENGTH_ERROR = 4
+"""A stream whose clock jumps states any length. It counts if the bit rate agrees by this factor."""
+_OVERHEAD_BYTES_S = 2000
+"""Headers of packets and pieces."""
+_CONVERTED_BYTES_PIXEL_S = 0.4
+_MAX_TAGS, _MAX_TAG_LENGTH = 32, 100
+_TAG_WORDS = ("date", "time", "com.android.")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class VideoFileInfo:
+    """What a file holds."""
+
+    container: str
+    duration_us: int
+    """An estimate: a truncated file has less, and a large file without an index may have more."""
+    hidden_us: int
+    """The part of the duration before the first picture that players show."""
+    width: int
+    """Of the upright picture."""
+    height: int
+    video_codec: str
+    audio_codec: str
+    """Empty without sound."""
+    rotation: int
+    is_converted: bool
+    """The video is encoded again, as H.264."""
+    size_bytes: int
+    stored_bytes: int
+    """An estimate of the size of its footage."""
+    metadata: Mapping[str, str]
+    """The tags that may tell when it was taken."""
+    notes: tuple[str, ...]
+    """Lines for the user."""
+
+
+def describe_video_file(
+    path: Path | BinaryIO, name: str, *, fps: float | None = None
+) -> VideoFileInfo:
+    """Describe a file; see `open_video_file` for the arguments. Blocks.
+
+    Raises:
+        VideoFileError: it has no readable video, or absurd sizes or times.
+    """
+    with open_video_file(path, name, fps) as reader:
+        file, is_converted = reader.file, reader.codec != reader.source_codec
+        width, height = upright_size(reader.video.size, reader.rotation)
+        length_s = _length_s(reader, _CONVERTED_FRAMES if is_converted else _SAMPLE_FRAMES)
+        check_length(name, length_s)
+        converted_bytes = width * height * length_s * _CONVERTED_BYTES_PIXEL_S
+        overhead_bytes = min(file.size_bytes, length_s * _OVERHEAD_BYTES_S)
+        return VideoFileInfo(
+            container=file.kind,
+            duration_us=round(length_s * 1e6),
+            hidden_us=round(reader.hidden_s * 1e6),
+            width=width,
+            height=height,
+            video_codec=reader.source_codec,
+            audio_codec=file.audio.codec_context.codec.canonical_name if file.audio else "",
+            rotation=reader.rotation,
+            is_converted=is_converted,
+            size_bytes=file.size_bytes,
+            stored_bytes=round(
+                overhead_bytes + (converted_bytes if is_converted else file.size_bytes)
+            ),
+            metadata=_time_tags(file),
+            notes=reader.notes,
+        )
+
+
+def _length_s(reader: VideoFileReader, frame_count: int) -> float:
+    file, stated_s = reader.file, reader.stated_s
+    has_index = stated_s > 0 and file.kind in ("mp4", "mkv")
+    if has_index and file.size_bytes > _SAMPLE_BYTES:
+        return stated_s + reader.hidden_s
+    frames = enumerate(reader.frames())
+    if all(number < frame_count and file.read_bytes <= _SAMPLE_BYTES for number, _ in frames):
+        return reader.timeline.end / VIDEO_CLOCK
+    by_size_s = reader.timeline.end / VIDEO_CLOCK * file.size_bytes / file.read_bytes
+    agrees = by_size_s / _MAX_LENGTH_ERROR < stated_s < by_size_s * _MAX_LENGTH_ERROR
+    return stated_s + reader.hidden_s if has_index or agrees else by_size_s
+
+
+def _time_tags(file: FileDemuxer) -> dict[str, str]:
+    if file.dav_clock is not None:
+        return {"date": file.dav_clock.date}
+    tags = (
+        (key[:_MAX_TAG_LENGTH], value[:_MAX_TAG_LENGTH])
+        for key, value in (file.video.metadata | file.container.metadata).items()
+        if any(word in key.lower() for word in _TAG_WORDS)
+    )
+    return dict(islice(tags, _MAX_TAGS))

@@ -1,0 +1,1 @@
+"""Takes erased times out of log files (docs/design/erasure.md)."""

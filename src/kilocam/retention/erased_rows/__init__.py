@@ -1,0 +1,1 @@
+"""Deletes the rows and messages that were derived from erased footage."""

@@ -1,0 +1,32 @@
+"""Builds the operations that erase footage and all that was derived from it."""
+
+from kilocam.api.operations.erasure.erase import ErasureOperations
+from kilocam.api.operations.erasure.preview import LocalPreview
+from kilocam.api.operations.erasure.site_erasures import SiteErasures
+from kilocam.api.operations.erasure.steps import ErasureSteps
+from kilocam.api.regions.event_lookup import EventLookup
+from kilocam.bus import Bus
+from kilocam.evidence import ClipFiles
+from kilocam.fleet import SiteCameras
+from kilocam.fleet.people.store import PeopleStore
+from kilocam.installation.installation import Installation
+from kilocam.outputs import OutputStatusReader
+from kilocam.retention.erased_rows.tables import RowEraser
+from kilocam.roles.api.stores import ApiStores
+
+
+def erasure_operations(
+    installation: Installation, stores: ApiStores, files: ClipFiles, bus: Bus | None
+) -> tuple[ErasureOperations, SiteErasures]:
+    """The operations of administrators, and those between sites and their central server."""
+    database, long, settings = stores.database, stores.operations, installation.settings
+    rows = RowEraser(database, PeopleStore(database, installation.keyring), bus)
+    local = LocalPreview(rows, stores.playback, OutputStatusReader(database, settings.stream))
+    sites = SiteErasures(long, local, stores.regions, SiteCameras(database, stores.fleet))
+    ErasureSteps(
+        long=long, rows=rows, local=local, sites=sites, files=files,
+        documents=stores.fleet.documents, hidden=installation.erasures,
+        machines=installation.footage_machines, edge=settings.edge,
+    )  # fmt: skip
+    events = EventLookup(stores.events, stores.cameras, stores.regions)
+    return ErasureOperations(long, sites, stores.cameras, events), sites

@@ -1,0 +1,67 @@
+"""Tells the central server where a site has imported footage, and how much of it is analysed.
+
+The ordinary report covers only the time since the last one, and imported footage is older.
+"""
+
+import asyncio
+from dataclasses import asdict
+from itertools import chain, groupby
+from pathlib import Path
+from uuid import UUID, uuid5
+
+from kilocam.core import CameraKey
+from kilocam.core.types.late_footage import IMPORT_EPOCH
+from kilocam.core.units import DAY_US
+from kilocam.database import TenantDatabase
+from kilocam.events.imported_ranges import ImportedRange, ImportedRanges
+from kilocam.events.store.site_events import imported_window_counts
+from kilocam.record import Archive, coverage_records
+from kilocam.sites.central_client import CentralClient
+from kilocam.sites.uplink import FootageUpload, post_imports
+
+_ANALYSED_WITHIN_US = 7 * DAY_US
+_RANGES_AT_ONCE = 100
+
+
+class ImportReporter:
+    """Sends each day of a camera again when it has changed."""
+
+    def __init__(
+        self, database: TenantDatabase, archive: Archive, tenant: str, machine: UUID
+    ) -> None:
+        self._database = database
+        self._archive = archive
+        self._tenant = tenant
+        self._machine = machine
+        self._sent: dict[tuple[str, int], int] = {}
+        """A hash of the last report, by camera and day."""
+
+    async def report(self, central: CentralClient, file: Path, last_us: int, first_us: int) -> None:
+        """Send what may have changed since `last_us`, without footage from before `first_us`."""
+        since_us = last_us - _ANALYSED_WITHIN_US
+        found = await ImportedRanges(self._database).imported_since(self._tenant, since_us)
+        sendable = (each for each in found if each.start_us >= first_us)
+        for day, group in groupby(sendable, lambda each: (each.camera, each.start_us // DAY_US)):
+            ranges = tuple(group)
+            whole = ranges[0]._replace(end_us=ranges[-1].end_us)
+            hours = await imported_window_counts(self._database, self._tenant, whole)
+            if self._sent.get(day) == (version := hash((ranges, hours))):
+                continue
+            for first in range(0, len(ranges), _RANGES_AT_ONCE):
+                some = ranges[first : first + _RANGES_AT_ONCE]
+                if not await post_imports(central, some, hours=[asdict(e) for e in hours]):
+                    return
+            await self._send_coverage(central, file, ranges)
+            self._sent[day] = version
+
+    async def _send_coverage(
+        self, central: CentralClient, file: Path, ranges: tuple[ImportedRange, ...]
+    ) -> None:
+        key = CameraKey(self._tenant, ranges[0].camera)
+        records = chain.from_iterable(
+            coverage_records(self._archive, [key], each.start_us, each.end_us, IMPORT_EPOCH)
+            for each in ranges
+        )
+        upload = FootageUpload(file, str(uuid5(self._machine, f"{key}/{ranges[0].start_us}")))
+        await asyncio.to_thread(upload.write, records)
+        await upload.send(central)

@@ -1,0 +1,191 @@
+"""Uploads and their import, with real workers. A stand-in ends the operation of the analysts."""
+
+import asyncio
+import subprocess
+import sys
+from contextlib import asynccontextmanager
+
+import pytest
+from tests.fakes import ordinary_worker
+from tests.fakes.whole_api import ok
+
+from kilocam.core import CameraKey, Span, format_time, now_us, parse_time
+from kilocam.core.background import cancel_tasks
+from kilocam.core.files import write_atomic
+from kilocam.core.types.erasures import Erasure
+from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND
+from kilocam.events.imported_ranges import ImportedRanges
+from kilocam.fleet import SiteCameras
+from kilocam.importing.client import ImportClient
+from kilocam.installation import import_worker, imports
+from kilocam.operations import Finished, OperationKind
+from kilocam.retention.rule_file import rules_file
+from kilocam.retention.rule_store import RetentionRuleSet
+
+pytestmark = [pytest.mark.asyncio, pytest.mark.needs("ffmpeg")]
+START, S = "2021-03-04T05:06:07Z", 1_000_000
+
+
+@pytest.fixture(autouse=True)
+def ordinary_priority(monkeypatch):
+    command = sys.executable, "-P", ordinary_worker.__file__, import_worker.__name__
+    monkeypatch.setattr(imports, "_WORKER", command)
+
+
+@pytest.fixture
+def api_settings():
+    return {"storage": {"encrypt": True, "max_size": "1GB"}}
+
+
+@pytest.fixture(scope="module")
+def film(tmp_path_factory) -> bytes:
+    path = tmp_path_factory.mktemp("film") / "film.mp4"
+    options = "-v error -f lavfi -i testsrc2=160x90:d=6.4:r=10 -g 10 -movflags faststart"
+    subprocess.run(["ffmpeg", *options.split(), path], check=True)
+    return path.read_bytes()
+
+
+async def upload(api, data, name="film.mp4"):
+    return await api.admin().post("/v1/uploads", params={"name": name}, content=data)
+
+
+async def order(api, data, start=START, camera="film", **options):
+    files = [{"upload": ok(await upload(api, data))["id"], "start": start}]
+    return await api.admin().post(f"/v1/cameras/{camera}/imports", json={"files": files}, **options)
+
+
+def waiting(api):
+    return list(api.installation.data.footage.glob(".uploads/*/*"))
+
+
+@asynccontextmanager
+async def analyst(api, step=lambda _: asyncio.sleep(0, Finished({"events": 7}))):
+    worker = api.stores.operations.worker
+    worker.add(OperationKind(ANALYSE_IMPORT_KIND, step))
+    task = asyncio.create_task(worker.run())
+    try:
+        yield
+    finally:
+        await cancel_tasks([task])
+
+
+async def test_bad_uploads_and_orders_are_refused(api, film):
+    async def unread():
+        yield pytest.fail("the body was read")
+
+    admin = api.admin()
+    limits = ok(await admin.get("/v1/uploads/limits"))
+    for size, status in ((limits["max_bytes"] + 1, 413), (10**9, 507), (None, 411)):
+        headers = {"Content-Length": str(size)} if size else {}
+        answer = await admin.post("/v1/uploads", content=unread(), headers=headers)
+        assert answer.status_code == status, answer.text
+    for data in (b"", b"no video" * 200_000):
+        answer = await upload(api, data, "my\nnotes.txt")
+        assert (answer.status_code, "my notes.txt" in answer.text) == (422, True)
+    assert not waiting(api)
+
+    tomorrow = format_time(now_us() + 86_400 * S)
+    for start, camera, word in (
+        (None, "a", "start"),
+        (tomorrow, "a", "future"),
+        (START, "A!", "id"),
+    ):
+        answer = await order(api, film, start, camera)
+        assert (answer.status_code, word in answer.json()["detail"]) == (422, True)
+    assert (await admin.get("/v1/cameras/a")).status_code == 404
+    sites = SiteCameras(api.stores.database, api.stores.fleet)
+    await sites.add_camera("default", "north", "door", actor="test")
+    answer = await order(api, film, camera="north-door")
+    assert (answer.status_code, "site" in answer.json()["detail"]) == (409, True)
+    files = [{"upload": waiting(api)[0].name, "start": START}]
+    answer = await api.admin("other").post("/v1/cameras/a/imports", json={"files": files})
+    assert answer.status_code == 404
+    for each in waiting(api):
+        ok(await admin.delete(f"/v1/uploads/{each.name}"))
+    assert not waiting(api)
+
+
+async def test_import_stores_only_what_is_missing(api, film):
+    async with analyst(api):
+        cut = ok(await order(api, film[: len(film) // 2]))
+        assert (cut["truncated"], cut["events"]) == (True, 7)
+        assert 2 < cut["stored_s"] < 4
+        both = await asyncio.gather(*(order(api, film, camera="twice") for _ in "12"))
+        assert sorted(ok(each)["stored_s"] for each in both) == [0, 6.4]
+
+        at_us = parse_time(START)
+        erasure = Erasure(
+            id="1", tenant="default", camera="e", start_us=at_us, end_us=at_us + 2 * S
+        )
+        api.installation.erasures.add([erasure])
+        result = ok(await order(api, film, camera="e"))
+        assert (result["erased_s"], result["stored_s"]) == (2, 4.4)
+    assert not waiting(api)
+
+
+async def test_cancelled_import_keeps_its_footage_and_ends_its_analysis(api, film, tmp_path):
+    runs, admin, store = asyncio.Queue(), api.admin(), api.stores.operations.store
+
+    async def endless(run):
+        await runs.put(run.id)
+        await asyncio.Event().wait()
+
+    names = [f"recordings/2021-03-04/05/door/06.{6 * n:02}.mp4" for n in range(8)]
+    uploads = [ok(await upload(api, film, name)) for name in names]
+    assert {each["camera"] for each in uploads} == {"door"}
+    body, later = {"files": [{"upload": e["id"]} for e in uploads]}, {"Prefer": "respond-async"}
+    async with analyst(api, endless), asyncio.timeout(300):
+        id_ = ok(await admin.post("/v1/cameras/door/imports", json=body, headers=later))["id"]
+        analysis = await runs.get()
+        await store.cancel("default", id_)
+        for each in (id_, analysis):
+            assert [e.state async for e in store.follow("default", each)][-1] == "cancelled"
+
+    minute = {"from": "2021-03-04T05:06:00Z", "to": "2021-03-04T05:07:00Z"}
+    clip = await admin.get("/v1/cameras/door/clip.mp4", params=minute)
+    (file := tmp_path / "clip.mp4").write_bytes(clip.content)
+    count = "ffprobe -v error -count_frames -show_entries stream=nb_read_frames -of csv=p=0"
+    assert int(await asyncio.to_thread(subprocess.check_output, [*count.split(), file])) == 8 * 64
+
+
+async def test_import_that_is_cancelled_while_storing_notes_its_footage(api, film, monkeypatch):
+    stored, store_all = asyncio.Event(), ImportClient.store
+
+    async def store_first(client, key, starts, *others):
+        await store_all(client, key, dict([*starts.items()][:1]), *others)
+        stored.set()
+        await asyncio.Event().wait()
+
+    monkeypatch.setattr(ImportClient, "store", store_first)
+    at_us, store = parse_time(START), api.stores.operations.store
+    files = [
+        {"upload": ok(await upload(api, film))["id"], "start": format_time(each)}
+        for each in (at_us, at_us + 7 * S)
+    ]
+    url, later = "/v1/cameras/half/imports", {"Prefer": "respond-async"}
+    async with analyst(api), asyncio.timeout(300):
+        id_ = ok(await api.admin().post(url, json={"files": files}, headers=later))["id"]
+        await stored.wait()
+        await store.cancel("default", id_)
+        assert [e.state async for e in store.follow("default", id_)][-1] == "cancelled"
+    ranges = ImportedRanges(api.stores.database)
+    found = await ranges.spans(CameraKey("default", "half"), at_us, now_us())
+    assert found == [Span(start_us=at_us, end_us=at_us + 6_400_000)]
+
+
+async def test_uploads_of_an_erased_tenant_are_deleted(api):
+    uploads, data = imports.upload_folder(api.installation), api.installation.data
+    for tenant in ("gone", "default"):
+        uploads.create(data.footage, tenant, "a" * 32, 1)
+    write_atomic(rules_file(data), RetentionRuleSet(erased_tenants=["gone"]).model_dump_json())
+    uploads.delete_expired(now_us())
+    assert [each.parent.name for each in waiting(api)] == ["default"]
+
+
+async def test_start_of_a_cut_file_is_its_first_shown_picture(api, film, tmp_path):
+    (tmp_path / "film.mp4").write_bytes(film)
+    options = "-v error -ss 1.4 -i film.mp4 -c copy cut.mp4"
+    await asyncio.to_thread(subprocess.run, ["ffmpeg", *options.split()], cwd=tmp_path, check=True)
+    async with analyst(api):
+        result = ok(await order(api, (tmp_path / "cut.mp4").read_bytes(), camera="cut"))
+    assert parse_time(result["from"]) == parse_time(START) - 400_000
