@@ -1,11 +1,12 @@
-"""Whole sites: one of an earlier release, and one whose events stay for a while."""
+"""Whole sites: one of an earlier release, one whose events stay, and one that erases."""
 
 import time
 
+import httpx
 import pytest
 from bench.harness.people_scenes import street
 from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import running_kilocam
+from bench.harness.running_kilocam import between, running_kilocam
 from bench.slow_site_link import Result, compare_events, fetch_footage, list_events
 from tests.fakes.released_code import released_python
 
@@ -68,3 +69,26 @@ def test_events_that_stayed_are_not_sent_later(centre, edge):
         texts = str(wait_until(has_texts, 120, "a later event"))
         assert ("public" in texts, "private" in texts) == (True, False)
         assert [each["events"] for each in centre.get_json("/v1/sites")["items"]] == ["send"]
+
+
+def test_erasure_at_a_site_takes_the_central_copies(centre, edge):
+    def is_queued(kilocam):
+        return any(b"zebrafink" in each.read_bytes() for each in kilocam.data.rglob("*.blk"))
+
+    with running_kilocam(cameras=1, extra=edge, roles="edge,api") as site:
+        site.wait_ready()
+        site.wait_footage(6)
+        site.post_json("/v1/events", {"camera": "cam0", "class": "till", "text": "zebrafink"})
+        wait_until(lambda: is_queued(site) and is_queued(centre), 120, "both messages")
+        centre.post_json("/v1/cameras/north-cam0/fetch", dict(httpx.QueryParams(between(7, 3))))
+        footage = f"/v1/cameras/north-cam0/footage?{between(600, 0)}"
+        wait_until(lambda: centre.get_json(footage)["ranges"], 120, "the fetched footage")
+        answer = httpx.delete(
+            f"{site.url}/v1/cameras/cam0/footage?{between(900, -1)}&reason=Request",
+            headers={"Authorization": f"Bearer {site.token}"}, timeout=300,
+        )  # fmt: skip
+        assert answer.json()["pending"] == []
+        assert (is_queued(site), is_queued(centre)) == (False, False)
+        assert "zebrafink" not in str(list_events(centre, "north-cam0"))
+        left = centre.get_json(footage)
+        assert (left["ranges"], [each["cause"] for each in left["gaps"]]) == ([], ["erased"])

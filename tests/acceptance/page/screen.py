@@ -5,6 +5,7 @@ import io
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 import av
@@ -117,6 +118,15 @@ def hold_requests(page: Page, pattern: str) -> list[Route]:
 
     page.route(pattern, hold)
     return held
+
+
+def drop_files(page: Page, *paths: Path) -> None:
+    """Drag files or folders onto the page, as from a file manager."""
+    settle(page)
+    session = page.context.new_cdp_session(page)
+    data = {"items": [], "files": list(map(str, paths)), "dragOperationsMask": 1}
+    for step in ("dragEnter", "dragOver", "drop"):
+        session.send("Input.dispatchDragEvent", {"type": step, "x": 200, "y": 300, "data": data})
 
 
 def open_camera(page: Page, system: RunningSystem, camera: str, at_us: int | None = None) -> None:

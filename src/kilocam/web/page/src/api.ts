@@ -46,11 +46,13 @@ async function request(path: string, options: RequestInit): Promise<Response> {
     throw new ApiError(0, t("the server does not answer; trying again"));
   }
   noteSilent(answer.headers.get("kilocam-silent-regions")?.split(",") ?? [], path.split("?")[0]);
-  if (!answer.ok) {
-    const problem = await answer.text().then(parseAnswer).catch(() => ({}));
-    throw new ApiError(answer.status, problem.detail ?? answer.statusText, problem.errors);
-  }
+  if (!answer.ok) throw await refusalOf(answer);
   return answer;
+}
+
+async function refusalOf(answer: Response): Promise<ApiError> {
+  const problem = await answer.text().then(parseAnswer).catch(() => ({}));
+  return new ApiError(answer.status, problem.detail ?? (answer.statusText || `HTTP ${answer.status}`), problem.errors);
 }
 
 async function call<T>(path: string, options: RequestInit = {}): Promise<T> {
@@ -86,6 +88,30 @@ export function api<N extends Name>(
     headers: { "content-type": "application/json", ...headers },
     body: JSON.stringify(json),
   });
+}
+
+/** Sends a file as the body. `fetch` cannot tell how much it has sent. */
+export async function upload<N extends Name>(
+  name: N,
+  given: Partial<Operations[N][0]>,
+  file: Blob,
+  onSent: (bytes: number) => void,
+  signal: AbortSignal,
+): Promise<Operations[N][1]> {
+  signal.throwIfAborted();
+  const sending = new XMLHttpRequest();
+  const abort = () => sending.abort();
+  signal.addEventListener("abort", abort);
+  sending.upload.onprogress = ({ loaded }) => onSent(loaded);
+  sending.open(ROUTES[name][0], urlOf(name, given));
+  sending.setRequestHeader("content-type", "application/octet-stream");
+  sending.send(file);
+  await new Promise((done) => (sending.onloadend = done));
+  signal.removeEventListener("abort", abort);
+  const { status, statusText, responseText } = sending;
+  if (!status) throw new ApiError(0, t("The upload broke off. Try it again."));
+  if (status >= 300) throw await refusalOf(new Response(responseText, { status, statusText }));
+  return parseAnswer(responseText);
 }
 
 const LIST_S = 10; // a network that has died answers nothing, for minutes

@@ -30,6 +30,7 @@ import { Navigation, ReviewTabs } from "./shell/Navigation";
 import { TopBar } from "./shell/TopBar";
 import { useSearch } from "./shell/useSearch";
 import { viewOf } from "./shell/views";
+import { VideoDrop } from "./importing/VideoDrop";
 
 const RENEW_MS = 60_000;
 const SITES_MS = 15_000;
@@ -114,6 +115,7 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
             {isRegional(place) && <RegionSwitch {...{ region, setRegion }} />}
           </TopBar>
           <SilentRegionsBanner view={[place, id, region, wanted.words].join()} />
+          <VideoDrop />
         </>
       )}
       {fleet.trouble && (
@@ -123,7 +125,7 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
       )}
       {place === "" && !!fleet.cameras?.length && <ModelOffer />}
       {isFirst === false && <TimeZoneWarning />}
-      <main key={region} data-role={place === "camera" && session.operated.includes(id) ? "operator" : session.role}>
+      <main key={`${region} ${route.reloads}`} data-role={place === "camera" && session.operated.includes(id) ? "operator" : session.role}>
         {!session.live_only && <ReviewTabs place={place} />}
         {content() ||
           (fleet.cameras ? (

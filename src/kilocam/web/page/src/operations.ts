@@ -74,7 +74,8 @@ export type PresetList = { items: Array<PresetOut>; next_cursor?: null; };
 export type DeviceOut = { state: "off" | "connecting" | "connected" | "failed"; problem?: string; manufacturer?: string; model?: string; firmware?: string; serial_number?: string; features?: Array<string>; clock_offset_s?: number | null; subscribed?: boolean; analysis?: "usual" | "fallback" | "triggered" | "replaced"; };
 export type CameraFaultOut = { class: string; text: string; start: string; event_id: string; };
 export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; faults?: Array<CameraFaultOut>; transport?: string; lost_packets?: number; pipeline?: string; sub_stream_problem?: string; cause?: string; };
-export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; site?: string; site_allows?: string; };
+export type ImportedFootageOut = { start: string; end: string; last_start: string; };
+export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; site?: string; site_allows?: string; has_address?: boolean; imported?: ImportedFootageOut | null; };
 export type CameraList = { items: Array<CameraOut>; next_cursor: string | null; };
 export type CameraStateOut = { id: string; status: CameraStatusOut; };
 export type FleetStatusOut = { items: Array<CameraStateOut>; next_cursor: string | null; };
@@ -90,8 +91,18 @@ export type ShareLinkOut = { id: string; name: string; expires: string; has_pass
 export type CaseOut = { id: string; name: string; author: string; created: string; clips: Array<KeptClipOut>; events: Array<CaseEventOut>; notes: Array<CaseNoteOut>; links: Array<ShareLinkOut>; };
 export type CaseList = { silent_regions?: Array<string>; items: Array<CaseOut>; fingerprints: Array<string>; region_fingerprints?: Record<string, Array<string>>; next_cursor?: null; };
 export type NewShareLinkOut = { id: string; case_name: string; link: string; expires: string; };
+export type HoldingCase = { id: string; name: string; };
+export type RemainingCopy = { kind: string; name?: string; text: string; };
+export type ErasurePreview = { camera: string; start: string; end: string; footage_seconds: number; events: Record<string, number>; cases: Array<HoldingCase>; unreachable: Array<RemainingCopy>; };
+export type ErasureResult = { camera: string; start: string; end: string; events: Record<string, number>; pending: Array<RemainingCopy>; unreachable: Array<RemainingCopy>; };
+export type SightOut = { at: string; score: number; box: Array<number>; };
+export type OneEventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; sound?: string; state_box?: string; state?: string; person_event?: string; face?: string; person_id?: string; name?: string; id: string; camera: string; class: string; colours: Array<string>; tags?: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; sights: Array<SightOut>; };
+export type SpanOut = { start: string; end: string; };
+export type GapOut = { start: string; end: string; cause: string; detail: string; };
+export type AwayOut = { start: string; end: string; detail: string; };
+export type FootageOut = { ranges: Array<SpanOut>; gaps: Array<GapOut>; coverage: number; at_site: Array<SpanOut>; away: Array<AwayOut>; key_frames_only: Array<SpanOut>; };
 export type EventList = { silent_regions?: Array<string>; items: Array<EventOut>; next_cursor: string | null; };
-export type OperationStatus = { id: string; kind: "look_again" | "keep_footage" | "export" | "fetch_footage" | "apply_rule" | "import_cameras" | "add_model" | "resend_dead_letters" | "analyse_windows" | "erase_tenant" | "move_tenant"; title: string; state: string; progress: number; cancellable: boolean; cameras: Array<string>; actor: string; result: Record<string, unknown>; problem: Record<string, unknown> | null; created: string; updated: string; };
+export type OperationStatus = { id: string; kind: "look_again" | "keep_footage" | "export" | "fetch_footage" | "apply_rule" | "import_cameras" | "add_model" | "resend_dead_letters" | "analyse_windows" | "erase_tenant" | "move_tenant"; title: string; state: string; progress: number; cancellable: boolean; cameras: Array<string>; actor: string; result: Record<string, unknown>; problem: Record<string, unknown> | null; created: string; updated: string; exact_kind?: string; };
 export type EvaluatedOut = { rule: string; from: string; to: string; events: number; hits: number; };
 export type PlanOut = { stretches: number; windows: number; looks: number; core_seconds: number; wall_seconds: number; basis: string; };
 export type Came = { events: number; looked: number; unreadable: number; core_seconds: number; };
@@ -103,8 +114,6 @@ export type EventAddressList = { items: Array<EventAddressOut>; next_cursor?: nu
 export type NewEventAddressOut = { id: string; name: string; camera: string; class: string; created: string; link: string; secret: string; };
 export type EventClassList = { silent_regions?: Array<string>; items: Array<string>; next_cursor?: null; };
 export type Changes = { silent_regions?: Array<string>; items: Array<EventOut>; after: string; };
-export type SightOut = { at: string; score: number; box: Array<number>; };
-export type OneEventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; sound?: string; state_box?: string; state?: string; person_event?: string; face?: string; person_id?: string; name?: string; id: string; camera: string; class: string; colours: Array<string>; tags?: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; sights: Array<SightOut>; };
 export type PlateListOut = { id: string; name: string; count: number; };
 export type PlateLists = { items: Array<PlateListOut>; next_cursor?: null; enabled: boolean; };
 export type ListedPlate = { plate: string; name?: string; valid_from?: string; valid_until?: string; };
@@ -121,10 +130,11 @@ export type HitList = { items: Array<HitOut>; next_cursor: string | null; };
 export type CountOut = { rule: string; kind: string; direction: string | null; class: string; hits: number; };
 export type CountList = { items: Array<CountOut>; next_cursor?: null; };
 export type FetchOut = { id: string; camera: string; start: string; end: string; state: string; come: number; size: number; problem: string; };
-export type SpanOut = { start: string; end: string; };
-export type GapOut = { start: string; end: string; cause: string; detail: string; };
-export type AwayOut = { start: string; end: string; detail: string; };
-export type FootageOut = { ranges: Array<SpanOut>; gaps: Array<GapOut>; coverage: number; at_site: Array<SpanOut>; away: Array<AwayOut>; key_frames_only: Array<SpanOut>; };
+export type FileToImport = { upload: string; start?: string | null; };
+export type FootageImport = { camera: string; from: string; to: string; files: number; stored_s: number; existing_s: number; erased_s: number; truncated: boolean; converted: boolean; events: number; notes: Array<string>; link: string; };
+export type UploadLimits = { max_bytes: number; free_bytes: number; max_files: number; };
+export type PossibleStart = { start: string; origin: string; reading: string; };
+export type VideoUpload = { id: string; name: string; size_bytes: number; duration_s: number; container: string; video_codec: string; audio_codec: string; width: number; height: number; converted: boolean; notes: Array<string>; start: string | null; start_candidates: Array<PossibleStart>; timezone: string; camera: string; expires: string; };
 export type HealthAreaOut = { name: string; state: "well" | "problems" | "unchecked" | "off"; };
 export type HealthProblemOut = { area: string; kind: string; camera: string; subject: string; cause: string; detail: string; since: string; };
 export type CameraEffortOut = { effort: string; cause: string; text: string; cameras: Array<string>; };
@@ -324,6 +334,12 @@ export type Operations = {
   export_case: [{ id: string; language?: string; idempotency_key?: string | null; }, Blob];
   share_case: [{ id: string; name: string; expires_in?: string; password?: string; }, NewShareLinkOut];
   revoke_share_link: [{ id: string; link: string; }, CaseOut];
+  preview_event_erasure: [{ id: string; }, ErasurePreview];
+  preview_footage_erasure: [{ id: string; from: string; to: string; }, ErasurePreview];
+  erase_event: [{ id: string; reason: string; idempotency_key?: string | null; }, ErasureResult];
+  get_event: [{ id: string; }, OneEventOut];
+  erase_footage: [{ id: string; from: string; to: string; reason: string; idempotency_key?: string | null; }, ErasureResult];
+  get_footage: [{ id: string; from: string; to: string; }, FootageOut];
   add_event: [{ camera: string; class: string; start?: string | null; end?: string | null; text?: string | null; }, EventOut];
   list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; plate?: string; plate_list?: string; sound?: string; state_box?: string; state?: string; face?: string; name?: string; limit?: number; cursor?: string | null; region?: string; }, EventList];
   analyse_windows: [{ idempotency_key?: string | null; cameras?: Array<string>; from: string; to: string; }, OperationStatus];
@@ -336,7 +352,6 @@ export type Operations = {
   revoke_event_address: [{ id: string; }, null];
   list_event_classes: [{ }, EventClassList];
   poll_events: [{ camera?: string; class?: string; after?: string; wait?: number; region?: string; }, Changes];
-  get_event: [{ id: string; }, OneEventOut];
   list_plate_lists: [{ }, PlateLists];
   get_plate_list: [{ id: string; }, PlateListDetails];
   put_plate_list: [{ id: string; name: string; entries?: Array<ListedPlate> | null; }, PlateListDetails];
@@ -351,11 +366,14 @@ export type Operations = {
   get_export: [{ id: string; }, Blob];
   fetch_footage: [{ id: string; idempotency_key?: string | null; from: string; to: string; }, FetchOut];
   get_fetch: [{ id: string; }, FetchOut];
-  get_footage: [{ id: string; from: string; to: string; }, FootageOut];
   get_playlist: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; from: string; to?: string | null; }, Blob];
   get_snapshot: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; at?: string | null; width?: number | null; part?: string; key_frame?: boolean; }, Blob];
   get_clip: [{ id: string; from: string; to: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; idempotency_key?: string | null; }, Blob];
   get_timelapse: [{ id: string; from: string; to: string; flat?: string; seconds?: number; idempotency_key?: string | null; }, Blob];
+  import_footage: [{ id: string; idempotency_key?: string | null; files: Array<FileToImport>; name?: string; }, FootageImport];
+  get_upload_limits: [{ }, UploadLimits];
+  upload_video: [{ name?: string; fps?: number | null; body: Blob; }, VideoUpload];
+  delete_upload: [{ id: string; }, null];
   get_health: [{ brief?: boolean; }, HealthOut];
   list_problem_kinds: [{ language?: string; }, ProblemKindList];
   get_still: [{ id: string; width?: number; }, Blob];
@@ -544,6 +562,12 @@ export const ROUTES = {
   export_case: ["GET", "/v1/cases/{id}/export"],
   share_case: ["POST", "/v1/cases/{id}/links"],
   revoke_share_link: ["DELETE", "/v1/cases/{id}/links/{link}"],
+  preview_event_erasure: ["GET", "/v1/events/{id}/erasure"],
+  preview_footage_erasure: ["GET", "/v1/cameras/{id}/erasure"],
+  erase_event: ["DELETE", "/v1/events/{id}"],
+  get_event: ["GET", "/v1/events/{id}"],
+  erase_footage: ["DELETE", "/v1/cameras/{id}/footage"],
+  get_footage: ["GET", "/v1/cameras/{id}/footage"],
   add_event: ["POST", "/v1/events"],
   list_events: ["GET", "/v1/events"],
   analyse_windows: ["POST", "/v1/analysis/skipped"],
@@ -556,7 +580,6 @@ export const ROUTES = {
   revoke_event_address: ["DELETE", "/v1/event-addresses/{id}"],
   list_event_classes: ["GET", "/v1/event-classes"],
   poll_events: ["GET", "/v1/events/poll"],
-  get_event: ["GET", "/v1/events/{id}"],
   list_plate_lists: ["GET", "/v1/plate-lists"],
   get_plate_list: ["GET", "/v1/plate-lists/{id}"],
   put_plate_list: ["PUT", "/v1/plate-lists/{id}"],
@@ -571,11 +594,14 @@ export const ROUTES = {
   get_export: ["GET", "/v1/operations/{id}/file"],
   fetch_footage: ["POST", "/v1/cameras/{id}/fetch"],
   get_fetch: ["GET", "/v1/fetches/{id}"],
-  get_footage: ["GET", "/v1/cameras/{id}/footage"],
   get_playlist: ["GET", "/v1/cameras/{id}/hls/index.m3u8"],
   get_snapshot: ["GET", "/v1/cameras/{id}/snapshot.jpg"],
   get_clip: ["GET", "/v1/cameras/{id}/clip.mp4"],
   get_timelapse: ["GET", "/v1/cameras/{id}/timelapse.mp4"],
+  import_footage: ["POST", "/v1/cameras/{id}/imports"],
+  get_upload_limits: ["GET", "/v1/uploads/limits"],
+  upload_video: ["POST", "/v1/uploads"],
+  delete_upload: ["DELETE", "/v1/uploads/{id}"],
   get_health: ["GET", "/v1/health"],
   list_problem_kinds: ["GET", "/v1/problem-kinds"],
   get_still: ["GET", "/v1/cameras/{id}/still.jpg"],

@@ -1,7 +1,17 @@
 // The address holds what the page shows, so that back, reload and sent links work.
 import { useLayoutEffect, useState } from "preact/hooks";
 
-export type Route = { place: string; id: string; query: URLSearchParams; visit: number };
+export type Route = { place: string; id: string; query: URLSearchParams; visit: number; reloads: number };
+
+/** An event of the window: the past has changed, so nothing that was loaded may be shown again. */
+export const VIEW_RELOADED = "kilocam-view";
+let reloads = 0;
+
+/** Build the view anew from its address. An open dialog stays. */
+export function reloadView(): void {
+  reloads++;
+  dispatchEvent(new Event(VIEW_RELOADED));
+}
 
 function readRoute(visit: number): Route {
   // Links of earlier releases name one view for Review and Search.
@@ -10,7 +20,7 @@ function readRoute(visit: number): Route {
   const [path = "", query = ""] = location.hash.split("?");
   const [, place = "", id = ""] = path.split("/");
   // A plus belongs to a time zone; `setQuery` writes spaces as %20.
-  return { place, id, query: new URLSearchParams(query.replaceAll("+", "%2B")), visit };
+  return { place, id, query: new URLSearchParams(query.replaceAll("+", "%2B")), visit, reloads };
 }
 
 /** Change the address of the present view without a step in the history; empty values go. */
@@ -58,9 +68,17 @@ export function useRoute(): Route {
       noteOrigin(left);
       setRoute(({ visit }) => readRoute(visit + 1));
     };
+    const reloaded = () => {
+      scrolled.set(keyOf(location.hash), scrollY);
+      setRoute(({ visit }) => readRoute(visit));
+    };
     origin = playerOrigin();
     addEventListener("hashchange", moved);
-    return () => removeEventListener("hashchange", moved);
+    addEventListener(VIEW_RELOADED, reloaded);
+    return () => {
+      removeEventListener("hashchange", moved);
+      removeEventListener(VIEW_RELOADED, reloaded);
+    };
   }, []);
   useLayoutEffect(restoreScroll, [route]);
   return route;

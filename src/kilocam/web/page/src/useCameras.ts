@@ -73,7 +73,7 @@ export function useCameras(): [CameraListState, () => void] {
             groups: [],
             labels: [],
             ...camera,
-            status: states.get(camera.id) ?? unreported(camera),
+            status: states.get(camera.id) ?? stateWithoutReport(camera),
           }))
           .sort((a, b) => collator.compare(a.name, b.name));
         heardAt = Date.now();
@@ -94,6 +94,10 @@ export function useCameras(): [CameraListState, () => void] {
   }, [round]);
   return [fleet, () => setRound((was) => was + 1)];
 }
+
+/** No recorder reports a camera without an address. */
+const stateWithoutReport = (camera: Partial<Camera>): Camera["status"] =>
+  camera.has_address === false ? camera.status! : unreported(camera);
 
 const unreported = ({ enabled = true }: Partial<Camera>): Camera["status"] => ({
   state: enabled ? "unknown" : "off",

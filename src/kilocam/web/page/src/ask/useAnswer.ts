@@ -36,7 +36,7 @@ async function loadCards({ citations }: AskOut): Promise<Card[]> {
   return found.flatMap((each) => (each.status === "fulfilled" ? [card(each.value.id, each.value)] : []));
 }
 
-export function useAnswer(wanted: SearchInput): AnswerState {
+export function useAnswer(wanted: SearchInput, isInAddress = true): AnswerState {
   const { session } = useShared();
   const [state, setState] = useState(NO_ANSWER);
   const lastPlan = useRef<Plan>();
@@ -44,7 +44,7 @@ export function useAnswer(wanted: SearchInput): AnswerState {
     const { words, asked, plan, previous = lastPlan.current } = wanted;
     setState((before) => ({ ...NO_ANSWER, plan: plan && before.plan }));
     if (!asked) return;
-    if (!plan) setQuery({ previous: encodePlan(previous) });
+    if (!plan && isInAddress) setQuery({ previous: encodePlan(previous) });
     const controller = new AbortController();
     const { signal } = controller;
     const update = (change: (before: AnswerState) => Partial<AnswerState>) =>

@@ -1,4 +1,4 @@
-// The buttons that dismiss an event, or give it another class or a name.
+// The buttons that dismiss or erase an event, or give it another class or a name.
 import { Ban, Tag } from "lucide-preact";
 import { t } from "../i18n";
 import { NameButton } from "../people/NameButton";
@@ -8,6 +8,7 @@ import { attempt } from "../ui/Dialog";
 import { IconButton } from "../ui/IconButton";
 import { Menu } from "../ui/Menu";
 import { Corrected, correct } from "./changes";
+import { EraseButton } from "../erasing/EraseDialog";
 import "./corrections.css";
 
 const CLASSES = [
@@ -21,7 +22,9 @@ type Given = { event: Corrected & { class?: string; source?: string } };
 export function CorrectButtons({ event }: Given) {
   const { session } = useShared();
   const label = event.class ?? "";
-  if (!OBJECTS.includes(label) || event.source === "external" || !operates(session, event.camera)) return null;
+  const erase = session.role === "admin" && event.source !== "health" && <EraseButton id={event.id} />;
+  if (!OBJECTS.includes(label) || event.source === "external" || !operates(session, event.camera))
+    return erase ? <div class="correct-buttons">{erase}</div> : null;
   return (
     <div class="correct-buttons">
       <IconButton
@@ -41,6 +44,7 @@ export function CorrectButtons({ event }: Given) {
         ))}
       </Menu>
       {label === "person" && event.source !== "camera" && isOperator(session) && <NameButton {...event} />}
+      {erase}
     </div>
   );
 }

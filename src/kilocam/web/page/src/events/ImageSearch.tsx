@@ -21,12 +21,15 @@ export async function prepareUpload(file: Blob): Promise<Blob> {
   return canvas.convertToBlob({ type: "image/jpeg", quality: 0.92 });
 }
 
-/** Files that are dropped or pasted anywhere; what comes with text is text. */
+/** What comes with text is text. */
+export const hasFiles = (data: DataTransfer | null): data is DataTransfer =>
+  !!data?.types.includes("Files") && !["text/plain", "text/uri-list"].some((kind) => data.types.includes(kind));
+
+/** Files that are dropped or pasted anywhere. `VideoDrop` takes dropped videos before. */
 function useDroppedFiles(take: (file: File) => void) {
   useEffect(() => {
     const offered = (event: Event, data: DataTransfer | null) => {
-      const isText = ["text/plain", "text/uri-list"].some((kind) => data?.types.includes(kind));
-      if (isText || !data?.types.includes("Files")) return;
+      if (!hasFiles(data)) return;
       event.preventDefault();
       const [file] = data.files;
       if (file) take(file);

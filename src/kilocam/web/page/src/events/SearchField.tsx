@@ -3,6 +3,8 @@ import { ArrowRight, Search } from "lucide-preact";
 import { PictureChooser } from "./ImageSearch";
 import { Plan } from "../operations";
 import { t } from "../i18n";
+import { Camera } from "../api";
+import { isImported } from "../live/cameraState";
 
 /** What was typed, and whether it was asked; or a picture. */
 export type SearchInput = {
@@ -14,10 +16,11 @@ export type SearchInput = {
 };
 export const EMPTY_INPUT: SearchInput = { words: "", asked: false };
 
-type Given = { wanted: SearchInput; want: (wanted: SearchInput) => void; camera?: string };
+type Given = { wanted: SearchInput; want: (wanted: SearchInput) => void; camera?: Camera };
 
-export function SearchField({ wanted, want, camera = "gate" }: Given) {
+export function SearchField({ wanted, want, camera }: Given) {
   const { words } = wanted;
+  const name = camera?.name ?? "gate";
   return (
     <form
       class="field"
@@ -33,7 +36,11 @@ export function SearchField({ wanted, want, camera = "gate" }: Given) {
         dir="auto"
         maxLength={500}
         aria-label={t("Search or ask what was seen")}
-        placeholder={t("Search, or ask: how many people were at {0} today?", camera)}
+        placeholder={
+          isImported(camera)
+            ? t("Search, or ask: what happened at {0}?", name)
+            : t("Search, or ask: how many people were at {0} today?", name)
+        }
         value={words}
         onInput={(event) => want({ words: event.currentTarget.value, asked: false })}
       />

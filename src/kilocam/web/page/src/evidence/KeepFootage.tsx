@@ -38,13 +38,14 @@ export function ClipForm({ cameras, from, to, event, onChange, onCancel }: Props
   const camera = [...useCameraName()(cameras[0]!)].slice(0, 40).join("");
   const name = `${camera}, ${formatDay(from)} ${formatMinute(from)}`;
   const save = async ({ text }: Values) => {
+    const typed = typedPeriod({ text }, { from, to });
     const given = {
       ...{ id, cameras, event },
       name: id ? "" : text("name").trim() || name,
       note: text("note"),
       masked: !!text("masked"),
-      from: iso(fromInput(text("from"), from)),
-      to: iso(fromInput(text("to"), to)),
+      from: iso(typed.from),
+      to: iso(typed.to),
     };
     const saving = runOperation("keep_footage", given, (_, now) => setStatus(now));
     const saved = await saving.finally(() => setStatus(undefined));
@@ -72,18 +73,7 @@ export function ClipForm({ cameras, from, to, event, onChange, onCancel }: Props
       {!id && <Field name="name" label={t("Name")} placeholder={name} />}
       <details open={onChange ? undefined : true}>
         <summary>{t("Times, note and masks")}</summary>
-        <TimeField
-          name="from"
-          label={t("From")}
-          at={from}
-          onTime={(at) => at < to && onChange?.({ from: at, to })}
-        />
-        <TimeField
-          name="to"
-          label={t("Until")}
-          at={to}
-          onTime={(at) => at > from && onChange?.({ from, to: at })}
-        />
+        <PeriodFields {...{ from, to, onChange }} />
         <Field name="note" label={t("Note")} type="lines" />
         <Check name="masked" label={t("Apply masks and blur, as for viewers")} />
       </details>
@@ -91,6 +81,18 @@ export function ClipForm({ cameras, from, to, event, onChange, onCancel }: Props
     </Form>
   );
 }
+
+export const PeriodFields = ({ from, to, onChange }: Times & Pick<Props, "onChange">) => (
+  <>
+    <TimeField name="from" label={t("From")} at={from} onTime={(at) => at < to && onChange?.({ from: at, to })} />
+    <TimeField name="to" label={t("Until")} at={to} onTime={(at) => at > from && onChange?.({ from, to: at })} />
+  </>
+);
+
+export const typedPeriod = ({ text }: Pick<Values, "text">, near: Times): Times => ({
+  from: fromInput(text("from"), near.from),
+  to: fromInput(text("to"), near.to),
+});
 
 type TimeProps = { name: string; label: string; at: number; onTime: (at: number) => void };
 

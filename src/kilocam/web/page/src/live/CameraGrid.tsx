@@ -18,6 +18,7 @@ import { isOperator, useRegionCameras, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { useRoom } from "./useRoom";
 import { t } from "../i18n";
+import { ImportButton } from "../importing/ImportDialog";
 import "./wall.css";
 
 const ACTIVE_MS = 3000;
@@ -116,6 +117,7 @@ function NoCameras({ mayAdd }: { mayAdd: boolean }) {
           {t("Add your first camera")}
         </button>
       )}
+      <ImportButton />
     </EmptyState>
   );
 }

@@ -2,11 +2,11 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Activity, Timer, Wrench } from "lucide-preact";
 import { Camera, api } from "../api";
-import { LastPicture, SnapshotView } from "./Stills";
+import { ImportedPicture, LastPicture, SnapshotView } from "./Stills";
 import { LiveVideo, PicturePlaceholder } from "./LiveView";
 import { Rect } from "./arrangement";
 import { adviceOf, repairOf } from "../health/problemText";
-import { faultText, faultsOf, idleText, isRecording } from "./cameraState";
+import { faultText, faultsOf, idleText, isImported, isRecording } from "./cameraState";
 import { useShared } from "../session";
 import { t } from "../i18n";
 
@@ -51,7 +51,8 @@ export function CameraTile(given: TileProps) {
       data-testid={`tile-${id}`}
     >
       {!plays && fault && <LastPicture id={id} width={stillWidth(cellWidth)} />}
-      {!plays && !fault && <PicturePlaceholder text={idleText(camera)} />}
+      {isImported(camera) && <ImportedPicture camera={camera} width={stillWidth(cellWidth)} />}
+      {!plays && !fault && !isImported(camera) && <PicturePlaceholder text={idleText(camera)} />}
       {plays && stillsMs > 0 && (
         <SnapshotView id={id} width={stillWidth(mayPlay ? cellWidth : place.width)} everyMs={stillsMs} />
       )}

@@ -1,10 +1,10 @@
 // Saved layouts, and cameras on a site plan.
 import { useState } from "preact/hooks";
-import { Activity, Cctv, TriangleAlert, VideoOff } from "lucide-preact";
+import { Activity, Cctv, Film, TriangleAlert, VideoOff } from "lucide-preact";
 import { ApiError, Camera, api, urlOf } from "../api";
 import { announce, attempt } from "../ui/Dialog";
 import { Check, Choices, Field, Form, Values, cameraOptions, newId } from "../ui/Form";
-import { faultText, faultsOf, isRecording } from "./cameraState";
+import { faultText, faultsOf, isImported, isRecording } from "./cameraState";
 import { titleOf } from "../health/problemText";
 import { LayoutOut } from "../operations";
 import { isOperator, useShared } from "../session";
@@ -89,7 +89,7 @@ type PinProps = { camera: Camera; isActive: boolean; style: Record<string, strin
 function CameraPin({ camera, isActive, style }: PinProps) {
   const [fault] = faultsOf(camera);
   const state = fault ? "fault" : !isRecording(camera) ? "idle" : isActive ? "active" : "fine";
-  const Icon = { fault: TriangleAlert, idle: VideoOff, active: Activity, fine: Cctv }[state];
+  const Icon = { fault: TriangleAlert, idle: isImported(camera) ? Film : VideoOff, active: Activity, fine: Cctv }[state];
   return (
     <a style={style} class="button with-icon" data-state={state} href={`#/camera/${camera.id}`}>
       <Icon aria-hidden="true" />

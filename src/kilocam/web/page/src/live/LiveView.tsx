@@ -5,8 +5,8 @@ import { Camera, liveUrl, whepUrl } from "../api";
 import { MsePlayer } from "./msePlayer";
 import { WebrtcPlayer } from "./webrtcPlayer";
 import { IconButton } from "../ui/IconButton";
-import { SnapshotView } from "./Stills";
-import { faultText, faultsOf, idleText, isAtSite, isRecording } from "./cameraState";
+import { ImportedPicture, SnapshotView } from "./Stills";
+import { faultText, faultsOf, idleText, isAtSite, isImported, isRecording } from "./cameraState";
 import { formatMoment, formatBitrate, humanise } from "../format";
 import { useShared } from "../session";
 import { t } from "../i18n";
@@ -31,7 +31,12 @@ function streamUrl(usual: string, small: boolean, isRemote: boolean, mainStream 
   return url.href;
 }
 
-export function LiveVideo({ id, near = false, sound = false, small = false, mainStream, onPlaying }: Live) {
+export function LiveVideo(given: Live) {
+  const camera = useShared().cameras.find(({ id }) => id === given.id);
+  return camera && isImported(camera) ? <ImportedPicture camera={camera} /> : <LiveStream {...given} />;
+}
+
+function LiveStream({ id, near = false, sound = false, small = false, mainStream, onPlaying }: Live) {
   const video = useRef<HTMLVideoElement>(null);
   const [trouble, setTrouble] = useState(t("Connecting…"));
   const isRemote = useShared().cameras.some((each) => each.id === id && each.site);

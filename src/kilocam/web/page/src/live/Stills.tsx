@@ -1,8 +1,8 @@
 // Single pictures of cameras: renewed ones in place of video, and the last one of a dead camera.
 import { useEffect, useState } from "preact/hooks";
 import { VideoOff } from "lucide-preact";
-import { formatMoment } from "../format";
-import { urlOf } from "../api";
+import { formatDate, formatMoment } from "../format";
+import { Camera, snapshotUrl, urlOf } from "../api";
 import { t } from "../i18n";
 
 export const SLOW_STILLS_MS = 10_000;
@@ -95,6 +95,19 @@ export function LastPicture({ id, width }: { id: string; width: number }) {
   return (
     <div class="picture last-picture">
       {src ? <img src={src} alt="" data-testid={`last-${id}`} /> : failed && <VideoOff aria-hidden="true" />}
+    </div>
+  );
+}
+
+/** In place of live video, for a camera without an address. */
+export function ImportedPicture({ camera: { id, imported }, width = 960 }: { camera: Camera; width?: number }) {
+  const url = imported && `${snapshotUrl(id, null, width)}&again=${imported.last_start}${imported.end}`;
+  return (
+    <div class="picture imported-picture">
+      {url && <img src={url} alt="" data-testid={`imported-${id}`} />}
+      <small class="why">
+        {imported ? `${t("Imported footage")} · ${formatDate(Date.parse(imported.last_start))}` : t("No imported footage")}
+      </small>
     </div>
   );
 }

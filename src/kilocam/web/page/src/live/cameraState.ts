@@ -17,6 +17,9 @@ export const isRecording = (camera: Camera): boolean =>
 
 export const isOff = (camera: Camera): boolean => camera.status.state === "off";
 
+/** It has no address, only footage from files. */
+export const isImported = (camera?: Camera): boolean => camera?.has_address === false;
+
 /** Its first connection is still to come. */
 function isStarting({ status, created }: Camera): boolean {
   const since = status.since ? status.cause === "not_connected" && status.since : created;
@@ -28,7 +31,7 @@ export function faultsOf(camera: Camera): Fault[] {
   const { state, since, reason, faults = [], sub_stream_problem } = camera.status;
   if (!isRecording(camera)) {
     const cause = ["unknown", "site_away"].includes(state) ? state : camera.status.cause;
-    return isOff(camera) || isStarting(camera) ? [] : [{ kind: "offline", cause, detail: reason, since }];
+    return isOff(camera) || isImported(camera) || isStarting(camera) ? [] : [{ kind: "offline", cause, detail: reason, since }];
   }
   const found: Fault[] = faults
     .filter((each) => each.class !== "offline") // it ends only some time after the camera is back
@@ -46,7 +49,8 @@ export const faultText = ({ kind, since }: Fault): string =>
   `${titleOf(kind)} ${sinceText(since, true)}`.trim();
 
 /** For a camera without fault and without video. */
-export const idleText = (camera: Camera): string => (isOff(camera) ? t("Recording is off") : t("Connecting…"));
+export const idleText = (camera: Camera): string =>
+  isImported(camera) ? t("Imported footage") : isOff(camera) ? t("Recording is off") : t("Connecting…");
 
 export function faultsFirst(cameras: Camera[]): Camera[] {
   const ranks = new Map(cameras.map((each) => [each, rankOf(faultsOf(each)[0]?.kind ?? "")]));
@@ -54,7 +58,9 @@ export function faultsFirst(cameras: Camera[]): Camera[] {
 }
 
 /** A frozen camera records, but is not fine. */
-export function summaryOf(cameras: Camera[]): string {
+export function summaryOf(all: Camera[]): string {
+  const cameras = all.filter((each) => !isImported(each));
+  if (all.length && !cameras.length) return t("Imported footage");
   const recording = cameras.filter(isRecording);
   const fine = recording.filter((each) => !hasFault(each)).length;
   return fine < recording.length

@@ -9,13 +9,15 @@ import { formatWhen, localTimes } from "../format";
 import { IconButton } from "../ui/IconButton";
 import { lateAnalysisWords } from "../events/AnalyseSkipped";
 import { OPERATIONS_CHANGED, isOpen } from "./runOperation";
-import { OperationStatus } from "../operations";
+import { ErasureResult, FootageImport, OperationStatus } from "../operations";
 import { t } from "../i18n";
 import { Trouble } from "../ui/Form";
 import { useLoad } from "../ui/useLoad";
 import { useShared } from "../session";
+import { ErasureReport } from "../erasing/ErasureReport";
+import { ImportReport } from "../importing/ImportReport";
 
-const kindNames = (): Record<OperationStatus["kind"], string> => ({
+const kindNames = (): Record<OperationStatus["kind"], string> & Record<string, string> => ({
   look_again: t("Detect more classes in the past"),
   keep_footage: t("Save footage"),
   export: t("Export"),
@@ -27,6 +29,9 @@ const kindNames = (): Record<OperationStatus["kind"], string> => ({
   analyse_windows: t("Analyse skipped footage"),
   erase_tenant: t("Erase a tenant"),
   move_tenant: t("Move a tenant"),
+  import_footage: t("Import videos"),
+  analyse_import: t("Analyse imported footage"),
+  erase_footage: t("Erase footage"),
 });
 
 function stateName({ state, progress }: OperationStatus): string {
@@ -77,12 +82,13 @@ export function OperationsPage() {
 }
 
 function OperationRow({ operation }: { operation: OperationStatus }) {
-  const { id, kind, title, actor, created, state, progress, problem, cameras } = operation;
+  const { id, title, actor, created, state, progress, problem, cameras } = operation;
+  const kind = operation.exact_kind || operation.kind;
   const { url, link } = operation.result as { url?: string; link?: string };
   const known = useShared().cameras;
   const camera = cameras.length === 1 && known.find((each) => each.id === cameras[0])?.name;
-  const name = kindNames()[kind] ?? kind;
-  const facts = new Set([title, camera, formatWhen(Date.parse(created)), actor].filter(Boolean));
+  const name = kindNames()[kind] ?? kindNames()[operation.kind] ?? kind;
+  const facts = new Set([camera && title === cameras[0] ? "" : title, camera, formatWhen(Date.parse(created)), actor].filter(Boolean));
   const cancel = attempt(async () => {
     await api("cancel_operation", { id });
     dispatchEvent(new Event(OPERATIONS_CHANGED));
@@ -94,6 +100,13 @@ function OperationRow({ operation }: { operation: OperationStatus }) {
         <p class="dim">{[...facts].join(" · ")}</p>
         {isOpen(operation) && <progress value={progress} aria-label={name} />}
         {kind === "analyse_windows" && state === "succeeded" && <p>{lateAnalysisWords(operation.result)}</p>}
+        {kind === "import_footage" && state === "succeeded" && <ImportReport results={[operation.result as FootageImport]} />}
+        {kind === "erase_footage" && state === "succeeded" && (
+          <details>
+            <summary>{t("Details")}</summary>
+            <ErasureReport result={operation.result as ErasureResult} />
+          </details>
+        )}
         {problem && <p class="operation-problem">{localTimes(String(problem.detail))}</p>}
       </div>
       <b>{stateName(operation)}</b>

@@ -12,7 +12,7 @@ export const isOpen = ({ state }: OperationStatus): boolean => state === "queued
 const sleep = (ms: number) => new Promise((done) => setTimeout(done, ms));
 
 /** The answer, also if the server is away for some attempts. */
-async function patiently<T>(ask: () => Promise<T>, attempts: number): Promise<T> {
+export async function patiently<T>(ask: () => Promise<T>, attempts: number): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await ask();

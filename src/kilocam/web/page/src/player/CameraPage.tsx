@@ -29,6 +29,10 @@ import { Player, usePlayer } from "./usePlayer";
 import "./player.css";
 
 export { isCameraId } from "./address";
+import { ErasePanel } from "../erasing/ErasePanel";
+import { FilmSummary } from "../importing/FilmSummary";
+import { isImported } from "../live/cameraState";
+import { LastImport } from "../importing/ImportReport";
 
 type Props = {
   id: string;
@@ -55,15 +59,17 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
         {clip && <ClipPanel {...{ player, clip }} />}
         {player.explains && <WhyPanel player={player} />}
         {!several && <CameraFaults camera={camera} onSeek={player.playback.seek} />}
-        {player.playback.isLive && !several && (
+        {player.playback.isLive && !several && !isImported(camera) && (
           <CameraControls id={id} isMasked={rules.rules.some((rule) => rule.kind === "mask")} />
         )}
+        {query.has("film") && player.film && <LastImport camera={id} from={player.film.from} />}
         <EventPanel player={player} />
       </div>
       <div class="player-below">
         <FootageNotes player={player} />
+        {player.film && <FilmSummary player={player} film={player.film} />}
         <OtherCameras player={player} />
-        {!several && camera && <SubStreamOffer camera={camera} />}
+        {!several && camera && !isImported(camera) && <SubStreamOffer camera={camera} />}
       </div>
       {!several && (
         <div class="player-rules">
@@ -103,6 +109,7 @@ function ClipPanel({ player, clip }: { player: Player; clip: Period }) {
     player.select({ clip: typed });
     player.shown.frame(typed);
   };
+  if (player.erases) return <ErasePanel id={player.id} period={clip} onChange={change} onCancel={player.toggleClip} />;
   return (
     <section class="card clip-panel" aria-label={t("Save a clip")}>
       <ClipForm cameras={player.ids} {...clip} onChange={change} onCancel={player.toggleClip} />

@@ -11,18 +11,22 @@ import { MAX_CAMERAS, linkToCameras } from "./address";
 import { LatestPicture, previewUrl } from "./LatestPicture";
 import { Playback } from "./usePlayback";
 import { Player } from "./usePlayer";
+import { isImported } from "../live/cameraState";
+import { isInside } from "./timeline/footage";
 
 const PAGE = 6;
 const RENEW_MS = 30_000;
 
 /** Those that share a group with the camera, or else all; typed text looks among all. */
-function chooseOthers(cameras: Camera[], { ids, camera }: Player, typed: string): Camera[] {
+function chooseOthers(cameras: Camera[], { ids, camera, playback }: Player, typed: string): Camera[] {
   const others = cameras.filter(({ id }) => !ids.includes(id));
   const wanted = typed.trim().toLowerCase();
   if (wanted)
     return others.filter(({ name, groups }) => [name, ...groups].join("\n").toLowerCase().includes(wanted));
-  const near = others.filter(({ groups }) => groups.some((group) => camera?.groups.includes(group)));
-  return near.length ? near : others;
+  const hasMoment = ({ imported }: Camera) => imported && isInside(imported, playback.now);
+  const present = others.filter((each) => !isImported(each) || hasMoment(each));
+  const near = present.filter(({ groups }) => groups.some((group) => camera?.groups.includes(group)));
+  return near.length ? near : present;
 }
 
 /** The player's moment, renewed only now and then, and only while the element is in sight. */

@@ -20,19 +20,27 @@ function formatSpan(minutes: number): string {
 }
 
 export function PlayerBar({ player }: { player: Player }) {
-  const { playback, video, shown } = player;
+  const { playback, video, shown, film, imported } = player;
   const lit = playback.isLive && video.playsLive;
   return (
     <div class="player-bar">
       <div class="player-clock">
-        <button
-          class={lit ? "live on" : "live"}
-          data-testid="go-live"
-          aria-pressed={lit}
-          onClick={playback.goLive}
-        >
-          <i /> {t("Live")}
-        </button>
+        {imported ? (
+          <IconButton
+            icon={icons.ArrowLeftToLine}
+            label={t("From the start")}
+            onClick={() => playback.seek(film?.from ?? Date.parse(imported.start))}
+          />
+        ) : (
+          <button
+            class={lit ? "live on" : "live"}
+            data-testid="go-live"
+            aria-pressed={lit}
+            onClick={playback.goLive}
+          >
+            <i /> {t("Live")}
+          </button>
+        )}
         <Moment playback={playback} />
       </div>
       <Transport player={player} />

@@ -16,6 +16,8 @@ import { Menu } from "../ui/Menu";
 import { PHONE, useMedia } from "../ui/useMedia";
 import { showKeys } from "./playerKeys";
 import { Player } from "./usePlayer";
+import { linkToFilm } from "./address";
+import { isImported } from "../live/cameraState";
 
 const DAY_MS = 86_400_000;
 type ExportName = "get_clip" | "get_timelapse";
@@ -27,13 +29,14 @@ export function PlayerHeader({ player, silentSince }: { player: Player; silentSi
   const isWide = useMedia("(min-width: 1000px)");
   const origin = playerOrigin();
   const toList = /^#\/\w/.test(origin);
-  const hasTrouble =
-    camera && (!isRecording(camera) || camera.status.reason || camera.status.sub_stream_problem);
+  const showsState = isImported(camera)
+    ? showLabel
+    : camera && (!isRecording(camera) || camera.status.reason || camera.status.sub_stream_problem);
   return (
     <div class="player-header">
       <IconButton icon={icons.ChevronLeft} label={toList ? t("Back") : t("All cameras")} href={origin || "#/"} />
       <h1>{ids.map(useCameraName()).join(", ")}</h1>
-      {(hasTrouble || silentSince !== null) && <CameraStateLabel {...{ camera, silentSince }} />}
+      {(showsState || silentSince !== null) && <CameraStateLabel {...{ camera, silentSince }} />}
       <span class="spread" />
       {origin.startsWith("#/review") && <NextIncident showLabel={showLabel} />}
       {!several && (
@@ -61,8 +64,8 @@ export function PlayerHeader({ player, silentSince }: { player: Player; silentSi
           label={t("Save a clip")}
           showLabel={showLabel}
           class={clip ? "" : "main"}
-          pressed={!!clip}
-          onClick={player.toggleClip}
+          pressed={!!clip && !player.erases}
+          onClick={player.erases ? () => player.markClip(false) : player.toggleClip}
         />
       )}
       <Menu label={t("More")}>
@@ -82,12 +85,15 @@ export function PlayerHeader({ player, silentSince }: { player: Player; silentSi
         />
         <IconButton icon={icons.Keyboard} label={t("Keys")} showLabel onClick={showKeys} />
         <DataSaverButton saves={video.saves} onChoose={(saves) => video.change({ saves })} />
+        {player.mayErase && (
+          <IconButton icon={icons.Eraser} label={t("Erase footage")} showLabel onClick={() => player.markClip(true)} />
+        )}
       </Menu>
     </div>
   );
 }
 
-function CameraItems({ player: { id, camera, clip, video, playback } }: { player: Player }) {
+function CameraItems({ player: { id, camera, clip, video, playback, imported } }: { player: Player }) {
   const { session } = useShared();
   const { now, isLive } = playback;
   const { from, to } = clip ?? { from: now - 30_000, to: now + 30_000 };
@@ -118,7 +124,15 @@ function CameraItems({ player: { id, camera, clip, video, playback } }: { player
           href={`#/settings/cameras?camera=${id}`}
         />
       )}
-      {camera && (
+      {camera?.imported && (
+        <IconButton
+          icon={icons.Film}
+          label={t("All imported footage")}
+          showLabel
+          href={linkToFilm({ camera: id, from: camera.imported.start, to: camera.imported.end })}
+        />
+      )}
+      {camera && !imported && (
         <IconButton
           icon={icons.Info}
           label={t("Stream details")}

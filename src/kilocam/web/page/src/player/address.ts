@@ -15,7 +15,7 @@ export function parseTime(text: string | null): number | null {
   return time > 0 && time < Date.UTC(3000) ? time : null;
 }
 
-function parseClip(text: string | null): Period | null {
+export function parsePeriod(text: string | null): Period | null {
   const [from, to] = (text ?? "").split(",").map(parseTime);
   return from && to && from < Math.min(to, Date.now()) ? { from, to: Math.min(to, Date.now()) } : null;
 }
@@ -36,6 +36,7 @@ export function useAddress(values: Record<string, string>): void {
 
 export type Selection = {
   clip: Period | null;
+  erases: boolean; // the clip is to be erased, not saved
   words: string;
   area: Box | null;
   label: string; // only events of this class
@@ -48,7 +49,8 @@ export type Select = (change: Partial<Selection>) => void;
 
 export function useSelection(query: URLSearchParams): [Selection, Select] {
   const [selection, setSelection] = useState<Selection>(() => ({
-    clip: parseClip(query.get("clip")),
+    clip: parsePeriod(query.get("clip")),
+    erases: query.get("erase") === "1",
     words: query.get("q") ?? "",
     area: query.get("with") ? null : parseBox(query.get("box")),
     label: query.get("class") ?? "",
@@ -57,9 +59,10 @@ export function useSelection(query: URLSearchParams): [Selection, Select] {
     marksAll: query.get("objects") === "all",
     explains: !query.get("with") && query.get("why") === "1",
   }));
-  const { clip, words, area, label, event, marksAll, explains } = selection;
+  const { clip, erases, words, area, label, event, marksAll, explains } = selection;
   useAddress({
     clip: clip ? `${iso(clip.from)},${iso(clip.to)}` : "",
+    erase: clip && erases ? "1" : "",
     q: words,
     box: area?.join() ?? "",
     class: label,
@@ -73,6 +76,10 @@ export function useSelection(query: URLSearchParams): [Selection, Select] {
 /** The player at the start of an event, with its object marked. */
 export const linkToEvent = ({ id, camera, start }: { id: string; camera: string; start: string }): string =>
   `#/camera/${camera}?at=${start}&event=${id}`;
+
+/** The player on imported footage, with its summary. */
+export const linkToFilm = ({ camera, from, to }: { camera: string; from: string; to: string }): string =>
+  `#/camera/${camera}?film=${from},${to}`;
 
 /** The present view with other cameras; `at` is null for live video. */
 export function linkToCameras([first, ...others]: string[], at: number | null): string {

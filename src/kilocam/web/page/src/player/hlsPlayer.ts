@@ -49,6 +49,7 @@ export class HlsPlayer {
   seek(at: number): void {
     this.wanted = at;
     this.picture = null;
+    if (this.video.ended) this.report.trouble("");
     const fragments = this.details?.fragments ?? [];
     const first = fragments[0];
     const last = fragments[fragments.length - 1];

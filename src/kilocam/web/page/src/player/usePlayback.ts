@@ -7,7 +7,8 @@ const LIVE_MS = 3000; // newer footage may not be stored yet
 
 export type Playback = ReturnType<typeof usePlayback>;
 
-export function usePlayback(start: number | null, fps: number) {
+/** A camera without live video has an `end`, which stands for the present. */
+export function usePlayback(start: number | null, fps: number, end?: number) {
   const [isLive, setLive] = useState(start === null);
   const [now, setNow] = useState(() => start ?? Date.now()); // of the picture shown
   const [seeks, setSeeks] = useState(0); // counted, because the same moment may be chosen again
@@ -21,8 +22,9 @@ export function usePlayback(start: number | null, fps: number) {
   }, [isLive]);
   useLayoutEffect(() => void (paused && setQuery({ at: iso(now) })), [paused]);
 
-  const seek = (at: number) => {
-    const isNow = at >= Date.now() - LIVE_MS;
+  const seek = (wanted: number) => {
+    const at = end && wanted >= Date.now() - LIVE_MS ? end - LIVE_MS : wanted;
+    const isNow = !end && at >= Date.now() - LIVE_MS;
     scrub(null);
     setQuery({ at: isNow ? "" : iso(at) });
     setLive(isNow);

@@ -2,16 +2,19 @@
 import { useState } from "preact/hooks";
 import { operates, useShared } from "../session";
 import { isDataSaverOn } from "../ui/DataSaver";
-import { MAX_CAMERAS, isCameraId, parseTime, useSelection } from "./address";
+import { MAX_CAMERAS, Period, isCameraId, parsePeriod, parseTime, useSelection } from "./address";
 import { useAnalysisDetails } from "./objects/useAnalysisDetails";
 import { useRules } from "../rules/useRules";
 import { usePictureZoom } from "./stage/usePictureZoom";
 import { useFootage } from "./timeline/footage";
 import { useEventJumps, useHits, useMarks } from "./timeline/timelineEvents";
-import { useShownPeriod } from "./timeline/useShownPeriod";
+import { contains, useShownPeriod } from "./timeline/useShownPeriod";
 import { usePlayback } from "./usePlayback";
+import { Camera } from "../api";
+import { isImported } from "../live/cameraState";
 
 const HALF_CLIP_MS = 30_000;
+const DAY_MS = 86_400_000;
 const ANALYSED_MS = 10_000;
 
 export type Player = ReturnType<typeof usePlayer>;
@@ -29,6 +32,16 @@ function useVideoState() {
   return { ...state, change, playsLive, setPlaysLive };
 }
 
+/** The film that the address names. A camera without an address opens on its newest footage. */
+function findFilm(query: URLSearchParams, camera?: Camera): Period | null {
+  const named = parsePeriod(query.get("film"));
+  if (named || !camera?.imported || !isImported(camera)) return named;
+  const to = Date.parse(camera.imported.end);
+  const film = { from: Math.max(Date.parse(camera.imported.last_start), to - DAY_MS), to };
+  const at = parseTime(query.get("at")) ?? to;
+  return contains({ from: film.from - HALF_CLIP_MS, to }, at) ? film : null;
+}
+
 export function usePlayer(id: string, query: URLSearchParams) {
   const { cameras, session } = useShared();
   const camera = cameras.find((each) => each.id === id);
@@ -37,23 +50,28 @@ export function usePlayer(id: string, query: URLSearchParams) {
   const maySave = ids.every((each) => operates(session, each));
   const [selection, select] = useSelection(query);
   const clip = maySave ? selection.clip : null;
+  const mayErase = session.role === "admin" && ids.length === 1;
+  const erases = mayErase && !!clip && selection.erases;
+  const [film] = useState(() => (ids.length === 1 ? findFilm(query, camera) : null));
+  const imported = ids.length === 1 && isImported(camera) ? camera!.imported : null; // in place of live video
   const playback = usePlayback(
-    parseTime(query.get("at")) ?? selection.clip?.from ?? null,
+    parseTime(query.get("at")) ?? selection.clip?.from ?? film?.from ?? null,
     camera?.status.fps ?? 0,
+    imported ? Date.parse(imported.end) : undefined,
   );
-  const shown = useShownPeriod(query, playback, clip);
+  const shown = useShownPeriod(query, playback, clip, film);
   const footage = useFootage(ids, shown);
   const marks = useMarks(ids, shown);
   const hits = useHits(ids, shown, selection);
   const jumps = useEventJumps(ids, playback, selection.label, (event) => select({ event }), hits.data?.items);
   const details = useAnalysisDetails(ids, playback, selection);
-  const toggleClip = () => {
-    if (clip || !maySave) return select({ clip: null });
+  const markClip = (erases: boolean) => {
     const at = Math.floor(playback.now / 1000) * 1000;
-    const wanted = { from: at - HALF_CLIP_MS, to: Math.min(Date.now(), at + HALF_CLIP_MS) };
-    select({ clip: wanted });
+    const wanted = clip ?? { from: at - HALF_CLIP_MS, to: Math.min(Date.now(), at + HALF_CLIP_MS) };
+    select({ clip: wanted, erases });
     shown.frame(wanted);
   };
+  const toggleClip = () => (clip || !maySave ? select({ clip: null }) : markClip(false));
   const toggleArea = () =>
     select({ area: null, isDrawing: ids.length === 1 && !selection.isDrawing && !selection.area });
   // Analysis is behind live video, so both switches go to a moment that it has seen.
@@ -67,8 +85,8 @@ export function usePlayer(id: string, query: URLSearchParams) {
     select({ explains });
   };
   return {
-    ...{ id, ids, camera, maySave, playback, shown, footage, marks, hits, jumps, details },
-    ...{ ...selection, clip, select, toggleClip, toggleArea, toggleObjects, toggleWhy },
+    ...{ id, ids, camera, film, imported, maySave, mayErase, playback, shown, footage, marks, hits, jumps, details },
+    ...{ ...selection, clip, erases, select, markClip, toggleClip, toggleArea, toggleObjects, toggleWhy },
     several: ids.length > 1,
     video: useVideoState(),
     zoom: usePictureZoom(),

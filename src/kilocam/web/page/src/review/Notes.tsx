@@ -11,6 +11,7 @@ const CAUSES: Record<string, string> = {
   frozen: t("Frozen picture"),
   black: t("Black picture"),
   covered: t("Covered"),
+  erased: t("erased"),
   no_windows: t("Not recorded or not analysed"),
 };
 

@@ -1,9 +1,9 @@
 // Review: the incidents of today and yesterday, or of one day, to work through until none is unseen.
-import { ArrowUp, CheckCheck, GalleryVerticalEnd, Keyboard, Unplug } from "lucide-preact";
+import { ArrowUp, CheckCheck, Film, GalleryVerticalEnd, Keyboard, Unplug } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { EmptyState } from "../ui/EmptyState";
 import { FilterBar } from "./FilterBar";
-import { Filters, NO_FILTERS, isNarrowed, readFilters } from "./filters";
+import { Filters, NO_FILTERS, isNarrowed, linkToReview, readFilters } from "./filters";
 import { IconButton } from "../ui/IconButton";
 import { IncidentCard } from "./IncidentCard";
 import { IncidentCardOut, IncidentCount } from "../operations";
@@ -17,7 +17,11 @@ import { setQuery } from "../route";
 import { showKeys, useReviewKeys } from "./keys";
 import { t } from "../i18n";
 import { useMarks } from "./useMarks";
+import { useShared } from "../session";
 import "./review.css";
+
+const MAX_IMPORTED = 4;
+const DAY_MS = 86_400_000;
 
 function bySection(cards: IncidentCardOut[]): [string, IncidentCardOut[]][] {
   const sections = new Map<string, IncidentCardOut[]>();
@@ -57,6 +61,7 @@ export function ReviewPage({ query }: { query: URLSearchParams }) {
         </p>
       )}
       {listing ? <Notes listing={listing} /> : !trouble && <p class="note">{t("Loading…")}</p>}
+      {!filters.day && <ImportedDays camera={filters.camera} />}
       {bySection(cards).map(([title, shown]) => (
         <section key={title}>
           <h2>{title}</h2>
@@ -76,6 +81,26 @@ export function ReviewPage({ query }: { query: URLSearchParams }) {
         <Empty {...{ filters, change, reload }} silent={listing.silent} />
       )}
     </div>
+  );
+}
+
+/** Imported footage may be years old, too far to page through the calendar. */
+function ImportedDays({ camera }: { camera: string }) {
+  const found = useShared()
+    .cameras.map(({ id, name, imported }) => ({ id, name, end: Date.parse(imported?.end ?? "") }))
+    .filter(({ id, end }) => end < Date.now() - DAY_MS && (!camera || camera === id))
+    .sort((a, b) => b.end - a.end);
+  if (!found.length) return null;
+  return (
+    <p class="bar" data-testid="imported-days">
+      <span class="dim">{t("Imported footage")}</span>
+      {found.slice(0, MAX_IMPORTED).map(({ id, name, end }) => (
+        <a key={id} class="button chip" href={linkToReview(id, end)}>
+          <Film aria-hidden="true" /> {name} · {formatDate(end - 1)}
+        </a>
+      ))}
+      {found.length > MAX_IMPORTED && <small>{t("Choose a camera for more.")}</small>}
+    </p>
   );
 }
 

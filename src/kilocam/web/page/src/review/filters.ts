@@ -1,5 +1,5 @@
 // The filters of Review, as the address and as the server have them.
-import { fromInput, shownZone } from "../format";
+import { formatDay, fromInput, shownZone } from "../format";
 
 export const NO_FILTERS = { camera: "", group: "", class: "", zone: "", day: "", show: "" };
 /** Without `day`: today and yesterday. `show` is "all" if seen incidents are listed too. */
@@ -24,3 +24,7 @@ export const scopeOf = ({ day, show: _, ...narrowed }: Filters) => ({
 export type Scope = ReturnType<typeof scopeOf> & { as_of?: string };
 
 export const noonOf = (day: string): number => fromInput(`${day}T12:00:00`, Date.parse(day));
+
+/** All incidents of a camera on the last day of some footage. */
+export const linkToReview = (camera: string, end: number): string =>
+  `#/review?camera=${camera}&day=${formatDay(end - 1)}&show=all`;

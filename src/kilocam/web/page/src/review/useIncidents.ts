@@ -5,6 +5,7 @@ import { countCorrections, useCorrections } from "../corrections/changes";
 import { Filters, Scope, scopeOf } from "./filters";
 import { IncidentCardOut, ReviewNotes } from "../operations";
 import { language } from "../i18n";
+import { VIEW_RELOADED } from "../route";
 
 const NOTES_WAIT_MS = 300; // unusual incidents that come later push the list down
 const RETRY_MS = 5000;
@@ -24,6 +25,7 @@ let left: Listing | undefined;
 addEventListener("hashchange", () => {
   if (!/^#\/(camera|follow|review|events)/.test(location.hash)) left = undefined;
 });
+addEventListener(VIEW_RELOADED, () => (left = undefined));
 
 export const leftListing = (): Listing | undefined => left;
 

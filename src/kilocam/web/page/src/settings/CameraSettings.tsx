@@ -16,6 +16,7 @@ import { setQuery, useRoute } from "../route";
 import { useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
+import { ImportButton } from "../importing/ImportDialog";
 
 const SPACE_MS = 10_000;
 
@@ -67,6 +68,7 @@ export function CameraSettings() {
         {!!chosen.length && (
           <IconButton icon={Pencil} label={t("Change the chosen ones")} onClick={() => edit(chosen)} showLabel />
         )}
+        <ImportButton />
         <IconButton icon={Plus} label={t("Add a camera")} class="main" onClick={addCamera} showLabel />
       </div>
       {cameras.length ? (

@@ -21,6 +21,7 @@ import { confirmLoss, confirmSiteLoss } from "./footageLoss";
 import { RestreamAddresses, StreamCosts } from "./StreamCosts";
 import { t } from "../i18n";
 import { DeviceStatus } from "./DeviceStatus";
+import { isImported } from "../live/cameraState";
 
 type Change = Omit<Operations["change_camera"][0], "id">;
 const WEIGHTS: Option[] = [
@@ -118,6 +119,8 @@ function CameraForm({ cameras }: { cameras: CameraOut[] }) {
   const declared = cameras.some((camera) => camera.declared);
   const closed = cameras.find(({ site, url }) => site && url.startsWith("site:"));
   const isFixed = declared || !!closed;
+  const hasAddress = !cameras.some(isImported);
+  const hasStreams = single && hasAddress && !cameras[0]!.url.startsWith("site:");
   const forAll = async (action: (camera: CameraOut) => Promise<unknown>) => {
     try {
       for (const camera of cameras) await action(camera);
@@ -180,8 +183,8 @@ function CameraForm({ cameras }: { cameras: CameraOut[] }) {
             initial={initial.keep}
             hint={t("Older footage is deleted, and undo does not bring it back.")}
           />
-          <Field label={t("Recording")} {...choice("enabled", ENABLED)} />
-          <Field label={t("If the machine is overloaded, analyse")} {...choice("weight", WEIGHTS)} />
+          {hasAddress && <Field label={t("Recording")} {...choice("enabled", ENABLED)} />}
+          {hasAddress && <Field label={t("If the machine is overloaded, analyse")} {...choice("weight", WEIGHTS)} />}
         </>
       )}
       {single && !isFixed && (
@@ -190,20 +193,24 @@ function CameraForm({ cameras }: { cameras: CameraOut[] }) {
             name="url"
             label={t("Address")}
             initial={initial.url}
-            hint={t("If you change address or login, type both user and password again.")}
-            required
+            hint={
+              hasAddress
+                ? t("If you change address or login, type both user and password again.")
+                : t("It has only imported footage. With an address, Kilocam also records it.")
+            }
+            required={hasAddress}
           />
           <LoginFields />
         </>
       )}
       {!isFixed && <OptionFields initial={initial} single={single} />}
-      {single && !cameras[0]!.url.startsWith("site:") && (
+      {hasStreams && (
         <details>
           <summary>{t("What its streams cost")}</summary>
           <StreamCosts camera={cameras[0]!.id} />
         </details>
       )}
-      {single && !cameras[0]!.url.startsWith("site:") && <RestreamAddresses camera={cameras[0]!.id} />}
+      {hasStreams && <RestreamAddresses camera={cameras[0]!.id} />}
       {single && cameras[0]!.onvif_url && <CardFills camera={cameras[0]!.id} />}
     </Form>
   );

@@ -32,7 +32,7 @@ export function TopBar({ place, wanted, want, unseen, children }: Given) {
   return (
     <header class={place === "search" ? "top-bar searching" : "top-bar"}>
       <Logo />
-      <SearchField {...{ wanted, want }} camera={example?.name} />
+      <SearchField {...{ wanted, want }} camera={example} />
       {children}
       {siteTimeLabel() && (
         <span class="zone" title={t("All times here are those of the site with the cameras.")} data-testid="zone">

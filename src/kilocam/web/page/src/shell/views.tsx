@@ -17,6 +17,7 @@ import { SearchInput } from "../events/SearchField";
 import { SettingsPage } from "../settings/SettingsPage";
 import { StatesPage } from "../states/StatesPage";
 import { WelcomePage } from "../welcome/WelcomePage";
+import { isImported } from "../live/cameraState";
 
 type Given = Route & {
   fleet: CameraListState;
@@ -28,8 +29,11 @@ type Given = Route & {
 export function viewOf({ place, id, query, visit, fleet, wanted, want, inbox }: Given): ComponentChild {
   const { silentSince } = fleet;
   switch (place) {
-    case "camera":
-      return isCameraId(id) && <CameraPage key={visit} {...{ id, query, silentSince }} listed={!!fleet.cameras} />;
+    case "camera": {
+      // Only the list tells where the player of a camera without an address begins.
+      const hasFilm = query.has("film") || !!fleet.cameras?.some((each) => each.id === id && isImported(each) && each.imported);
+      return isCameraId(id) && <CameraPage key={`${visit} ${hasFilm}`} {...{ id, query, silentSince }} listed={!!fleet.cameras} />;
+    }
     case "review":
       return <ReviewPage key={visit} query={query} />;
     case "charts":

@@ -23,6 +23,15 @@ export function announce(text: string, undo?: Toast["undo"]): void {
 export const attempt = (action: () => Promise<unknown>) => (): void =>
   void action().catch((error: Error) => announce(error.message));
 
+/** For a dialog with steps: a new step gets the focus, unless the user is still at one of its parts. */
+export function useFocusInDialog(step: unknown[]): void {
+  useLayoutEffect(() => {
+    const parts = [...document.querySelectorAll<HTMLElement>("dialog[open] :is(a, input, select, button:not(.close))")];
+    const shown = parts.filter((each) => each.offsetParent);
+    if (!shown.includes(document.activeElement as HTMLElement)) shown[0]?.focus();
+  }, step);
+}
+
 export function Overlays() {
   const [toast, toastSetter] = useState<Toast | null>(null);
   const [content, contentSetter] = useState<Content | null>(null);

@@ -13,6 +13,7 @@ import { Trouble } from "../ui/Form";
 import { ownsInstallation, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
+import { ImportButton } from "../importing/ImportDialog";
 import "./welcome.css";
 
 /** `next` is the address after this step, and `beside` the link that skips it. */
@@ -64,6 +65,11 @@ export function WelcomePage({ step }: { step: string }) {
         </h2>
         <Step next={next} beside={skip} />
       </div>
+      {["time", "cameras"].includes(shown) && (
+        <p class="bar more">
+          {t("Or try Kilocam on a video that you have.")} <ImportButton />
+        </p>
+      )}
       <small>{t("You can change all of this later in Settings.")}</small>
     </section>
   );

@@ -18,12 +18,16 @@ export function RecordedVideo({ id, at, seeks, speed, paused, sound, onTime, onC
   const video = useRef<HTMLVideoElement>(null);
   const player = useRef<HlsPlayer | null>(null);
   const done = useRef(seeks); // a new player begins at `at` by itself
+  const caughtUp = useRef(onCaughtUp);
+  caughtUp.current = onCaughtUp;
+  const [isPortrait, setPortrait] = useState(false);
+  const measure = () => setPortrait(video.current!.videoHeight > video.current!.videoWidth);
   const [trouble, setTrouble] = useState(t("Loading…"));
 
   useEffect(() => {
     const made = new HlsPlayer(video.current!, id, at, {
       trouble: setTrouble,
-      caughtUp: onCaughtUp,
+      caughtUp: () => caughtUp.current(),
     });
     player.current = made;
     const timer = setInterval(() => onTime(made.now), 200);
@@ -46,11 +50,11 @@ export function RecordedVideo({ id, at, seeks, speed, paused, sound, onTime, onC
     apply();
     element.addEventListener("loadedmetadata", apply);
     return () => element.removeEventListener("loadedmetadata", apply);
-  }, [speed, paused]);
+  }, [speed, paused, seeks]); // a video that has ended plays again after a seek
 
   return (
-    <div class="picture">
-      <video ref={video} muted={!sound} playsInline data-testid="past" />
+    <div class={isPortrait ? "picture portrait" : "picture"}>
+      <video ref={video} muted={!sound} playsInline onLoadedMetadata={measure} data-testid="past" />
       {trouble && <div class="veil">{trouble}</div>}
     </div>
   );

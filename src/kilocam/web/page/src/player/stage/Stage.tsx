@@ -11,7 +11,11 @@ import { Player } from "../usePlayer";
 import { AreaBox } from "./AreaBox";
 import { CENTRE, DIRECTIONS } from "./usePictureZoom";
 import { Videos } from "./Videos";
+import { formatTimeSpan } from "../../format";
+import { isErased } from "../timeline/footage";
 import "./stage.css";
+
+const HINT_MS = 4000;
 
 type Props = { player: Player; listed: boolean; onTap: () => void };
 
@@ -68,6 +72,7 @@ export function Stage({ player, listed, onTap }: Props) {
         </div>
       </div>
       {isDrawing && <p class="stage-hint">{t("Drag a box to see who passed there")}</p>}
+      {!isDrawing && !several && <ErasedHint player={player} />}
       {zoom.isZoomed && (
         <button class="with-icon stage-zoom" title={t("Show the whole picture")} onClick={zoom.reset}>
           <ZoomOut aria-hidden="true" /> {zoom.scale.toFixed(1)}×
@@ -76,4 +81,12 @@ export function Stage({ player, listed, onTap }: Props) {
       )}
     </div>
   );
+}
+
+/** The video skips a gap, so the hint stays for some seconds after it. */
+function ErasedHint({ player: { footage, playback } }: { player: Player }) {
+  const at = playback.scrubbed ?? playback.now;
+  const erased = footage.data?.[0]?.gaps.filter(isErased).map(({ start, end }) => [Date.parse(start), Date.parse(end)] as const);
+  const span = erased?.find(([from, to]) => from <= at && at < to + HINT_MS);
+  return span && !playback.isLive ? <p class="stage-hint">{t("Erased: {0}", formatTimeSpan(...span))}</p> : null;
 }

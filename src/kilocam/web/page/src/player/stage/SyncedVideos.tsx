@@ -2,7 +2,7 @@
 // does not move the others.
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Footage } from "../../api";
-import { isInside } from "../timeline/footage";
+import { isErased, isInside } from "../timeline/footage";
 import { HlsPlayer } from "../hlsPlayer";
 import { useCameraName } from "../../session";
 import { t } from "../../i18n";
@@ -80,9 +80,8 @@ function SyncedVideo({
       const { gaps = [], at_site = [], away = [] } = known.current ?? {};
       const isAway = away.some((span) => isInside(span, now));
       const inGap = isAway || [...gaps, ...at_site].some((span) => isInside(span, now));
-      setMissing(
-        isAway ? t("The footage of this moment is away") : inGap ? t("No footage of this moment") : "",
-      );
+      if (gaps.some((gap) => isErased(gap) && isInside(gap, now))) setMissing(t("Erased."));
+      else setMissing(isAway ? t("The footage of this moment is away") : inGap ? t("No footage of this moment") : "");
       if (inGap || paused) element.pause();
       if (inGap) return true;
       player ??= new HlsPlayer(element, id, now, { trouble: setTrouble, caughtUp: () => undefined });

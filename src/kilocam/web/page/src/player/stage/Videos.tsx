@@ -15,6 +15,7 @@ import { contains } from "../timeline/useShownPeriod";
 import { Player } from "../usePlayer";
 import { RecordedVideo } from "./RecordedVideo";
 import { SyncedVideos } from "./SyncedVideos";
+import { isImported } from "../../live/cameraState";
 
 const NEAR_MS = 300_000;
 
@@ -34,7 +35,8 @@ export function Videos({
   // Several videos need their gaps, also while the strip shows another time.
   const isApart = several && !isLive && !contains(shown, now);
   const nearby = useFootage(isApart ? ids : [], { from: now - NEAR_MS, to: now + NEAR_MS, moves: seeks });
-  const past = { at: now, seeks, speed, paused, sound: video.sound, onTime: setNow, onCaughtUp: goLive };
+  const onCaughtUp = player.imported ? () => undefined : goLive;
+  const past = { at: now, seeks, speed, paused, sound: video.sound, onTime: setNow, onCaughtUp };
   if (!isLive && several)
     return <SyncedVideos ids={ids} footage={nearby.data ?? player.footage.data ?? []} {...past} />;
   if (!isLive) return <RecordedVideo id={id} {...past} />;
@@ -63,5 +65,5 @@ function withoutLiveVideo(camera: Camera | undefined, listed: boolean) {
   if (camera && hasOnlyStills(camera))
     return <SnapshotView id={camera.id} why={t("Its site allows no live view (edge.allow)")} />;
   if (camera?.status.state === "site_away") return <PicturePlaceholder text={t("Its site does not answer.")} />;
-  return camera && !isRecording(camera) && <PicturePlaceholder text={reasonOf(camera)} />;
+  return camera && !isRecording(camera) && !isImported(camera) && <PicturePlaceholder text={reasonOf(camera)} />;
 }

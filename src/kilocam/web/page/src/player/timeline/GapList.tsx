@@ -2,7 +2,7 @@
 import { Footage, Span } from "../../api";
 import { formatClock, formatDuration } from "../../format";
 import { t } from "../../i18n";
-import { causeOf, isExpired, isFault } from "./footage";
+import { causeOf, isErased, isExpired, isFault } from "./footage";
 
 const MAX_SHOWN = 4;
 
@@ -11,9 +11,9 @@ const total = (spans: Span[]): number => spans.reduce((sum, span) => sum + lengt
 
 export function GapList({ found, onSeek }: { found: Footage | null; onSeek: (at: number) => void }) {
   if (!found) return null;
-  const missing = found.gaps.filter(isFault);
+  const missing = found.gaps.filter((gap) => isFault(gap) || isErased(gap));
   const expired = found.gaps.filter(isExpired);
-  const gaps = missing.filter((gap) => length(gap) >= 1000).reverse();
+  const gaps = missing.filter((gap) => isErased(gap) || length(gap) >= 1000).reverse();
   const recorded = total(found.ranges) + total(found.at_site) + total(found.away) + total(expired);
   const share = recorded / (recorded + total(missing) || 1);
   return (
@@ -26,7 +26,7 @@ export function GapList({ found, onSeek }: { found: Footage | null; onSeek: (at:
       {!!found.key_frames_only.length && <span class="dim">· {t("dashed: only key frames are kept")}</span>}
       {!!expired.length && <span class="dim">· {t("pale: only events are kept")}</span>}
       {gaps.slice(0, MAX_SHOWN).map((gap) => (
-        <button key={gap.start} onClick={() => onSeek(Date.parse(gap.start) - 2000)}>
+        <button key={gap.start} data-cause={gap.cause} onClick={() => onSeek(Date.parse(gap.start) - 2000)}>
           <i /> {formatClock(Date.parse(gap.start))} · {causeOf(gap)} · {formatDuration(length(gap))}
         </button>
       ))}

@@ -70,8 +70,9 @@ export function ClipHandles({ player, clip }: ClipProps) {
 
 function ClipHandle({ player, clip, end }: ClipProps & { end: keyof Period }) {
   const { shown, playback, select } = player;
-  const least = end === "from" ? clip.to - MAX_CLIP_MS : clip.from + SECOND_MS;
-  const most = end === "from" ? clip.to - SECOND_MS : Math.min(Date.now(), clip.from + MAX_CLIP_MS);
+  const longest = player.erases ? clip.to : MAX_CLIP_MS; // an erasure has no limit
+  const least = end === "from" ? clip.to - longest : clip.from + SECOND_MS;
+  const most = end === "from" ? clip.to - SECOND_MS : Math.min(Date.now(), clip.from + longest);
   const moveTo = (wanted: number): number => {
     const at = clamp(Math.round(wanted / SECOND_MS) * SECOND_MS, least, most);
     select({ clip: { ...clip, [end]: at } });

@@ -1,8 +1,8 @@
 // Paints the strip: a lane for each camera with footage, gaps, events and hits, and times below.
-import { Footage, Span } from "../../api";
+import { Footage, Gap, Span } from "../../api";
 import { formatClock, formatDate, formatMinute, fullSteps, midnight } from "../../format";
 import { Period } from "../address";
-import { causeOf, isExpired, isFault } from "./footage";
+import { causeOf, isErased, isExpired, isFault } from "./footage";
 import { ListedEvent, Mark, colourOf } from "./timelineEvents";
 import { shareOf } from "./useShownPeriod";
 
@@ -45,31 +45,48 @@ export function drawStrip(canvas: HTMLCanvasElement, shown: Period, lanes: Lane[
     context.fillRect(0, 0, width, height);
     if (footage) drawFootage(painter, footage);
     drawMarks(painter, marks, hits ? 0.4 : 1);
+    if (footage) drawErased(painter, footage.gaps.filter(isErased));
     drawHits(painter, hits ?? []);
     context.translate(0, height);
   }
   drawTimes(painter, shown);
 }
 
-function drawFootage({ context, width, height, x, colour }: Painter, footage: Footage): void {
-  const edges = ({ start, end }: Span) =>
-    [Math.max(0, x(Date.parse(start))), Math.min(width, x(Date.parse(end)))] as const;
-  const fill = (spans: Span[], style: string | CanvasPattern, alpha = 1) => {
-    context.fillStyle = style;
-    context.globalAlpha = alpha;
-    for (const [left, right] of spans.map(edges))
-      if (right > left) context.fillRect(left, 0, Math.max(2, right - left), height);
-  };
-  const faults = footage.gaps.filter(isFault);
+const edgesOf = ({ width, x }: Painter, { start, end }: Span) =>
+  [Math.max(0, x(Date.parse(start))), Math.min(width, x(Date.parse(end)))] as const;
+
+function fillSpans(painter: Painter, spans: Span[], style: string | CanvasPattern, alpha = 1): void {
+  const { context, height } = painter;
+  context.fillStyle = style;
+  context.globalAlpha = alpha;
+  for (const [left, right] of spans.map((span) => edgesOf(painter, span)))
+    if (right > left) context.fillRect(left, 0, Math.max(2, right - left), height);
+}
+
+function drawFootage(painter: Painter, footage: Footage): void {
+  const { context, colour } = painter;
+  const fill = fillSpans.bind(null, painter);
   fill(footage.ranges, colour("recorded"), 0.75);
   fill(footage.gaps.filter(isExpired), colour("recorded"), 0.25);
   fill(footage.key_frames_only, stripes(context, colour("panel"), 0));
   fill(footage.at_site, colour("at-site"));
   fill(footage.away, colour("away"));
-  fill(faults, stripes(context, colour("gap"), 45));
-  for (const gap of faults) {
-    const [left, right] = edges(gap);
-    context.fillStyle = colour("gap"); // above the bar, where no marks cover a short gap
+  drawGaps(painter, footage.gaps.filter(isFault), "gap");
+}
+
+/** It covers the mark of an event that goes on after it. */
+function drawErased(painter: Painter, gaps: Gap[]): void {
+  fillSpans(painter, gaps, painter.colour("panel"));
+  drawGaps(painter, gaps, "dim");
+}
+
+function drawGaps(painter: Painter, gaps: Gap[], colourName: string): void {
+  if (!gaps.length) return;
+  const { context, height, colour } = painter;
+  fillSpans(painter, gaps, stripes(context, colour(colourName), 45));
+  for (const gap of gaps) {
+    const [left, right] = edgesOf(painter, gap);
+    context.fillStyle = colour(colourName); // above the bar, where no marks cover a short gap
     if (right > left) context.fillRect(left, -3, Math.max(3, right - left), 3);
     const needed = context.measureText(causeOf(gap)).width + 10;
     if (right - left < needed + 8) continue;

@@ -23,14 +23,16 @@ const CAUSES: Record<string, string> = {
   disk_slow: t("disk too slow"),
   damaged: t("footage damaged"),
   camera_removed: t("camera removed"),
+  erased: t("erased"),
 };
 
 export const causeOf = ({ cause }: Gap): string => CAUSES[cause] ?? humanise(cause);
 
 /** Deleted by retention, as planned. */
 export const isExpired = (gap: Gap): boolean => gap.cause === "expired";
+export const isErased = (gap: Gap): boolean => gap.cause === "erased";
 /** Before a camera was added, nothing is missing that anybody could expect. */
-export const isFault = (gap: Gap): boolean => gap.cause !== "unknown" && !isExpired(gap);
+export const isFault = (gap: Gap): boolean => gap.cause !== "unknown" && !isExpired(gap) && !isErased(gap);
 
 export const isInside = (span: Span, time: number): boolean =>
   Date.parse(span.start) <= time && time < Date.parse(span.end);
@@ -44,6 +46,7 @@ export function explainMoment(found: Footage, at: number): string {
   const gap = found.gaps.find(holds);
   if (!gap) return "";
   if (isExpired(gap)) return t("only events are kept");
+  if (isErased(gap)) return causeOf(gap);
   return t("nothing recorded") + (isFault(gap) ? `: ${causeOf(gap)}` : "");
 }
 

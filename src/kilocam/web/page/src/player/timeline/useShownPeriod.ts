@@ -30,15 +30,21 @@ function place(at: number, share: number, wantedSpan: number, moves: number, isM
 const around = ({ from, to }: Period, moves: number): State =>
   place((from + to) / 2, 0.5, 3 * (to - from), moves);
 
+/** The whole film, or the beginning of one that is longer than the strip can be. */
+const fit = ({ from, to }: Period): State => place(from, FUTURE_SHARE, (to - from) / (1 - 2 * FUTURE_SHARE), 0);
+
 export function useShownPeriod(
   query: URLSearchParams,
   { now, isLive, seeks }: Playback,
   clip: Period | null,
+  film: Period | null,
 ) {
   const [state, setState] = useState(() => {
     const span = Number(query.get("span")) * 1000 || SPAN_MS;
     const end = parseTime(query.get("end"));
     const share = query.has("span") ? 0.5 : 0.25;
+    const fitted = film && !end && !clip && fit(film);
+    if (fitted && (!query.has("span") || Math.abs(fitted.to - fitted.from - span) < 1000)) return fitted;
     return end ? place(end, 1, span, 0, true) : clip ? around(clip, 0) : place(now, share, span, 0);
   });
   const span = state.to - state.from;

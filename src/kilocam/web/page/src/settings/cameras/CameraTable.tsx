@@ -7,7 +7,7 @@ import { CameraStateLabel } from "../../live/LiveView";
 import { IconButton } from "../../ui/IconButton";
 import { daysOf, inWords } from "../storage/durations";
 import { formatBitrate } from "../../format";
-import { isRecording } from "../../live/cameraState";
+import { isImported, isRecording } from "../../live/cameraState";
 import { setQuery, useRoute } from "../../route";
 import { toggled } from "../../ui/Form";
 import { useLoad } from "../../ui/useLoad";
@@ -26,11 +26,12 @@ const PAGE_ROWS = 100;
 const { compare } = new Intl.Collator(language, { numeric: true });
 const tags = ({ groups, labels }: CameraOut) => [...groups, ...labels].join(" · ");
 const isWell = (camera: CameraOut) => isRecording(camera) && !camera.status.reason && !camera.status.faults?.length;
+const stateRank = (camera: CameraOut) => (isImported(camera) ? 2 : Number(isWell(camera)));
 const byName = (a: Row, b: Row) => compare(a.camera.name, b.camera.name);
 const COLUMNS: [id: string, title: string, order: typeof byName][] = [
   ["name", t("Name"), byName],
   ["groups", t("Groups"), (a, b) => compare(tags(a.camera), tags(b.camera))],
-  ["state", t("State"), (a, b) => Number(isWell(a.camera)) - Number(isWell(b.camera))],
+  ["state", t("State"), (a, b) => stateRank(a.camera) - stateRank(b.camera)],
   ["keep", t("Kept for"), (a, b) => daysOf(a.keep) - daysOf(b.keep)],
   ["size", t("Data rate"), (a, b) => a.camera.status.bitrate_bps - b.camera.status.bitrate_bps],
 ];

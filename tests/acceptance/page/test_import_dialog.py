@@ -1,0 +1,70 @@
+"""The dialog of an import up to its confirmation, which leaves the shared Kilocam as it is."""
+
+import subprocess
+
+import pytest
+from bench.harness.page_user import PATIENCE_MS, Person
+from playwright.sync_api import expect
+from tests.acceptance.page.screen import drop_files, eventually, hold_requests
+
+LIMITS = {"max_bytes": 2_000_000, "free_bytes": 1_000_000, "max_files": 2}
+
+
+@pytest.fixture(scope="module")
+def video(tmp_path_factory):
+    path = tmp_path_factory.mktemp("video") / "video.mp4"
+    source = ["-f", "lavfi", "-i", "testsrc=s=64x64:d=1", "-pix_fmt", "yuv420p"]
+    subprocess.run(["ffmpeg", "-v", "error", *source, path], check=True)
+    return path.read_bytes()
+
+
+@pytest.fixture
+def user(page, system):
+    faults = []
+    user = Person(page.context, "desktop", faults)
+    user.page.route("**/v1/uploads/limits", lambda route: route.fulfill(json=LIMITS))
+    user.page.goto(f"{system.url}/#/settings/cameras")
+    user.sees("Import videos")
+    yield user
+    assert faults == []
+
+
+def test_unclear_time_is_asked_for_and_cancel_deletes_the_upload(user, video, tmp_path):
+    files = {"03-04-2021 10.00.00.mp4": video, "a.mp4": bytes(3 << 20), "b.mp4": bytes(1 << 20)}
+    for name, content in files.items():
+        (tmp_path / name).write_bytes(content)
+    drop_files(user.page, *(tmp_path / name for name in files))
+    user.sees("Its time is not clear")
+    expect(user.front.get_by_role("alert").locator("p")).to_contain_text(["limit", "disk"])
+    user.check("import-unclear")
+    user.front.get_by_role("button", name="Apr 3, 2021").click()
+    user.page.keyboard.press("Escape")
+    user.click("Show it")
+    expect(user.front.get_by_label("Start (")).to_have_value("2021-04-03T10:00")
+    with user.page.expect_response(lambda answer: answer.request.method == "DELETE") as deleted:
+        user.click("Cancel")
+    assert deleted.value.ok
+
+
+def test_folder_of_frigate_goes_to_its_cameras_in_batches(user, system, video, tmp_path):
+    for name in ("gate/00.00.mp4", "gate/00.01.mp4", "gate/00.02.mp4", "porch/05.00.mp4", "a.jpg"):
+        path = tmp_path / "recordings/2022-05-06/07" / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(video)
+    calls = hold_requests(user.page, "**/imports")
+    drop_files(user.page, tmp_path / "recordings")
+    totals = user.page.get_by_test_id("import-totals").locator("p")
+    expect(totals).to_contain_text(["gate Files: 3", "porch Files: 1"], timeout=PATIENCE_MS)
+    user.check("import-frigate")
+    user.click("Import")
+    user.check("import-progress")
+    for camera, count in (("gate", 2), ("gate", 1), ("porch", 1)):
+        eventually(user.page, lambda: calls)
+        call = calls.pop()
+        files = call.request.post_data_json["files"]
+        assert (call.request.url.split("/")[-2], len(files)) == (camera, count)
+        for file in files:
+            assert user.page.request.delete(f"{system.url}/v1/uploads/{file['upload']}").ok
+        span = {"from": "2022-05-06T07:00:00Z", "to": "2022-05-06T07:00:03Z"}
+        call.fulfill(json={"state": "succeeded", "result": {"camera": camera, "notes": [], **span}})
+    user.page.wait_for_url("**/#/camera/gate?film=*")
