@@ -2,7 +2,6 @@
 
 import asyncio
 import json
-import signal
 import socket
 import time
 from collections.abc import Callable, Coroutine, Iterator, Sequence
@@ -18,7 +17,7 @@ from urllib.request import Request, urlopen
 from bench.harness.footage import Change, FootageSpec, Loss, Outage, Truth, store_footage
 from bench.harness.page_user import BOOT_S, REFUSED, KilocamProcess
 from bench.harness.postgres import open_directory
-from bench.harness.process_tree import signal_processes
+from bench.harness.process_tree import ProcessTree
 from bench.harness.recorder_harness import simulated_cameras
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult, event_id
@@ -86,22 +85,22 @@ class RunningServer:
 
         return self.write(declare)
 
-    def postgres(self) -> list[int]:
-        """The database's processes, the postmaster first."""
-        file = next((self.data / "postgres").rglob("postmaster.pid"))
-        master = int(file.read_text().split()[0])
-        children = Path(f"/proc/{master}/task/{master}/children").read_text().split()
-        return [master, *map(int, children)]
+
+@dataclass(frozen=True)
+class RunningSystem(RunningServer):
+    """The shared Kilocam, and the truth about what its cameras show."""
+
+    ledger: Ledger
+    hour: StoredHour
+    timezone: str
+    processes: ProcessTree
 
     @contextmanager
     def frozen_database(self) -> Iterator[None]:
-        """Every process of the database stopped, not killed; afterwards it answers again."""
-        processes = self.postgres()
-        signal_processes(processes, signal.SIGSTOP)
-        try:
+        """It stays frozen, though the supervisor replaces it; afterwards it answers again."""
+        with self.processes.frozen("postgres"):
             yield
-        finally:
-            signal_processes(processes, signal.SIGCONT)
+        self.processes.wait_ready("postgres")
         self._wait_for_database()
 
     def _wait_for_database(self) -> None:
@@ -117,15 +116,6 @@ class RunningServer:
                 if error.code != 503 or time.monotonic() > deadline:
                     raise
                 time.sleep(0.1)
-
-
-@dataclass(frozen=True)
-class RunningSystem(RunningServer):
-    """The shared Kilocam, and the truth about what its cameras show."""
-
-    ledger: Ledger
-    hour: StoredHour
-    timezone: str
 
 
 @contextmanager
@@ -151,7 +141,8 @@ def running_system() -> Iterator[RunningSystem]:
         stack.callback(kilocam.stop)
         url = kilocam.wait_line(r"^ready (\S+)")
         _save_ledger(control)
-        yield RunningSystem(url, data, Ledger.load(folder / "ledger.jsonl"), hour, timezone)
+        ledger = Ledger.load(folder / "ledger.jsonl")
+        yield RunningSystem(url, data, ledger, hour, timezone, ProcessTree(data, folder / "up.log"))
 
 
 def _store_hour(path: Path) -> StoredHour:

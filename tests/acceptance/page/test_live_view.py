@@ -152,14 +152,9 @@ def test_page_that_becomes_visible_during_a_retry_keeps_one_socket(
 def test_live_view_and_playback_work_while_the_database_is_frozen(
     page: Page, system: RunningSystem, most_s: float | None
 ) -> None:
-    if most_s is not None:  # measuring takes so long that the database is back afterwards
-        with system.frozen_database():
-            page.goto(f"{system.url}/#/")
-            assert_live(page, system, 2, most_s)
-        page.goto("about:blank")
     with system.frozen_database():
         page.goto(f"{system.url}/#/")
-        assert_live(page, system, 2, None)
+        assert_live(page, system, 2, most_s)
         open_camera(page, system, "hour", system.hour.truth.spec.start_us + 600_000_000)
         assert grab(page, "past").number is not None
         page.get_by_test_id("health-status").click()
