@@ -9,6 +9,7 @@ import certifi
 import pytest
 import pytest_asyncio
 from bench.harness.postgres import Installation, PostgresServer, running_postgres
+from bench.harness.process_tree import with_own_cpu_share
 from fastapi.dependencies import models as fastapi_models
 from tests.fakes import ordinary_worker
 from tests.fakes.whole_api import WholeApi, store_ten_seconds, whole_api
@@ -16,6 +17,7 @@ from tests.fakes.whole_api import WholeApi, store_ten_seconds, whole_api
 from kilocam.analysis.workers import worker_pool
 from kilocam.core.child_process import ChildProcess, start_process
 from kilocam.events.store import change_feed
+from kilocam.installation import model_manager
 
 _SHARED: list[PostgresServer] = []
 
@@ -58,6 +60,18 @@ def ordinary_workers() -> Iterator[None]:
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(worker_pool, "start_process", start)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def installers_with_cpu_share() -> Iterator[None]:
+    """The installer of a large model keeps its low priority, but does not yield to other tests."""
+
+    async def start(command: Sequence[str]) -> ChildProcess:
+        return await start_process(with_own_cpu_share([*command]))
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(model_manager, "start_process", start)
         yield
 
 
