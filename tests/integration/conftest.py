@@ -51,7 +51,7 @@ def forgotten_applications() -> Iterator[None]:
 
 @pytest.fixture(scope="session", autouse=True)
 def ordinary_workers() -> Iterator[None]:
-    """Beside the other tests, a worker of low priority would get a hundredth of a core."""
+    """Beside a busy test, a worker of low priority would get a hundredth of a core."""
 
     async def start(command: Sequence[str]) -> ChildProcess:
         if command[1:2] == ("-m",) and command[2].startswith("kilocam."):
@@ -65,7 +65,7 @@ def ordinary_workers() -> Iterator[None]:
 
 @pytest.fixture(scope="session", autouse=True)
 def installers_with_cpu_share() -> Iterator[None]:
-    """The installer of a large model keeps its low priority, but does not yield to other tests."""
+    """The installer of a large model keeps its low priority, but does not yield to the test."""
 
     async def start(command: Sequence[str]) -> ChildProcess:
         return await start_process(with_own_cpu_share([*command]))
