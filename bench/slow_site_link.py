@@ -96,7 +96,9 @@ def linked_site(groups: Sequence[CameraGroup]) -> Iterator[LinkedSite]:
                 f'[edge]\ncentre = "http://127.0.0.1:{link.port}"\ntoken = "{token}"\n'
                 f"rate = {RATE}\n"
             )
-            with running_kilocam(groups=groups, extra=extra, roles="edge,api") as site:
+            with running_kilocam(
+                groups=groups, extra=extra, roles="edge,api", own_cpu_share=True
+            ) as site:
                 site.wait_ready()
                 site.wait_recording()
                 camera = f"{_SITE}-cam0"

@@ -14,7 +14,12 @@ from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 
 import psutil
-from bench.harness.process_tree import ProcessTree, process_family, signal_processes
+from bench.harness.process_tree import (
+    ProcessTree,
+    process_family,
+    signal_processes,
+    with_own_cpu_share,
+)
 from bench.harness.recorder_harness import wait_until
 from bench.harness.running_kilocam import RunningKilocam
 
@@ -48,6 +53,8 @@ class AnalystMachine(ProcessTree):
         (self.data / "run" / "status.json").unlink(missing_ok=True)
         argv = [sys.executable, "-m", "kilocam", "up", "--roles", "analyst",
                 "--config", str(self._config), "--data", str(self.data)]  # fmt: skip
+        if self._main.own_cpu_share:
+            argv = with_own_cpu_share(argv)
         with self.log.open("ab") as log:
             self._running = subprocess.Popen(argv, stdout=subprocess.DEVNULL, stderr=log)
 

@@ -130,8 +130,8 @@ def _can_run(pid: int) -> bool:
 def with_own_cpu_share(command: list[str]) -> list[str]:
     """A command that runs like a service, in its own session, and still ends with this thread.
 
-    Linux shares the CPUs among sessions first (sched(7), "autogroup"). Imports and installers take
-    only free time, and in the session of the other tests there is none.
+    Linux shares the CPUs among sessions first (sched(7), "autogroup"). Analysis, imports and
+    installers have low priority. In a test's session they yield to its cameras and its polling.
     """
     return ["setsid", "setpriv", "--pdeathsig", "TERM", *command]
 

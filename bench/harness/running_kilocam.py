@@ -358,7 +358,7 @@ def running_kilocam(
         roles: Which roles run; all when none is named.
         gather_s: See `run_simulator`.
         python: Runs Kilocam; that of another checkout runs its code.
-        own_cpu_share: For imports; see `with_own_cpu_share`.
+        own_cpu_share: See `with_own_cpu_share`; each of its `analyst_machines` gets one, too.
     """
     folder = Path(tempfile.mkdtemp(prefix="kilocam-test-"))
     folder.chmod(0o755)

@@ -72,7 +72,7 @@ def test_two_analysts_and_two_api_processes_act_as_one(tmp_path: Path, stack: Ex
         f"[machine]\ncores = 8\n[http]\nprocesses = 2\n{SETTINGS}workers = 2\nprocesses = 2\n"
     )
     stack.enter_context(stand_in_workers(tmp_path, 0, 0))
-    it = stack.enter_context(running_kilocam(groups=groups, extra=settings))
+    it = stack.enter_context(running_kilocam(groups=groups, extra=settings, own_cpu_share=True))
     it.wait_ready()
     it.wait_recording()
     wait_until(lambda: all(it.figure(name, "looked") > 0 for name in ANALYSTS), 90, "two at work")

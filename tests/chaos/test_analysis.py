@@ -67,7 +67,8 @@ def people() -> list[dict[str, Any]]:
 def result(people: list[dict[str, Any]]) -> analysis_outage.Result:
     """Two machines with analysts: first single faults, then an outage of both."""
     result = analysis_outage.Result(cameras=CAMERAS, seconds=OUTAGE_S)
-    with recording_kilocam(groups=camera_groups(CAMERAS), roles=WITHOUT_ANALYSTS) as it:
+    groups = camera_groups(CAMERAS)
+    with recording_kilocam(groups=groups, roles=WITHOUT_ANALYSTS, own_cpu_share=True) as it:
         recorder = it.pid("recorder-0")
         with analyst_machines(it, 2) as machines:
             kill_and_freeze(*machines)
