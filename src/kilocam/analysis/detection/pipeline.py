@@ -249,13 +249,15 @@ class WindowAnalyser:
         if task.is_followed and needs_all_frames:
             source = self._followed_pictures
         earlier: Iterable[Picture] = ()
+        # A short window may lie between the two. It gets its own analysis in the backlog.
+        rest_end_us = _next_key_us(task, task.previous or task.window, start_us)
         if has_rest and (task.is_followed or not _has_key_frame(task)):
             pictures = run.cursor(source, min(run.continue_from_us, start_us - TOLERANCE_US))
-            earlier = list(run.samples(pictures, start_us))
+            earlier = list(run.samples(pictures, rest_end_us))
         else:
             pictures = run.cursor(source, start_us - TOLERANCE_US)
             if has_rest:  # the frames between its last sample and the key frame need no decoding
-                earlier = run.samples(run.cursor(self._pictures, run.continue_from_us), start_us)
+                earlier = run.samples(run.cursor(self._pictures, run.continue_from_us), rest_end_us)
         first = pictures.first(start_us, end_us)
         if first is None and task.is_followed:  # an open decoder may hold it back for reordering
             first = run.cursor(self._pictures, start_us - TOLERANCE_US).first(start_us, end_us)
@@ -273,13 +275,17 @@ class WindowAnalyser:
 
 def _end_us(task: AnalysisTask) -> int:
     """The end of the window; a key frame may end it before the next window is announced."""
-    if task.is_complete:
-        return task.window.end_us
-    start_us, shift_us = task.window.start_us, 0
+    end_us = task.window.end_us
+    return end_us if task.is_complete else _next_key_us(task, task.window, end_us)
+
+
+def _next_key_us(task: AnalysisTask, window: Window, limit_us: int) -> int:
+    """The time of the first key frame after the start of a window, or the limit if earlier."""
+    start_us, shift_us = window.start_us, 0
     if task.sub_stream is not None:
         shift_us = max(0, task.sub_stream.alignment.offset_us)
     keys_us = (piece.key_us + shift_us for _, piece in task.footage if piece.key_us > start_us)
-    return min((task.window.end_us, *keys_us))
+    return min((limit_us, *keys_us))
 
 
 def _has_key_frame(task: AnalysisTask) -> bool:

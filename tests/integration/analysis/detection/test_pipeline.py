@@ -19,6 +19,7 @@ from kilocam.analysis.detection.pipeline import (
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core import Window
+from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import Contribution, StageCount
 from kilocam.media import PictureArray
 
@@ -92,6 +93,24 @@ def test_rest_of_the_previous_window_is_analysed(analyser: WindowAnalyser, busy:
     carried_on = set(again) & set(_people(second.findings.objects))
     assert len(carried_on) >= 3
     assert not any(o.opens for o in second.findings.objects if o.event_id in carried_on)
+
+
+@pytest.mark.parametrize("effort", [Effort.LOW, Effort.FULL])
+def test_rest_ends_before_a_window_that_waits_in_the_backlog(
+    analyser: WindowAnalyser, busy: Recording, effort: Effort
+) -> None:
+    first = analyser.analyse(_task(busy, 0))
+    task = dataclasses.replace(
+        _task(busy, 4, first.state),
+        previous=_window(busy, 0),
+        footage=busy.between(T0, T0 + 5 * S),
+        effort=effort,
+    )
+    outcome = analyser.analyse(task)
+
+    times = {b.at_us - T0 for each in outcome.previous_findings.objects for b in each.boxes}
+    assert times == {0, 500_000, 1_000_000, 1_500_000}
+    assert min(each.first_us for each in outcome.findings.objects) == T0 + 4 * S
 
 
 def test_people_keep_their_events_across_windows(analyser: WindowAnalyser, busy: Recording) -> None:
