@@ -235,9 +235,9 @@ where tenant = $1 and id = $2::text::uuid and start >= coalesce($3, '-infinity':
 order by start limit 1;
 
 -- name: sights
--- All positions of an event since a time, in order of time, by window.
+-- All positions of an event since a time, by contribution. Those of a second look overlap others.
 select sights from contribution where tenant = $1 and event = $2::text::uuid
-  and start >= coalesce($3, '-infinity'::timestamptz) order by start;
+  and start >= coalesce($3, '-infinity'::timestamptz);
 
 -- name: now_at
 -- The first transaction that may still be open: all changes before it are committed and final.

@@ -65,6 +65,18 @@ async def test_review_and_summary_tell_the_same_story(api):
         assert answer["headline"].count('1 person came in through "Shop door"') == count
 
 
+async def test_second_look_at_an_earlier_picture_does_not_hide_the_way_out(api):
+    await walk_in(api)
+    middle, edge = (
+        TimedBox(at_us=T0 + second * S, box=(x, 0.3, 0.1, 0.4), score=0.9)
+        for second, x in ((8, 0.5), (9, 0.9))
+    )
+    writer, seen = WindowWriter(api.stores.database, VERSION), make_contribution(0, 4)
+    await writer.write(result := make_result(4, replace(seen, boxes=(edge,))))
+    await writer.add_objects(result.window, [replace(seen, boxes=(middle,))])
+    assert "left the picture on the right" in text_of(await story_of(api.admin()))
+
+
 async def test_story_has_a_plate_only_for_those_who_may_see_it(api):
     admin, viewer = api.admin(), await api.user("Ben", role="viewer")
     await walk_in(api, label="car", plate="M AB 1234")

@@ -152,13 +152,12 @@ class EventQueries(EventSearch):
         return event_from_row(row)
 
     async def object_positions(self, tenant: str, id_: str) -> tuple[TimedBox, ...]:
-        """Return the positions of the event's object over time."""
+        """Return the positions of the event's object, in order of time."""
         async with event_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(_SQL["sights"], tenant, *_id_and_earliest_row(id_))
         return tuple(
             TimedBox(at_us=at, score=score, box=(box[0], box[1], box[2], box[3]))
-            for row in rows
-            for at, score, box in row["sights"]
+            for at, score, box in sorted(each for row in rows for each in row["sights"])
         )
 
     async def events_by_id(self, tenant: str, starts: Mapping[str, int]) -> list[Event]:

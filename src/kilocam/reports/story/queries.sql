@@ -7,12 +7,12 @@ select wanted.id::text as event,
     where tenant = $1 and camera = wanted.camera and event = wanted.id and sense in ('seen', 'sought')
       and c.start between wanted.start - interval '1 minute' and wanted.start
       and c.start between $7::timestamptz - interval '1 minute' and $8::timestamptz
-    order by c.start limit 1) as first_box,
+    order by c.first limit 1) as first_box,
   (select sights->(-1)->2 from contribution c
     where tenant = $1 and camera = wanted.camera and event = wanted.id and sense in ('seen', 'sought')
       and c.start between wanted.ends - interval '1 minute' and wanted.ends
       and c.start between $7::timestamptz - interval '1 minute' and $8::timestamptz
-    order by c.start desc limit 1) as last_box,
+    order by c.last desc limit 1) as last_box,
   hit.rule, hit.kind, hit.direction, hit.at as at_us
 from unnest($2::text[]::uuid[], $3::text[], $4::timestamptz[], $5::timestamptz[]) wanted (id, camera, start, ends)
   left join lateral (

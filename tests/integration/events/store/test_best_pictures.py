@@ -44,6 +44,22 @@ async def test_second_look_survives_when_its_window_is_written_again(env: Events
     assert len((await env.queries.events("default", EventFilter())).items) == 1
 
 
+async def test_copy_of_a_site_has_the_times_of_overlapping_contributions(
+    env: EventsFixture,
+) -> None:
+    for number in range(10):
+        await env.windows.write(result := make_result(number, make_contribution(0, number)))
+    await env.windows.add_objects(result.window, [_part(9, 0.4, 0.0)])
+    [event] = (await env.queries.events("default", EventFilter())).items
+
+    positions = await env.queries.object_positions("default", event.id)
+    boxes = sorted(thin_positions(positions), key=lambda each: each.at_us)
+    sent = SiteEvent(event_id=event.id, camera=event.camera, label=event.label, boxes=boxes)
+    await SiteEventStore(env.database).save("default", [sent])
+    [copy] = (await env.queries.events("default", EventFilter())).items
+    assert (copy.start_us, copy.end_us) == (event.start_us, event.end_us)
+
+
 async def test_checkpoint_has_the_last_two_contributions_of_an_event(env: EventsFixture) -> None:
     results = [make_result(number, _part(number, 0.8, 0.1)) for number in range(3)]
     for result in results:
