@@ -28,10 +28,12 @@ def enrichment_command(models: Path, kind: str, *names: str) -> tuple[str, ...]:
 
 
 def _load_ocr(models: Path) -> Callable[[Any], object]:
+    from kilocam.analysis.models.onnx_session import flush_denormals
     from kilocam.analysis.picture_reader import PictureReader
     from kilocam.enrichments.ocr.engine import OcrEngine
     from kilocam.enrichments.plates.reader import PlateReader
 
+    flush_denormals()  # a tenth of the text detector's weights are denormal
     pictures = PictureReader()
     return PlateReader(OcrEngine(load_model(OCR_MODEL, models), pictures), pictures).do
 

@@ -6,6 +6,7 @@ from pathlib import Path
 import numpy as np
 import onnxruntime  # type: ignore[import-untyped] # it ships no types
 from numpy.typing import NDArray
+from onnxruntime import datasets
 
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.execution_providers import PROVIDERS, ExecutionProvider
@@ -69,6 +70,17 @@ class OnnxSession:
         self._session.run_with_iobinding(binding)
         result: NDArray[np.float32] = binding.get_outputs()[0].numpy().copy()
         return result
+
+
+def flush_denormals() -> None:
+    """Make this thread take denormal floats for zero, as many x86 CPUs are very slow with them.
+
+    Call it before a model is loaded: ONNX Runtime follows only the first session of a process.
+    """
+    options = onnxruntime.SessionOptions()
+    options.intra_op_num_threads = 1
+    options.add_session_config_entry("session.set_denormal_as_zero", "1")
+    _load(Path(datasets.get_example("sigmoid.onnx")).read_bytes(), options, PROVIDERS["cpu"])
 
 
 def _open_session(
