@@ -22,8 +22,8 @@ from functools import cache
 from pathlib import Path
 
 import asyncpg
+from bench.harness.sample_windows import NOW_US
 
-from kilocam.core import now_us
 from kilocam.database import (
     ADMIN,
     ControlDatabase,
@@ -182,7 +182,8 @@ class Installation:
         """Create the database as a copy of one that was prepared before on this server.
 
         Args:
-            partitions: include those for events of these days, which take longest to create.
+            partitions: include those for events, which take longest to create. They are of the days
+                around `NOW_US`, which tests count from, even if midnight has passed since.
         """
         kind = (*self.migrations, partitions)
         template = self.server.templates.get(kind)
@@ -191,7 +192,7 @@ class Installation:
             await first.migrate()
             if partitions:
                 async with first.control() as control:
-                    await create_partitions(control, now_us())
+                    await create_partitions(control, NOW_US)
             template = self.server.templates[kind] = first.name
         connection = await asyncpg.connect(self.server.url(ADMIN, "postgres"))
         try:

@@ -13,11 +13,19 @@ from dataclasses import dataclass
 import httpx
 from bench.harness.footage import FootageSpec, store_footage
 from bench.harness.postgres import Installation as Database
-from bench.harness.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
+from bench.harness.sample_windows import (
+    GATE,
+    NOW_US,
+    T0,
+    VERSION,
+    S,
+    make_contribution,
+    make_result,
+)
 from prometheus_client import CollectorRegistry
 
 from kilocam.api.authentication import SESSION_COOKIE
-from kilocam.core import CameraKey, format_time, now_us
+from kilocam.core import CameraKey, format_time
 from kilocam.core.data_dir import DataDir
 from kilocam.core.metrics import Metrics
 from kilocam.core.settings import Settings
@@ -121,7 +129,7 @@ def store_ten_seconds(folder):
 async def whole_api(postgres, folder, footage, **settings) -> AsyncIterator[WholeApi]:
     database = Database(postgres, MIGRATION_PACKAGES)
     await database.prepare(partitions=True)
-    if day_of(T0) != day_of(now_us()):  # after midnight, tests still use the day before `T0`
+    if day_of(T0) != day_of(NOW_US):  # after midnight, tests still use the day before `T0`
         async with database.control() as control:
             await create_partitions(control, T0)
     data = DataDir(folder)

@@ -534,7 +534,6 @@ async def test_unavailable_shard_does_not_affect_other_tenants(env: EventsFixtur
 
 
 async def test_old_partitions_are_dropped_and_new_ones_created(env: EventsFixture) -> None:
-    await create_partitions(env.control, NOW_US)  # the day may have changed since the import
     await env.windows.write(make_result(0, make_contribution(0, 0)))
     day = 86_400 * S
     assert await env.windows.is_database_ready()
