@@ -14,10 +14,19 @@ from kilocam.analysis import (
 )
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Window
+from kilocam.core.units import DAY_US, MINUTE_US
+
+
+def _clear_of_midnight(at_us: int) -> int:
+    """Move a time between 23:58 and 00:15 UTC back into the minute of 23:58."""
+    minutes = (at_us + 2 * MINUTE_US) % DAY_US // MINUTE_US
+    return at_us - minutes * MINUTE_US if minutes < 17 else at_us
+
 
 VERSION = "1"
 S = 1_000_000
-NOW_US = time.time_ns() // 1000
+NOW_US = _clear_of_midnight(time.time_ns() // 1000)
+"""About now. The samples around `T0` are of its day; a test of midnight chooses its own times."""
 T0 = NOW_US - 600 * S
 GATE = CameraKey("default", "gate")
 

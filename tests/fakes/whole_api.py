@@ -13,15 +13,7 @@ from dataclasses import dataclass
 import httpx
 from bench.harness.footage import FootageSpec, store_footage
 from bench.harness.postgres import Installation as Database
-from bench.harness.sample_windows import (
-    GATE,
-    NOW_US,
-    T0,
-    VERSION,
-    S,
-    make_contribution,
-    make_result,
-)
+from bench.harness.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
 from prometheus_client import CollectorRegistry
 
 from kilocam.api.authentication import SESSION_COOKIE
@@ -31,7 +23,6 @@ from kilocam.core.metrics import Metrics
 from kilocam.core.settings import Settings
 from kilocam.database import TenantDatabase
 from kilocam.events import WindowWriter
-from kilocam.events.partitions import create_partitions, day_of
 from kilocam.fleet import SYSTEM, Principal, Role, load_camera_rules
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.roles.api.application import ApiApplication, build_application
@@ -129,9 +120,6 @@ def store_ten_seconds(folder):
 async def whole_api(postgres, folder, footage, **settings) -> AsyncIterator[WholeApi]:
     database = Database(postgres, MIGRATION_PACKAGES)
     await database.prepare(partitions=True)
-    if day_of(T0) != day_of(NOW_US):  # after midnight, tests still use the day before `T0`
-        async with database.control() as control:
-            await create_partitions(control, T0)
     data = DataDir(folder)
     data.open()
     shutil.copytree(footage, data.footage)

@@ -32,6 +32,7 @@ from kilocam.core.types.analysis_results import (
     StageCount,
     WindowResult,
 )
+from kilocam.core.units import DAY_US
 from kilocam.database import DatabaseUnavailable, OutboxMessage, TenantDatabase, Transaction
 from kilocam.events import (
     EventFilter,
@@ -264,6 +265,18 @@ async def outbox(env: EventsFixture) -> list[dict[str, object]]:
     return [row["body"] for row in rows]
 
 
+async def test_visit_across_midnight_is_one_event(env: EventsFixture) -> None:
+    midnight_us = T0 // DAY_US * DAY_US
+    first = (midnight_us - T0) // (2 * S) - 1
+    visit = [make_contribution(first, first + n) for n in range(4)]
+    results = [make_result(first + n, each) for n, each in enumerate(visit)]
+    assert await env.windows.write_many(results) == ([], [])
+    [event] = (await env.queries.events("default", ALL)).items
+    assert event.start_us < midnight_us < event.end_us
+    positions = await env.queries.object_positions("default", event.id)
+    assert [each.at_us for each in positions] == [b.at_us for each in visit for b in each.boxes]
+
+
 async def test_new_owner_continues_from_the_checkpoint(env: EventsFixture) -> None:
     other = next(
         key
@@ -276,7 +289,7 @@ async def test_new_owner_continues_from_the_checkpoint(env: EventsFixture) -> No
     await env.windows.write(make_result(2))
     await env.windows.skip([make_skipped_window(1, key=other), make_skipped_window(3, key=other)])
     await env.windows.save_checkpoints({GATE.partition: StreamPosition(7, 101)})
-    taken_over = WindowWriter(env.database, VERSION)
+    taken_over = WindowWriter(env.database, VERSION, FakeClock(NOW_US))
     found = await taken_over.load_checkpoint(GATE.partition)
     assert found.position == StreamPosition(7, 101)
     assert found.windows == {(GATE, T0 + 4 * S), (other, T0 + 6 * S)}
