@@ -13,7 +13,6 @@ from kilocam.events import (
     Event,
     WithdrawnEvent,
     continue_change_numbers,
-    create_partitions,
     drop_partitions,
 )
 
@@ -92,7 +91,6 @@ async def test_withdrawals_are_deleted_with_their_day(env: EventsFixture) -> Non
     await env.windows.write(make_result(0, make_contribution(0, 0)))
     await env.windows.write(make_result(0))
     assert len(await env.queries.changes_and_withdrawals("default", START)) == 1
-    await create_partitions(env.control, T0)
     await drop_partitions(env.control, T0 + 3 * 86_400_000_000)
     assert await env.queries.changes_and_withdrawals("default", START) == ()
 
