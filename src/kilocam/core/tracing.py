@@ -1,4 +1,4 @@
-"""Spans for OpenTelemetry traces (docs/how-to/tracing.md).
+"""Spans for OpenTelemetry traces (docs/how-to/monitoring.md).
 
 Every function does nothing until `supervisor/trace_export.py` sets a backend, and only that module
 imports the SDK. Attributes hold names, ids and numbers: never an address, a token or a user's text.

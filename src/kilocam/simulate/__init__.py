@@ -5,7 +5,7 @@ quirks, and the record of the packets that reached each client.
 Never does: share code with the packages it verifies, except for the protocol, codecs and core
 values.
 Start reading at: `packet_loop.py` (data shared by all cameras), then `connection_history.py` (the
-record of one connection). `docs/design/simulate.md` has an overview.
+record of one connection). `docs/design/rtsp.md` has an overview.
 """
 
 from kilocam.simulate.connection_history import ConnectionHistory

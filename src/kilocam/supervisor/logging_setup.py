@@ -51,7 +51,7 @@ class LineFormatter(logging.Formatter):
 
 
 class JsonFormatter(LineFormatter):
-    """One JSON object on one line; docs/how-to/logs.md has its fields."""
+    """One JSON object on one line; docs/how-to/monitoring.md has its fields."""
 
     def format(self, record: logging.LogRecord) -> str:
         """Format a record; a line that a child has formatted stays as it is."""

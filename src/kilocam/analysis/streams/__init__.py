@@ -1,1 +1,1 @@
-"""Maps the pictures of a sub stream onto the main stream (`docs/design/sub-streams.md`)."""
+"""Maps the pictures of a sub stream onto the main stream (`docs/design/analysis.md`)."""

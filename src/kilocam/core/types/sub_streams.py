@@ -1,4 +1,4 @@
-"""Names of a camera's sub stream in the log and on the queue (`docs/design/sub-streams.md`)."""
+"""Names of a camera's sub stream in the log and on the queue (`docs/design/analysis.md`)."""
 
 from dataclasses import replace
 from enum import StrEnum

@@ -1,4 +1,4 @@
-"""The steps that move a tenant to another shard; see `docs/design/tenant-moves.md`."""
+"""The steps that move a tenant to another shard; see `docs/design/database.md`."""
 
 import asyncio
 import time

@@ -1,1 +1,1 @@
-"""Tells enrolled people from strangers by their faces (`docs/design/faces.md`)."""
+"""Tells enrolled people from strangers by their faces (`docs/design/recognition.md`)."""

@@ -1,4 +1,4 @@
-"""This machine's copy of the keys that encrypt footage (docs/design/encryption.md).
+"""This machine's copy of the keys that encrypt footage (docs/design/fleet.md).
 
     FOLDER/TENANT/ID.key    a random key, encrypted with the key file; the id has 16 hex digits
     FOLDER/TENANT/erased    the tenant was erased

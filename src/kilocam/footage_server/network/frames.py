@@ -2,7 +2,7 @@
 
 A frame has the lengths of head and body (4 bytes each, little-endian), a head of JSON, and a body.
 Every version keeps this form, and the fields `version`, `ok` and `error`. So a machine can tell
-another one why it does not answer. docs/design/footage_server.md lists the requests.
+another one why it does not answer. docs/design/machines.md lists the requests.
 """
 
 import asyncio

@@ -1,4 +1,4 @@
-"""Fills gaps from a camera's SD card (ONVIF profile G); docs/design/card.md describes how.
+"""Fills gaps from a camera's SD card (ONVIF profile G); docs/design/onvif.md describes how.
 
 Start reading at `gap_filler.py`, then `transfer.py`.
 """
