@@ -11,7 +11,7 @@ from kilocam.analysis.scheduling.camera_state import CameraQueueState
 from kilocam.analysis.scheduling.load_control import LoadControl
 from kilocam.analysis.scheduling.miss_rate import is_sampled
 from kilocam.analysis.scheduling.options import SchedulerOptions
-from kilocam.analysis.scheduling.types import PendingWindow, ScheduledWindow
+from kilocam.analysis.scheduling.types import PendingWindow, ScheduledWindow, WindowQueue
 from kilocam.analysis.scheduling.unchecked_windows import UncheckedWindows
 from kilocam.analysis.scheduling.window_counters import WindowCounters
 from kilocam.bus import StreamPosition
@@ -114,7 +114,10 @@ class Backlog:
         After a failure they share its reason: otherwise each of them would fail in its turn.
         """
         if reason is not None:
-            for pending in self._unchecked.remove_near(camera, job.pending.start_us):
+            # Earlier groups get their own checks; otherwise these would lie 10 s apart.
+            is_check = reason is SkipReason.QUIET and job.queue is WindowQueue.BACKLOG
+            near = self._unchecked.remove_near(camera, job.pending.start_us, only_later=is_check)
+            for pending in near:
                 pending.unchecked = False
                 if reason is SkipReason.QUIET:
                     self.skip_quiet(camera, pending)
@@ -200,16 +203,20 @@ class Backlog:
             self._counters.record_skipped(camera, waiting.pop(0), SkipReason.TOO_OLD)
 
     def pop(self, camera: CameraQueueState, now_us: int) -> PendingWindow:
-        """Remove the next window of the camera whose turn it is."""
+        """Remove the next window of the camera whose turn it is.
+
+        Its newest footage is completed first, but under overload only the windows with activity.
+        """
+        lists = [camera.unchecked]
         if self._queue:  # `next_camera` has emptied it, or this camera is first
             heapq.heappop(self._queue)
             camera.in_backlog_queue = False
             camera.last_catch_up_us = now_us
-            pending = camera.backlog.pop(_next_in_backlog(camera.backlog))
+            lists = [camera.backlog, *([] if self._load_control.key_frames_only else lists)]
         else:
             self._unchecked.end_turn(camera)
-            pending = camera.unchecked.pop(0)
-        return pending
+        waiting = min(filter(None, lists), key=_rank_of_next)
+        return waiting.pop(_next_in_backlog(waiting))
 
     def _end_pause(self, partition: int) -> list[CameraQueueState]:
         self._paused_partitions.pop(partition, None)
@@ -221,6 +228,11 @@ class Backlog:
         share = self._options.backlog_share * self._options.workers
         reach = min(int(share * self._options.max_age_us / self.cost_us), MAX_BACKLOG)
         return max(MIN_BACKLOG, reach // max(1, len(self._cameras)))
+
+
+def _rank_of_next(waiting: Sequence[PendingWindow]) -> tuple[int, int]:
+    start_us = waiting[_next_in_backlog(waiting)].start_us
+    return -(start_us // BACKLOG_GROUP_US), start_us
 
 
 def _next_in_backlog(backlog: Sequence[PendingWindow]) -> int:

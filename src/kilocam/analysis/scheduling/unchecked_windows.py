@@ -2,8 +2,8 @@
 
 Packets alone miss slow and steady motion. Normally the regular analysis of quiet cameras finds it.
 That analysis stops while the database is away, while no worker starts, or while the analyst is off.
-Afterwards the oldest unchecked window is analysed. If it shows no change, its neighbours are quiet;
-otherwise the next one is analysed, as it would have been live.
+Afterwards unchecked windows are analysed in the order of the backlog. If one shows no change, those
+right after it are quiet; otherwise the next one is analysed, as it would have been live.
 """
 
 from bisect import bisect_left, bisect_right, insort
@@ -45,9 +45,12 @@ class UncheckedWindows:
         del camera.unchecked[:-limit]
         return excess
 
-    def remove_near(self, camera: CameraQueueState, start_us: int) -> list[PendingWindow]:
+    def remove_near(
+        self, camera: CameraQueueState, start_us: int, *, only_later: bool
+    ) -> list[PendingWindow]:
         """Remove and return the windows that an analysis answers for."""
-        first = bisect_right(camera.unchecked, start_us - self._reach_us, key=_START)
+        after_us = start_us if only_later else start_us - self._reach_us
+        first = bisect_right(camera.unchecked, after_us, key=_START)
         end = bisect_left(camera.unchecked, start_us + self._reach_us, key=_START)
         near = camera.unchecked[first:end]
         del camera.unchecked[first:end]

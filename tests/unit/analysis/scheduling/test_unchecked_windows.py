@@ -44,7 +44,7 @@ def _catch_up(harness: SchedulerWithClock, motion: Container[float] = ()) -> lis
 
 def test_stall_of_a_quiet_camera_is_checked_every_six_seconds() -> None:
     harness = _stall()
-    assert _catch_up(harness) == [*range(74, 116, 6), 120]
+    assert _catch_up(harness) == [74, 80, 86, 90, 96, 100, 106, 110, 120]
     assert {reason for _, reason in harness.skipped()} == {SkipReason.QUIET}
 
 
@@ -54,9 +54,15 @@ def test_catch_up_follows_motion_that_the_packets_did_not_show() -> None:
     assert 102 not in analysed
 
 
-def test_unchecked_windows_follow_the_live_one_from_the_oldest() -> None:
+def test_unchecked_windows_follow_the_live_one_from_the_newest_group() -> None:
     harness = _stall()
-    assert [harness.analyse_next() for _ in range(4)] == [("a", at) for at in (120, 74, 80, 86)]
+    assert [harness.analyse_next() for _ in range(4)] == [("a", at) for at in (120, 110, 100, 106)]
+
+
+def test_newest_footage_of_a_camera_is_completed_before_its_older_activity() -> None:
+    harness = _stall()
+    harness.offer("a", 75, complexity=900.0)
+    assert [harness.analyse_next() for _ in range(3)] == [("a", at) for at in (120, 110, 100)]
 
 
 def test_camera_that_waits_for_a_worker_is_checked_later() -> None:
@@ -75,7 +81,7 @@ def test_windows_with_activity_go_before_unchecked_ones() -> None:
     order = [harness.analyse_next() for _ in range(4)]
     assert {*order[:3]} >= {("b", 102)}
     assert ("b", 100) in order
-    assert ("a", 80) not in order
+    assert ("a", 100) not in order
 
 
 def test_unchecked_windows_beyond_the_limit_count_as_overload(
@@ -103,4 +109,4 @@ def test_unchecked_windows_near_a_failure_share_its_reason() -> None:
         attempts += 1
         harness.scheduler.give_up(job, cost_us=0, reason=SkipReason.AWAY)
     assert {reason for _, reason in harness.skipped()} == {SkipReason.AWAY}
-    assert (attempts, harness.scheduler.pending) == (8, 0)
+    assert (attempts, harness.scheduler.pending) == (6, 0)
