@@ -11,21 +11,31 @@ picture a second, a key frame every 2 s). Enough of them show motion that there 
 `busy_percent` counts only the 15 to 70 ms. If a worker needs longer, because it waits for one of
 this machine's cores, the rest counts as idle. Recorders of large cameras take more CPU time than
 these; OCR, speech and embeddings do not run.
+
+That figure follows the speed of this machine, so the last release runs in turn with this code.
 """
 
 import sys
 import tempfile
 import time
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
+from functools import partial
 from itertools import accumulate
 from pathlib import Path
 
 import psutil
 from bench.harness.recorder_harness import wait_until
-from bench.harness.report import at_least, at_most, parse_options, print_result
+from bench.harness.released_code import compiled_release
+from bench.harness.report import at_least, at_most, not_behind, parse_options, print_result
 from bench.harness.running_kilocam import RunningKilocam, running_kilocam
-from bench.harness.stand_in_detector import SETTINGS, StandInWork, stand_in_work, stand_in_workers
+from bench.harness.stand_in_detector import (
+    RELEASE_SETTINGS,
+    SETTINGS,
+    StandInWork,
+    stand_in_work,
+    stand_in_workers,
+)
 from bench.harness.tiny_cameras import tiny_cameras
 
 from kilocam.bench.cpu_usage import UsageMeter, busy_percent
@@ -65,6 +75,7 @@ def prove(
     moving: float,
     settling_s: float,
     wait_s: tuple[float, float],
+    python: str = sys.executable,
 ) -> Result:
     """Run the test once."""
     result = Result(cameras=cameras, seconds=seconds)
@@ -75,8 +86,11 @@ def prove(
         stand_in_workers(folder := Path(name), *wait_s, kinds),
     ):
         groups = tiny_cameras(folder, **counts, quiet=cameras - sum(counts.values()))
-        settings = f"{_MACHINE}{SETTINGS}workers = {workers}\n"
-        with running_kilocam(groups=groups, extra=settings, each_camera="ocr = false\n") as it:
+        analysis = SETTINGS if python == sys.executable else RELEASE_SETTINGS
+        settings = f"{_MACHINE}{analysis}workers = {workers}\n"
+        with running_kilocam(
+            groups=groups, extra=settings, each_camera="ocr = false\n", python=python
+        ) as it:
             started_s = time.monotonic()
             it.wait_ready(seconds=300)
             it.wait_recording(180)
@@ -141,21 +155,25 @@ def main() -> int:
         settling=(15.0, "seconds between the start of the last worker and the measurement"),
         shortest=(0.015, "seconds for a window of the cheapest camera"),
         longest=(0.070, "and of the dearest one"),
-        busy=(90.0, "lowest percentage of their time that the workers must be busy"),
+        rounds=3,
     )
-    result = prove(
-        options.cameras, options.workers, options.seconds,
+    run = partial(
+        prove, options.cameras, options.workers, options.seconds,
         people=options.people, moving=options.moving, settling_s=options.settling,
         wait_s=(options.shortest, options.longest),
     )  # fmt: skip
+    with compiled_release() as release:
+        rounds = [(run(python=release), run()) for _ in range(options.rounds)]
+    before, now = zip(*rounds, strict=True)
+    busy = ([each.busy_percent for each in runs] for runs in (now, before))
     checks = [
-        at_least("workers", result.workers, options.workers),
-        at_least("workers busy, %", result.busy_percent, options.busy),
-        at_least("recorded cameras", result.recorded_cameras, options.cameras),
-        at_least("events, counted up to 500", result.events, bool(options.people)),
-        at_most("restarted processes", result.restarts, 0),
+        at_least("workers", min(each.workers for each in now), options.workers),
+        not_behind("workers busy, %", *busy, goal="90", more_is_better=True),
+        at_least("recorded cameras", min(each.recorded_cameras for each in now), options.cameras),
+        at_least("events, counted up to 500", min(e.events for e in now), bool(options.people)),
+        at_most("restarted processes", sum(each.restarts for each in now), 0),
     ]
-    return print_result(result, checks)
+    return print_result({"before": [*map(asdict, before)], "now": [*map(asdict, now)]}, checks)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,6 @@
-"""Measures what the cameras that people buy cost, beside an earlier checkout.
+"""Measures what the cameras that people buy cost, beside the last release.
 
-    git worktree add ../before COMMIT && (cd ../before && ./test tests/unit/core/test_settings.py)
-    python -m bench.real_cameras ../before/.venv/bin/python [--lines h264,h265,sub] [--rounds 3]
+    python -m bench.real_cameras [--lines h264,h265,sub] [--rounds 3]
 
 | line | main stream | analysed |
 |---|---|---|
@@ -13,33 +12,34 @@ Half of the cameras have a strictly constant bit rate. At any time, the share `-
 Half of this share always does. The other half comes from cameras that are quiet but for 3 s in each
 minute, in which one or two people appear. Such an appearance is missed if no event begins in it.
 
-The checkouts run in turn; the figures are the medians of the rounds. CPU time is that of all
-processes, in percent of one core for each camera. Kilocam spends idle time on further pictures and
-on text, so each checkout gets about as many cameras as fill two cores. `--cameras` gives both the
-same number; the figure of the cheaper one then includes that further work.
+The two run in turn, with as many cameras as fill two cores; the figures are the medians of the
+rounds. CPU time is that of all processes, in percent of one core for each camera. Analysis takes
+the time that is free, so that figure fails nothing. The benchmark fails if footage is lost, or if
+more appearances are missed or their events are later than with the last release.
 """
 
-import shutil
 import sys
-import tempfile
 import time
-from collections import Counter
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from itertools import cycle, islice
-from pathlib import Path
-from statistics import median
 
-import psutil
 from bench.harness import real_films
-from bench.harness.measurements import EventListener, ReportedEvent, stage_cost_s
+from bench.harness.measurements import (
+    EventListener,
+    ReportedEvent,
+    process_cost_s,
+    read_metrics,
+    recording_fleet,
+    stage_cost_s,
+)
 from bench.harness.real_films import H264, H265, LOOP_S, SUB, VISIT_S
-from bench.harness.recorder_harness import simulated_cameras, wait_until
+from bench.harness.released_code import compiled_release
 from bench.harness.report import (
     Check,
     at_most,
     load_average,
+    not_behind,
     parse_options,
     percentile,
     print_result,
@@ -48,11 +48,8 @@ from bench.harness.running_kilocam import RunningKilocam
 
 from kilocam.bench.cpu_usage import UsageMeter
 from kilocam.media import MediaFile, VideoEncoding
-from kilocam.simulate import CameraGroup
 
 _EARLY_US = 300_000
-_SUB_LATER_S = 0.05
-"""Earlier releases do not use a sub stream whose key frames come first."""
 _AFTER_S = 8
 """Time for the events of the last appearances."""
 
@@ -63,15 +60,14 @@ class Line:
 
     mains: tuple[VideoEncoding, ...]
     has_sub_stream: bool
-    cameras: tuple[int, int]
-    """For the earlier checkout, and for this one."""
-    limit: float
+    cameras: int
+    goal_percent: float
 
 
 LINES = {
-    "h264": Line((H264,), has_sub_stream=False, cameras=(200, 400), limit=0.40),
-    "h265": Line((H265,), has_sub_stream=False, cameras=(100, 200), limit=0.80),
-    "sub": Line((H264, H265), has_sub_stream=True, cameras=(400, 400), limit=0.20),
+    "h264": Line((H264,), has_sub_stream=False, cameras=400, goal_percent=0.40),
+    "h265": Line((H265,), has_sub_stream=False, cameras=200, goal_percent=0.80),
+    "sub": Line((H264, H265), has_sub_stream=True, cameras=400, goal_percent=0.20),
 }
 
 
@@ -117,49 +113,15 @@ def cameras_of(line: Line, count: int, busy: float) -> list[Camera]:
     return [each for kinds, many in shares for each in islice(cycle(kinds), many)]
 
 
-@contextmanager
-def started(python: str, cameras: Sequence[Camera], settings: str) -> Iterator[RunningKilocam]:
-    """Kilocam, when it records all cameras. The streams of a camera are played in step."""
-    groups = [
-        CameraGroup(source=film, phase_s=(number * 7.37 - stream * _SUB_LATER_S) % LOOP_S)
-        for number, camera in enumerate(cameras)
-        for stream, film in enumerate(camera.films)
-    ]
-    streams = len(cameras[0].films)
-    folder = Path(tempfile.mkdtemp(prefix="kilocam-bench-"))
-    folder.chmod(0o755)
-    try:
-        with simulated_cameras(groups, folder) as played:
-            it = RunningKilocam(folder, played)
-            it.names, it.python = [], python
-            it.data.mkdir()
-            for number in range(len(cameras)):
-                settings += f'[[camera]]\nid = "cam{number}"\n'
-                for stream, key in enumerate(("url", "detect_url")[:streams]):
-                    settings += f'{key} = "{played.url(number * streams + stream)}"\n'
-            it.start(extra=settings)
-            try:
-                it.wait_ready(seconds=300)
-                wait_until(lambda: _recorded(it) >= len(cameras), 120, "all are recorded")
-                yield it
-            finally:
-                it.stop()
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
-
-
-def _recorded(it: RunningKilocam) -> float:
-    return sum(it.figure(name, "recording") for name in it.children() if "recorder" in name)
-
-
 def measure(python: str, cameras: Sequence[Camera], settling_s: float, settings: str = "") -> Run:
     """Run one Kilocam, and measure one loop of the films."""
-    with started(python, cameras, settings) as it, EventListener(it) as listener:
+    films = [camera.films for camera in cameras]
+    with recording_fleet(python, films, settings) as it, EventListener(it) as listener:
         time.sleep(settling_s)
-        stages, processes = stage_cost_s(it), _cpu_s(it)
+        stages, processes = stage_cost_s(it), process_cost_s(it)
         meter, from_us = UsageMeter([it.supervisor_pid]), time.time_ns() // 1000
         time.sleep(LOOP_S)
-        usage, processes = meter.stop(), _cpu_s(it) - processes
+        usage, processes = meter.stop(), process_cost_s(it) - processes
         scale = 100 / usage.wall_s / len(cameras)
         run = Run(
             percent=round(usage.cpu_s * scale, 3),
@@ -170,30 +132,10 @@ def measure(python: str, cameras: Sequence[Camera], settling_s: float, settings:
             },
         )
         time.sleep(_AFTER_S)
-        run.dropped_pieces = _dropped_pieces(it)
+        run.dropped_pieces = round(read_metrics(it)["recorder_dropped_pieces_total"])
         it.end_cameras()
         _match_appearances(run, it, cameras, listener.events(), from_us)
     return run
-
-
-def _dropped_pieces(it: RunningKilocam) -> int:
-    lines = it.get("/metrics").decode().splitlines()
-    counts = (each.split()[-1] for each in lines if each.startswith("kilocam_recorder_dropped_"))
-    return round(sum(map(float, counts)))
-
-
-def _cpu_s(it: RunningKilocam) -> Counter[str]:
-    """CPU time by process; the workers of an analyst are listed by their task."""
-    used = Counter[str]()
-    for name in it.children():
-        if not it.pid(name):
-            continue
-        parent = psutil.Process(it.pid(name))
-        for process in (parent, *parent.children(recursive=True)):
-            is_worker = name.startswith("analyst") and process != parent
-            kind = f"worker {process.cmdline()[3]}" if is_worker else name.partition("-")[0]
-            used[kind] += sum(process.cpu_times()[:2])
-    return used
 
 
 def _match_appearances(
@@ -225,19 +167,15 @@ def _match_appearances(
 def checks_of(name: str, before: Sequence[Run], now: Sequence[Run]) -> list[Check]:
     """The medians of a line, with their limits."""
 
-    def middle(runs: Sequence[Run], figure: str) -> float:
-        return round(median(getattr(each, figure) for each in runs), 3)
+    def compare(title: str, figure: str) -> Check:
+        new, old = ([getattr(each, figure) for each in runs] for runs in (now, before))
+        return not_behind(f"{name}: {title}", new, old)
 
-    missed = f"{name}: % missed of {now[0].appearances} appearances"
+    cost = compare("% of a core for each camera", "percent")
     return [
-        Check(f"{name}: % of a core for each camera, before", middle(before, "percent")),
-        at_most(f"{name}: the same, now", middle(now, "percent"), LINES[name].limit),
-        at_most(missed, middle(now, "missed_percent"), middle(before, "missed_percent")),
-        at_most(
-            f"{name}: appearance to event, p95 s",
-            middle(now, "delay_p95_s"),
-            middle(before, "delay_p95_s"),
-        ),
+        Check(cost.name, cost.value, goal=f"{LINES[name].goal_percent:g}"),
+        compare(f"% missed of {now[0].appearances} appearances", "missed_percent"),
+        compare("appearance to event, p95 s", "delay_p95_s"),
         at_most(f"{name}: pieces of footage lost", sum(run.dropped_pieces for run in now), 0),
     ]
 
@@ -245,7 +183,6 @@ def checks_of(name: str, before: Sequence[Run], now: Sequence[Run]) -> list[Chec
 def main() -> int:
     options = parse_options(
         __doc__,
-        "python",
         lines=",".join(LINES),
         rounds=3,
         cameras=(0, "number of cameras; 0: as many of each line as two cores can take"),
@@ -253,17 +190,15 @@ def main() -> int:
         settling=(45.0, "seconds before the measurement"),
     )
     load, figures, checks = load_average(), {}, []
-    for name in options.lines.split(","):
-        line = LINES[name]
-        fleets = [cameras_of(line, options.cameras or n, options.busy) for n in line.cameras]
-        runs: dict[str, list[Run]] = {"before": [], "now": []}
-        for _ in range(options.rounds):
-            pythons = options.python, sys.executable
-            for which, python, cameras in zip(runs, pythons, fleets, strict=True):
+    with compiled_release() as release:
+        for name in options.lines.split(","):
+            cameras = cameras_of(LINES[name], options.cameras or LINES[name].cameras, options.busy)
+            runs: dict[str, list[Run]] = {"before": [], "now": []}
+            for which, python in [("before", release), ("now", sys.executable)] * options.rounds:
                 runs[which].append(measure(python, cameras, options.settling))
                 print(name, which, runs[which][-1], file=sys.stderr, flush=True)
-        figures[name] = {which: [vars(run) for run in some] for which, some in runs.items()}
-        checks += checks_of(name, runs["before"], runs["now"])
+            figures[name] = {which: [vars(run) for run in some] for which, some in runs.items()}
+            checks += checks_of(name, runs["before"], runs["now"])
     return print_result(figures, checks, load_before=load)
 
 

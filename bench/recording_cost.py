@@ -1,12 +1,12 @@
-"""Measures the CPU time of recording alone, beside MediaMTX and an earlier checkout.
+"""Measures the CPU time of recording alone, beside MediaMTX and the last release.
 
     micromamba create -p ../mediamtx --override-channels -c conda-forge mediamtx
-    python -m bench.recording_cost ../mediamtx/bin/mediamtx ../before/.venv/bin/python
+    python -m bench.recording_cost ../mediamtx/bin/mediamtx
 
 The programs record the same cameras in turn: 1920x1080, H.264, 4 Mbit/s, over TCP. MediaMTX writes
 fragmented MP4 with its default settings, and has all its servers switched off. The figures are the
-medians of the rounds. For Kilocam they include the supervisor. `bench.real_cameras` says how to
-make the earlier checkout.
+medians of the rounds. For Kilocam they include the supervisor.
+It fails if footage is missing, or if Kilocam has fallen behind the last release.
 """
 
 import json
@@ -14,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from functools import partial
@@ -22,7 +23,15 @@ from statistics import median
 
 from bench.harness import real_films
 from bench.harness.recorder_harness import process, recorder, simulated_cameras, wait_until
-from bench.harness.report import Check, at_least, load_average, parse_options, print_result
+from bench.harness.released_code import compiled_release
+from bench.harness.report import (
+    Check,
+    at_least,
+    load_average,
+    not_behind,
+    parse_options,
+    print_result,
+)
 
 from kilocam.bench.cpu_usage import UsageMeter
 from kilocam.simulate import CameraGroup
@@ -84,33 +93,39 @@ def main() -> int:
     options = parse_options(
         __doc__,
         "mediamtx",
-        "python",
         cameras=200,
         seconds=20.0,
-        rounds=3,
+        rounds=5,
         folder=("", "where the footage goes, such as /dev/shm; by default the temporary folder"),
     )
-    programs: dict[str, Recorder] = {
-        "MediaMTX": partial(mediamtx, str(Path(options.mediamtx).resolve())),
-        "before": partial(kilocam, options.python),
-        "now": partial(kilocam, sys.executable),
-    }
     film, load = real_films.quiet(real_films.H264), load_average()
     groups = [CameraGroup(source=film, phase_s=n * 7.37 % 30) for n in range(options.cameras)]
-    runs: dict[str, list[dict[str, float]]] = {name: [] for name in programs}
-    with tempfile.TemporaryDirectory() as name, simulated_cameras(groups, Path(name)) as played:
+    runs: dict[str, list[dict[str, float]]] = defaultdict(list)
+    with (
+        compiled_release() as release,
+        tempfile.TemporaryDirectory() as name,
+        simulated_cameras(groups, Path(name)) as played,
+    ):
+        programs: dict[str, Recorder] = {
+            "MediaMTX": partial(mediamtx, str(Path(options.mediamtx).resolve())),
+            "before": partial(kilocam, release),
+            "now": partial(kilocam, sys.executable),
+        }
         urls = [played.url(number) for number in range(options.cameras)]
         for _ in range(options.rounds):
             for which, start in programs.items():
                 runs[which].append(measure(start, urls, options.folder, options.seconds))
                 print(which, runs[which][-1], file=sys.stderr, flush=True)
-    rate = {which: median(run["mb_per_cpu_s"] for run in some) for which, some in runs.items()}
+    rates = {which: [run["mb_per_cpu_s"] for run in some] for which, some in runs.items()}
     stored = {which: median(run["mb_per_s"] for run in some) for which, some in runs.items()}
     checks = [
-        Check("MB for each CPU second, MediaMTX", rate["MediaMTX"]),
-        Check("the same, before", rate["before"]),
-        at_least("the same, now", rate["now"], 850),
-        at_least("times MediaMTX", round(rate["now"] / rate["MediaMTX"], 1), 8),
+        Check("MB for each CPU second, MediaMTX", median(rates["MediaMTX"])),
+        not_behind(
+            "the same, Kilocam", rates["now"], rates["before"], goal="850", more_is_better=True
+        ),
+        Check(
+            "times MediaMTX", round(median(rates["now"]) / median(rates["MediaMTX"]), 1), goal="8"
+        ),
         at_least("stored MB/s", stored["now"], round(0.97 * stored["MediaMTX"])),
     ]
     return print_result(runs, checks, load_before=load)

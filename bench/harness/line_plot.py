@@ -21,12 +21,12 @@ def draw_plot(title: str, unit: str, positions: Sequence[int], lines: Sequence[L
     """The values of the last line stand below it, those of the others above them."""
     x = _scale(positions, _LEFT, _RIGHT)
     y = _scale([value for line in lines for value in line.values], _BOTTOM, _TOP)
-    parts = [_text(_WIDTH / 2, 24, title, size=16), _text(_WIDTH / 2, _HEIGHT - 10, unit)]
+    parts = [svg_text(_WIDTH / 2, 24, title, size=16), svg_text(_WIDTH / 2, _HEIGHT - 10, unit)]
     for position in positions:
         parts.append(f'<path d="M{x(position)} {_TOP - 30}V{_BOTTOM + 30}" stroke="#e4e4e4"/>')
-        parts.append(_text(x(position), _BOTTOM + 48, str(position)))
+        parts.append(svg_text(x(position), _BOTTOM + 48, str(position)))
     for number, (name, colour, values) in enumerate(lines):
-        parts.append(_text(_WIDTH * (number + 0.5) / len(lines), 52, f"● {name}", colour))
+        parts.append(svg_text(_WIDTH * (number + 0.5) / len(lines), 52, f"● {name}", colour))
         points = [
             (x(position), y(value)) for position, value in zip(positions, values, strict=True)
         ]
@@ -35,9 +35,14 @@ def draw_plot(title: str, unit: str, positions: Sequence[int], lines: Sequence[L
         offset = 20 if number == len(lines) - 1 else -10
         for (across, down), value in zip(points, values, strict=True):
             parts.append(f'<circle cx="{across}" cy="{down}" r="3.5" fill="{colour}"/>')
-            parts.append(_text(across, down + offset, f"{value:.3g}", colour))
+            parts.append(svg_text(across, down + offset, f"{value:.3g}", colour))
+    return svg_document(parts, _HEIGHT)
+
+
+def svg_document(parts: Sequence[str], height: int) -> str:
+    """Elements on a white ground; text is centred on its position."""
     head = (
-        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {_WIDTH} {_HEIGHT}" '
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {_WIDTH} {height}" '
         f'width="{_WIDTH}" font-family="sans-serif" text-anchor="middle">'
     )
     return "\n".join([head, '<rect width="100%" height="100%" fill="#fff"/>', *parts, "</svg>\n"])
@@ -48,5 +53,5 @@ def _scale(values: Sequence[float], start: int, end: int) -> Callable[[float], i
     return lambda value: round(start + (end - start) * log(value / low) / span)
 
 
-def _text(x: float, y: float, text: str, colour: str = "#222", size: int = 13) -> str:
+def svg_text(x: float, y: float, text: str, colour: str = "#222", size: int = 13) -> str:
     return f'<text x="{x:g}" y="{y:g}" fill="{colour}" font-size="{size}">{escape(text)}</text>'

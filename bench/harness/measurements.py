@@ -1,28 +1,39 @@
 """Measurements of the analysis in a running system, shared by several benchmarks.
 
-`capacity.py`, `overload.py`, `nvr_comparison.py` and their small versions in the tests use them.
+`capacity.py`, `overload.py` and their small versions in the tests use them.
 """
 
 import http.client
 import json
 import signal
 import socket
+import tempfile
 import threading
 import time
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from itertools import count
+from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
 import psutil
 from bench.harness.consistency_check import ConsistencyReport, longest_pauses_s
 from bench.harness.process_tree import signal_processes
+from bench.harness.recorder_harness import simulated_cameras, wait_until
 from bench.harness.report import Check, at_most, load_average
 from bench.harness.running_kilocam import RunningKilocam, running_kilocam
+from prometheus_client.parser import text_string_to_metric_families
 
 from kilocam.bench.cpu_usage import UsageMeter
 from kilocam.core import parse_time
+from kilocam.media import MediaFile
+from kilocam.simulate import CameraGroup
+
+_SUB_LATER_S = 0.05
+"""Earlier releases do not use a sub stream whose key frames come first."""
 
 
 @contextmanager
@@ -32,6 +43,43 @@ def recording_kilocam(**options: Any) -> Iterator[RunningKilocam]:
         it.wait_ready(seconds=300)
         it.wait_recording(180)
         yield it
+
+
+@contextmanager
+def recording_fleet(
+    python: str,
+    cameras: Sequence[Sequence[MediaFile]],
+    settings: str = "",
+    *,
+    prefix: str = "cam",
+    gather_s: float = 0.0,
+) -> Iterator[RunningKilocam]:
+    """Kilocam, when it records all cameras. Each has the film of its main and of its sub stream."""
+    groups = [
+        CameraGroup(source=film, phase_s=(number * 7.37 - stream * _SUB_LATER_S) % 60)
+        for number, films in enumerate(cameras)
+        for stream, film in enumerate(films)
+    ]
+    with tempfile.TemporaryDirectory(prefix="kilocam-bench-") as name:
+        folder, streams = Path(name), count()
+        folder.chmod(0o755)
+        with simulated_cameras(groups or [CameraGroup()], folder, gather_s=gather_s) as played:
+            it = RunningKilocam(folder, played)
+            it.names, it.python = [], python
+            it.data.mkdir()
+            for number, films in enumerate(cameras):
+                settings += f'[[camera]]\nid = "{prefix}{number}"\n'
+                for key in ("url", "detect_url")[: len(films)]:
+                    settings += f'{key} = "{played.url(next(streams))}"\n'
+            it.start(extra=settings)
+            try:
+                it.wait_ready(seconds=300)
+                wait_until(
+                    lambda: it.total("recorder", "recording") >= len(cameras), 120, "all recording"
+                )
+                yield it
+            finally:
+                it.stop()
 
 
 @dataclass(kw_only=True)
@@ -156,6 +204,36 @@ def meters(it: RunningKilocam) -> dict[str, UsageMeter]:
         **{name: it.pid(name) for name in it.children()},
     }
     return {name: UsageMeter([pid]) for name, pid in pids.items() if pid}
+
+
+def named_processes(it: RunningKilocam) -> Iterator[tuple[str, psutil.Process]]:
+    """All processes with their role; the workers of an analyst are named by their task."""
+    yield "supervisor", psutil.Process(it.supervisor_pid)
+    for name in filter(it.pid, it.children()):
+        parent = psutil.Process(it.pid(name))
+        for process in (parent, *parent.children(recursive=True)):
+            with suppress(psutil.NoSuchProcess):
+                is_worker = name.startswith("analyst") and process != parent
+                words = ["worker", *process.cmdline()[3:4]] if is_worker else name.split("-")[:1]
+                yield " ".join(words), process
+
+
+def process_cost_s(it: RunningKilocam) -> Counter[str]:
+    """CPU time so far, of the simulator and of each kind of process that still runs."""
+    used = Counter[str]()
+    for name, process in (*named_processes(it), ("simulator", psutil.Process(it.cameras_pid))):
+        with suppress(psutil.NoSuchProcess):
+            used[name] += sum(process.cpu_times()[:2])
+    return used
+
+
+def read_metrics(it: RunningKilocam) -> Counter[str]:
+    """The sum of each metric over its labels, by its name without `kilocam_`."""
+    sums = Counter[str]()
+    for family in text_string_to_metric_families(it.get("/metrics").decode()):
+        for sample in family.samples:
+            sums[sample.name.removeprefix("kilocam_")] += sample.value
+    return sums
 
 
 def stage_cost_s(it: RunningKilocam) -> dict[str, float]:

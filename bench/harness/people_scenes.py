@@ -1,6 +1,6 @@
 """Simulated cameras with and without people, and the comparison of events with their appearances.
 
-`capacity.py`, `nvr_comparison.py` and `overload.py` use them.
+`capacity.py` and `overload.py` use them.
 """
 
 import dataclasses

@@ -5,6 +5,7 @@ import json
 from collections.abc import Sequence
 from dataclasses import asdict, is_dataclass
 from pathlib import Path
+from statistics import median
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -17,6 +18,8 @@ class Check(NamedTuple):
     value: object
     limit: str = ""
     passed: bool = True
+    goal: str = ""
+    """What is aimed for. It is printed, and missing it fails nothing."""
 
 
 def at_most(name: str, value: float, limit: float) -> Check:
@@ -27,6 +30,27 @@ def at_most(name: str, value: float, limit: float) -> Check:
 def at_least(name: str, value: float, limit: float) -> Check:
     """A value that must reach a limit."""
     return Check(name, value, f">= {limit:g}", value >= limit)
+
+
+def not_behind(
+    name: str,
+    now: Sequence[float],
+    before: Sequence[float],
+    *,
+    goal: str = "",
+    more_is_better: bool = False,
+) -> Check:
+    """The median of some rounds must be no worse than the worst round of the last release.
+
+    So a difference counts only if it is larger than that between the rounds of equal code.
+    """
+    middle = round(median(now), 3)
+    check = (
+        at_least(name, middle, min(before))
+        if more_is_better
+        else at_most(name, middle, max(before))
+    )
+    return check._replace(name=f"{name} (last release: {median(before):g})", goal=goal)
 
 
 def within(name: str, seconds: float, limit: float) -> Check:
@@ -68,8 +92,9 @@ def print_result(result: Any, checks: Sequence[Check], **more: object) -> int:
 def print_checks(checks: Sequence[Check]) -> int:
     """Print one line for each check; returns the exit status of the program."""
     width = max(len(each.name) for each in checks)
-    for name, value, limit, passed in checks:
-        print(f"{name:{width}}  {value!s:>10}  {limit:>12}  {'ok' if passed else 'FAILED'}")
+    for name, value, limit, passed, goal in checks:
+        verdict = ("ok" if passed else "FAILED") + (f"  (goal: {goal})" if goal else "")
+        print(f"{name:{width}}  {value!s:>10}  {limit:>12}  {verdict}")
     return 0 if all(each.passed for each in checks) else 1
 
 

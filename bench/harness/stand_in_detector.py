@@ -30,9 +30,10 @@ from kilocam.core import Detection
 from kilocam.core.types.analysis_results import StageCount
 
 NAME = "stand-in"
-SETTINGS = f'[analysis]\ndetector = "{NAME}"\nlikeness = ""\neffort = "low"\n'
-"""The stand-in has the cost of a key frame, and knows no follow-ups."""
+RELEASE_SETTINGS = f'[analysis]\ndetector = "{NAME}"\nlikeness = ""\n'
 """The start of a settings file; further keys of `analysis` may follow."""
+SETTINGS = RELEASE_SETTINGS + 'effort = "low"\n'
+"""The stand-in has the cost of a key frame, and knows no follow-ups. 0.3.0 has only that step."""
 BRIGHT = 215
 _NOTE = struct.Struct("<dd")
 _MOTION = 0.2, 0.2, 0.2, 0.5

@@ -1,7 +1,7 @@
 """Analysis of many cameras in a whole Kilocam: each window counts once, also under overload."""
 
 import pytest
-from bench import capacity, nvr_comparison, overload
+from bench import capacity, overload
 
 pytestmark = pytest.mark.full
 
@@ -14,16 +14,6 @@ def test_overload_loses_no_window_and_all_cameras_are_analysed() -> None:
     assert result.min_analyses > 0
     # A few looks each: one more or less is no unfairness.
     assert result.max_analyses <= overload.FAIR * result.min_analyses + 1
-
-
-@pytest.mark.timeout(300)
-def test_nvr_comparison_detects_only_moving_cameras() -> None:
-    result = nvr_comparison.measure_nvr(nvr_comparison.small_mix(5), 15, settling_s=0)
-    kinds = result.kinds
-    assert (kinds["still"].moving, kinds["always"].moving) == (0, 1)
-    assert kinds["still"].ffmpeg_percent > 0
-    assert kinds["still"].detector_percent == 0 < kinds["always"].detector_percent
-    assert result.events_per_minute > 0
 
 
 @pytest.mark.timeout(900)

@@ -6,9 +6,9 @@ import httpx
 import pytest
 from bench.harness.people_scenes import street
 from bench.harness.recorder_harness import wait_until
+from bench.harness.released_code import released_python
 from bench.harness.running_kilocam import between, running_kilocam
 from bench.slow_site_link import Result, compare_events, fetch_footage, list_events
-from tests.fakes.released_code import released_python
 
 from kilocam.simulate import CameraGroup
 

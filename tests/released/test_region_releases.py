@@ -4,8 +4,8 @@ from urllib.parse import urljoin
 
 import pytest
 from bench.harness.recorder_harness import wait_until
+from bench.harness.released_code import released_python
 from bench.harness.running_kilocam import between
-from tests.fakes.released_code import released_python
 from tests.fakes.running_region import running_region
 from tests.fakes.whole_api import ok
 

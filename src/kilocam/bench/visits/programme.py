@@ -14,10 +14,15 @@ from kilocam.bench.visits.labels import LabelledFilm, LabelledTake
 from kilocam.bench.visits.scoring import PlayedFilm
 from kilocam.core import ConfigError
 from kilocam.media import FileSample, FileTrack, MediaFile, open_media, open_raw_video
+from kilocam.simulate import CameraGroup, SimulatedFleet
 
 MAX_FILE_BYTES = 500_000_000
 """All footage is held in memory."""
 RAW_SUFFIXES = (".h264", ".264", ".h265", ".265", ".hevc")
+_SPARE_S = 30.0
+"""Further footage, so that no camera begins its takes again before the end."""
+_STAGGER_S = 2.0
+"""The key frames of the cameras are spread over this time."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -95,6 +100,46 @@ class CutFilm:
             labels=self.labels,
             takes=[(epoch_s + at, epoch_s + at + take_s) for at, take_s in takes],
         )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Programme:
+    """A camera for each film."""
+
+    films: Sequence[CutFilm]
+    fleet: SimulatedFleet
+    starts_s: Sequence[Sequence[float]]
+    """The times in each camera's footage at which its takes start."""
+    lead_s: float
+    length_s: float
+
+    @classmethod
+    def compose(cls, films: Sequence[CutFilm], pace: Pace) -> "Programme":
+        """Let the films take turns."""
+        due_s = plan_takes([film.take_lengths_s for film in films], pace)
+        footage_s = _last_end_s(films, due_s) + pace.tail_s + _SPARE_S
+        groups, starts_s = [], []
+        for number, film in enumerate(films):
+            footage, starts = film.compose(due_s[number], footage_s)
+            groups.append(CameraGroup(source=footage, phase_s=_STAGGER_S * number / len(films)))
+            starts_s.append(starts)
+        return cls(
+            films=films,
+            fleet=SimulatedFleet(groups=groups),
+            starts_s=starts_s,
+            lead_s=pace.lead_s,
+            length_s=_last_end_s(films, starts_s) + pace.tail_s,
+        )
+
+    def played(self, epochs_s: Sequence[float]) -> list[PlayedFilm]:
+        """The times of all takes, if each camera's footage began at these Unix times."""
+        cameras = zip(self.films, epochs_s, self.starts_s, strict=True)
+        return [film.played(epoch_s, starts_s) for film, epoch_s, starts_s in cameras]
+
+
+def _last_end_s(films: Sequence[CutFilm], starts_s: Sequence[Sequence[float]]) -> float:
+    pairs = zip(films, starts_s, strict=True)
+    return max(starts[-1] + film.take_lengths_s[-1] for film, starts in pairs)
 
 
 def cut_film(folder: Path, film: LabelledFilm) -> CutFilm:

@@ -16,20 +16,16 @@ from kilocam.bench.lost_packets import camera_id
 from kilocam.bench.recorder_process import process, wait_until
 from kilocam.bench.visits.event_log import EventLog
 from kilocam.bench.visits.labels import read_film_set
-from kilocam.bench.visits.programme import CutFilm, Pace, cut_film, plan_takes
+from kilocam.bench.visits.programme import CutFilm, Pace, Programme, cut_film
 from kilocam.bench.visits.report import VisitReport
-from kilocam.bench.visits.scoring import PlayedFilm, score_visits
+from kilocam.bench.visits.scoring import PlayedFilm, ReceivedEvent, score_visits
 from kilocam.client import ApiError, AsyncClient, Client
 from kilocam.core import KilocamError
 from kilocam.core.data_dir import DataDir
-from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
+from kilocam.simulate import Simulator
 
 _START_S = 900.0
 """The first start downloads models."""
-_SPARE_S = 30.0
-"""Further footage, so that no camera begins its takes again before the end."""
-_STAGGER_S = 2.0
-"""The key frames of the cameras are spread over this time."""
 _OWN_VARIABLES = ("KILOCAM_CACHE", "KILOCAM_BUILT_IN_CACHE", "KILOCAM_ANALYSIS__")
 """Other settings of the environment could name the database of a real installation."""
 
@@ -55,11 +51,15 @@ class FilmRun:
     usage: ProcessUsage
     detector: str
 
+    def events(self) -> list[ReceivedEvent]:
+        """The last version of each event, with the name of its film."""
+        names = {camera_id(n): film.labels.name for n, film in enumerate(self.played)}
+        return self.log.events(names)
+
     def report(self, labels: str) -> VisitReport:
         """Score the visits; `labels` says who made theirs."""
-        names = {camera_id(n): film.labels.name for n, film in enumerate(self.played)}
         return VisitReport(
-            score=score_visits(self.played, self.log.events(names), since_s=self.since_s),
+            score=score_visits(self.played, self.events(), since_s=self.since_s),
             labels=labels,
             detector=self.detector,
             film_count=len(self.played),
@@ -110,39 +110,12 @@ def play_films(
     Raises:
         KilocamError: Kilocam does not start, or stops answering.
     """
-    fleet, starts_s = _compose_fleet(films, pace)
-    length_s = _last_end_s(films, starts_s) + pace.tail_s
+    programme = Programme.compose(films, pace)
     progress("Starting Kilocam.")
-    log = EventLog()
     with running_server() as server:
         asyncio.run(_run_step(server, steps.before_cameras))
-        progress(f"Playing the films for {length_s:.0f} s.")
-        epochs_s, usage = asyncio.run(_play(server, fleet, log, pace.lead_s, length_s, steps=steps))
-    played = [
-        film.played(epoch_s, starts)
-        for film, starts, epoch_s in zip(films, starts_s, epochs_s, strict=True)
-    ]
-    since_s = min(epochs_s) + pace.lead_s
-    return FilmRun(played=played, log=log, since_s=since_s, usage=usage, detector=server.detector)
-
-
-def _compose_fleet(
-    films: Sequence[CutFilm], pace: Pace
-) -> tuple[SimulatedFleet, list[list[float]]]:
-    """A camera for each film, and the times in its footage at which its takes start."""
-    due_s = plan_takes([film.take_lengths_s for film in films], pace)
-    length_s = _last_end_s(films, due_s) + pace.tail_s + _SPARE_S
-    groups, starts_s = [], []
-    for number, film in enumerate(films):
-        footage, starts = film.compose(due_s[number], length_s)
-        groups.append(CameraGroup(source=footage, phase_s=_STAGGER_S * number / len(films)))
-        starts_s.append(starts)
-    return SimulatedFleet(groups=groups), starts_s
-
-
-def _last_end_s(films: Sequence[CutFilm], starts_s: Sequence[Sequence[float]]) -> float:
-    pairs = zip(films, starts_s, strict=True)
-    return max(starts[-1] + film.take_lengths_s[-1] for film, starts in pairs)
+        progress(f"Playing the films for {programme.length_s:.0f} s.")
+        return asyncio.run(play_programme(server, programme, steps))
 
 
 async def _run_step(server: BenchServer, step: Callable[[AsyncClient], Awaitable[None]]) -> None:
@@ -150,28 +123,23 @@ async def _run_step(server: BenchServer, step: Callable[[AsyncClient], Awaitable
         await step(client)
 
 
-async def _play(
-    server: BenchServer,
-    fleet: SimulatedFleet,
-    log: EventLog,
-    lead_s: float,
-    length_s: float,
-    *,
-    steps: RunSteps,
-) -> tuple[list[float], ProcessUsage]:
-    """Returns when each camera's footage began, and Kilocam's CPU time after the lead."""
-    async with AsyncClient(server.url, server.token) as client, Simulator(fleet) as simulator:
+async def play_programme(server: BenchServer, programme: Programme, steps: RunSteps) -> FilmRun:
+    """Add the cameras of the films to a running Kilocam, and follow its events to their end."""
+    log, simulator = EventLog(), Simulator(programme.fleet)
+    async with AsyncClient(server.url, server.token) as client, simulator:
         epochs_s = [camera.timeline.epoch_us / 1e6 for camera in simulator.cameras]
+        since_s = min(epochs_s) + programme.lead_s
         cursor = (await client.poll_events(wait=0))["after"]
         for number in range(len(epochs_s)):
             await client.add_camera(id=camera_id(number), url=simulator.url(number))
         await steps.with_cameras(client)
-        cursor = await _follow(client, cursor, log, until_s=min(epochs_s) + lead_s)
+        cursor = await _follow(client, cursor, log, until_s=since_s)
         meter = UsageMeter([server.pid])
-        await _follow(client, cursor, log, until_s=max(epochs_s) + length_s)
+        await _follow(client, cursor, log, until_s=max(epochs_s) + programme.length_s)
         usage = meter.stop()
         await steps.at_end(client)
-        return epochs_s, usage
+    played = programme.played(epochs_s)
+    return FilmRun(played=played, log=log, since_s=since_s, usage=usage, detector=server.detector)
 
 
 async def _follow(client: AsyncClient, cursor: str, log: EventLog, until_s: float) -> str:

@@ -1,11 +1,9 @@
 """Motion detection of the reference recorder, and the mix of cameras."""
 
 import numpy as np
-import pytest
-from bench.ffmpeg_nvr import FIRST, FPS, HEIGHT, WIDTH, AverageMotionDetector, Grey
+from bench.curve.ffmpeg_nvr import FIRST, FPS, HEIGHT, WIDTH, AverageMotionDetector, Grey
 from bench.harness.measurements import ReportedEvent
 from bench.harness.people_scenes import CameraMix, events_per_minute
-from bench.nvr_comparison import small_mix, weighted_mean
 
 _SIDE = 60
 """Of a square that moves: a tenth of the picture's width."""
@@ -56,19 +54,6 @@ def test_mix_has_the_requested_share_of_people() -> None:
     numbers = mix.numbers()
     assert [n for each in numbers.values() for n in each] == list(range(1000))
     assert numbers["always"] == range(30, 45)
-
-
-@pytest.mark.parametrize("cameras", [5, 15, 17, 20])
-def test_small_mix_has_every_kind(cameras: int) -> None:
-    kinds = small_mix(cameras).numbers()
-    assert sum(map(len, kinds.values())) == cameras
-    assert min(map(len, kinds.values())) >= 1
-
-
-def test_costs_are_weighted_by_the_mix() -> None:
-    mix = CameraMix(appearing=30, always=15, still=955)
-    found = weighted_mean({"appearing": 4.0, "always": 7.0, "still": 1.2}, mix)
-    assert found == pytest.approx((30 * 4 + 15 * 7 + 955 * 1.2) / 1000)
 
 
 def test_events_per_minute_count_cameras_and_period() -> None:

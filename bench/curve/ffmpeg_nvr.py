@@ -1,17 +1,14 @@
-"""A reference recorder with analysis in the design of Frigate, measured by `nvr_comparison.py`.
+"""A reference recorder with analysis in the design of Frigate.
 
-    python -m bench.ffmpeg_nvr FOLDER URL...
+    python -m bench.curve.ffmpeg_nvr FOLDER ASPECT,URL...
 
 Each camera has one `ffmpeg` process. It stores the stream in segments of 10 s, decodes every
 picture and writes five uncompressed pictures per second to a pipe. This program looks for motion in
-each of them, and runs the detector on pictures with motion.
+each of them, and runs Kilocam's detector and tracker on pictures with motion.
 
 In case of doubt it is cheaper than Frigate. All cameras share this one process. It analyses the
-whole picture once, where Frigate analyses several parts. It stores no events, and only writes them
-to standard output:
-
-    {"camera": 0, "label": "person", "start_us": ..., "received_us": ...}     an event begins
-    {"counts": {...}}                                                     every second
+whole picture once, where Frigate analyses several parts. It stores no events, and only writes each
+new version to standard output, as a line of JSON. A camera's `ASPECT` is its width by its height.
 """
 
 import fcntl
@@ -24,7 +21,6 @@ import sys
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import IO
 
@@ -32,10 +28,12 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis import DETECTOR_MODEL, load_model, models_directory
-from kilocam.analysis.detection.detector import SsdliteDetector
+from kilocam.analysis import models_directory
+from kilocam.analysis.detection.default_detector import make_default_detector
+from kilocam.analysis.detection.plugins import Detector, ScalingDetector
 from kilocam.analysis.detection.tracking.object_tracker import Tracker
-from kilocam.core import CameraKey
+from kilocam.bench.lost_packets import camera_id
+from kilocam.core import CameraKey, format_time
 
 WIDTH, HEIGHT, FPS = 640, 360, 5
 MOTION_HEIGHT = 100
@@ -52,7 +50,6 @@ MIN_AREA = 10
 WINDOW_US = 2_000_000
 _PICTURE_BYTES = WIDTH * HEIGHT * 3 // 2
 _PIPE_BYTES = 1 << 20
-_REPORT_S = 1.0
 
 Grey = NDArray[np.uint8]
 
@@ -91,35 +88,25 @@ class AverageMotionDetector:
             self._first.clear()
 
 
-@dataclass(slots=True)
-class NvrCounts:
-    """Totals since the start, up to `at_us`; the other `..._us` fields are CPU time."""
-
-    at_us: int = 0
-    pictures: int = 0
-    moving: int = 0
-    """Number of pictures with motion, on which the detector ran."""
-    motion_us: int = 0
-    detector_us: int = 0
-    """Includes conversion of the picture and tracking."""
-
-
 class NvrCamera:
     """Analyses the pictures of one camera's `ffmpeg` process."""
 
-    def __init__(
-        self, number: int, pipe: IO[bytes], detector: SsdliteDetector, counts: NvrCounts
-    ) -> None:
+    def __init__(self, number: int, pipe: IO[bytes], detector: Detector, aspect: float) -> None:
         self._pipe = pipe
         self._number = number
         self._detector = detector
-        self._counts = counts
+        self._aspect = aspect
+        self._input_size = (
+            detector.input_size(round(HEIGHT * aspect), HEIGHT)
+            if isinstance(detector, ScalingDetector)
+            else (detector.width, detector.height)
+        )
         self._picture = np.zeros((HEIGHT * 3 // 2, WIDTH), np.uint8)
         self._bytes = self._picture.data.cast("B")
         self._filled = 0
         self._motion = AverageMotionDetector()
         self._tracker = Tracker(CameraKey("nvr", f"cam{number}"))
-        self._reported: set[str] = set()
+        self._starts_us: dict[str, int] = {}
 
     def read(self) -> None:
         """Read the available data; raises `EOFError` if the `ffmpeg` process has ended."""
@@ -129,42 +116,27 @@ class NvrCamera:
         self._filled += got
         if self._filled == _PICTURE_BYTES:
             self._filled = 0
-            self._analyse(time.time_ns() // 1000)
-
-    def _analyse(self, at_us: int) -> None:
-        counts, begun = self._counts, time.thread_time_ns()
-        moving = self._motion.has_motion(self._picture[:HEIGHT])
-        compared = time.thread_time_ns()
-        counts.pictures += 1
-        counts.motion_us += (compared - begun) // 1000
-        if moving:
-            self._detect(at_us)
-            counts.moving += 1
-            counts.detector_us += (time.thread_time_ns() - compared) // 1000
+            if self._motion.has_motion(self._picture[:HEIGHT]):
+                self._detect(time.time_ns() // 1000)
 
     def _detect(self, at_us: int) -> None:
         rgb = cv2.cvtColor(self._picture, cv2.COLOR_YUV2RGB_I420)
-        size = (self._detector.width, self._detector.height)
-        pixels = np.asarray(cv2.resize(rgb, size, interpolation=cv2.INTER_LINEAR), np.uint8)
+        pixels = np.asarray(cv2.resize(rgb, self._input_size), np.uint8)
         if at_us - self._tracker.window_us >= WINDOW_US:
             self._tracker.begin_window(at_us)
-        self._tracker.update(
-            self._detector.detect(pixels, WIDTH / HEIGHT, at_us), at_us, WIDTH / HEIGHT
-        )
+        found = self._detector.detect(pixels, self._aspect, at_us)
+        self._tracker.update(found, at_us, self._aspect)
         for each in self._tracker.findings():
-            if each.event_id not in self._reported:
-                self._reported.add(each.event_id)
-                write_line(
-                    camera=self._number,
-                    label=each.label,
-                    start_us=each.boxes[0].at_us,
-                    received_us=time.time_ns() // 1000,
-                )
-
-
-def write_line(**values: object) -> None:
-    """Write a JSON line to standard output."""
-    print(json.dumps(values), flush=True)
+            event = {
+                "id": each.event_id,
+                "camera": camera_id(self._number),
+                "class": each.label,
+                "still": each.still,
+                "box": each.best.box,
+                "start": format_time(self._starts_us.setdefault(each.event_id, each.first_us)),
+                "end": format_time(each.last_us),
+            }
+            print(json.dumps([event, time.time()]), flush=True)
 
 
 @contextmanager
@@ -201,28 +173,24 @@ def _argv(folder: Path, number: int, url: str) -> list[str]:
     return ["ffmpeg", "-nostdin", "-hide_banner", "-loglevel", "fatal", *read, *store, *give]
 
 
-def analyse_cameras(folder: Path, urls: Sequence[str]) -> None:
+def analyse_cameras(folder: Path, cameras: Sequence[str]) -> None:
     """Analyse all cameras until SIGTERM."""
-    detector = SsdliteDetector(load_model(DETECTOR_MODEL, models_directory()))
-    counts = NvrCounts()
+    _, detector = make_default_detector(models_directory())
+    aspects, urls = zip(*(each.split(",", 1) for each in cameras), strict=True)
     with ffmpegs(folder, urls) as pipes, selectors.DefaultSelector() as selector:
         for n, pipe in enumerate(pipes):
-            selector.register(pipe, selectors.EVENT_READ, NvrCamera(n, pipe, detector, counts))
-        report_at = time.monotonic()
+            camera = NvrCamera(n, pipe, detector, float(aspects[n]))
+            selector.register(pipe, selectors.EVENT_READ, camera)
         while True:
-            for key, _ in selector.select(_REPORT_S):
+            for key, _ in selector.select():
                 key.data.read()
-            if time.monotonic() >= report_at:
-                report_at += _REPORT_S
-                counts.at_us = time.time_ns() // 1000
-                write_line(counts=asdict(counts))
 
 
 def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     cv2.setNumThreads(1)
-    folder, *urls = sys.argv[1:]
-    analyse_cameras(Path(folder), urls)
+    folder, *cameras = sys.argv[1:]
+    analyse_cameras(Path(folder), cameras)
 
 
 if __name__ == "__main__":

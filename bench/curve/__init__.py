@@ -1,0 +1,1 @@
+"""Visits found, false events and delay against the number of cameras."""

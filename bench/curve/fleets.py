@@ -1,0 +1,49 @@
+"""The quiet cameras among which the labelled films are played."""
+
+from dataclasses import replace
+from itertools import cycle, islice
+from pathlib import Path
+
+from bench.harness.real_films import DAY, FPS, H264, SUB, spliced
+
+from kilocam.analysis import cache_directory
+from kilocam.bench.quality.scenes import noisy
+from kilocam.bench.visits.labels import read_film_set
+from kilocam.bench.visits.programme import cut_film
+from kilocam.core import ConfigError
+from kilocam.media import MediaFile, VideoEncoding, decode_pictures, encode_media
+
+FLEETS = {
+    "1.3M": "1.3 Mbit/s",
+    "1.3M+sub": "1.3 Mbit/s, sub stream",
+    "4M": "4 Mbit/s",
+    "4M+sub": "4 Mbit/s, sub stream",
+}
+_SETTLED_S, _LOOP_S = 8, 12
+"""The encoder needs some seconds to find its bit rate; these are left out."""
+
+
+def quiet_streams(folder: Path, fleet: str) -> tuple[MediaFile, ...]:
+    """The main stream of a quiet camera, and its sub stream if it has one.
+
+    The folder's film without takes is the stream of 1.3 Mbit/s. The others are made of it.
+    """
+    labels = next((film for film in read_film_set(folder).films if not film.takes), None)
+    if labels is None:
+        raise ConfigError(f"{folder} has no film for the quiet cameras; add one without takes")
+    file = folder / labels.file
+    if fleet.startswith("4M"):
+        main = _encode(file, replace(H264, strict_cbr=True))
+    else:
+        main = MediaFile(name="quiet", video=cut_film(folder, labels).track, audio=None)
+    return (main, _encode(file, SUB)) if fleet.endswith("+sub") else (main,)
+
+
+def _encode(file: Path, encoding: VideoEncoding) -> MediaFile:
+    """With sensor noise, so that the bits are picture data and no filler."""
+    pictures = islice(cycle(decode_pictures(file)), (_SETTLED_S + _LOOP_S) * FPS)
+    whole = encode_media(
+        "quiet", noisy(pictures, DAY.sigma), encoding=encoding,
+        cache=cache_directory() / "footage", cache_key=f"curve {file.name} {file.stat().st_size}",
+    )  # fmt: skip
+    return spliced(whole, (_SETTLED_S, _LOOP_S))
