@@ -169,6 +169,8 @@ class ResultWriter:
             outcome.previous_findings is None
             and not outcome.has_moving_object
             and not outcome.findings.objects
+            # A camera that is followed beyond the step would miss its follow-up in a slow batch.
+            and (not outcome.changed or self._scheduler.effort.reaches(job.effort))
         ):
             self._empty_results.append(result)
         else:

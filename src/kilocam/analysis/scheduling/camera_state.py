@@ -51,6 +51,10 @@ class CameraQueueState:
     """The last analysis found a change or motion."""
     shows_objects: bool = False
     """The last analysis found a moving object."""
+    object_us: int = 0
+    """Start of the last live window with one."""
+    check_cost_us: float = 0.0
+    """CPU time of an analysis that finds no change; 0 before the first."""
     newest: PendingWindow | None = None
     """The window in the live queue."""
     last_offered: PendingWindow | None = None

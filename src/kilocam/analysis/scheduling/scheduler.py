@@ -4,7 +4,8 @@ The newest window of a camera waits in `live_queue.py`, older ones in `backlog.p
 While both have work, the backlog gets a fixed share of the time. An empty queue lends its share.
 Unchecked windows (`unchecked_windows.py`) get what the backlog leaves of its share, but under
 overload only idle time. The step of effort (`effort_ladder.py`) decides whether quiet windows are
-due, and whether an analysed window is continued (`follow_ups.py`).
+due, and whether an analysed window is continued (`follow_ups.py`). Cameras in which a visit is
+likely get more than their step (`promising_checks.py`).
 
     offered ──▶ newest ──take──▶ in flight ──complete──▶ analysed
                   │ replaced by a newer one   └─give_up──▶ skipped (unreadable, failed)
@@ -24,12 +25,13 @@ from types import MappingProxyType
 
 from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL
 from kilocam.analysis.scheduling.backlog import MAX_WINDOW_GAP_US, Backlog
-from kilocam.analysis.scheduling.camera_state import CameraQueueState
+from kilocam.analysis.scheduling.camera_state import CameraQueueState, LiveQueueState
 from kilocam.analysis.scheduling.effort_ladder import HIGH_LOAD, EffortLadder
 from kilocam.analysis.scheduling.follow_ups import FollowUps
 from kilocam.analysis.scheduling.live_queue import LiveQueue
 from kilocam.analysis.scheduling.load_control import LoadControl
 from kilocam.analysis.scheduling.options import SchedulerOptions
+from kilocam.analysis.scheduling.promising_checks import PromisingChecks
 from kilocam.analysis.scheduling.queue_shares import QueueShares
 from kilocam.analysis.scheduling.types import (
     ActivityBaseline,
@@ -69,6 +71,7 @@ class Scheduler:
         self._cameras: dict[CameraKey, CameraQueueState] = {}
         self._live_queue = LiveQueue(options.quiet_interval_us, options.weight)
         self._follow_ups = FollowUps()
+        self._promising = PromisingChecks(options, self._cameras.values())
         self._ladder = EffortLadder(options.effort, options.workers)
         self._shares = QueueShares()
         self._load_control = LoadControl()
@@ -145,6 +148,7 @@ class Scheduler:
         """Record the share of the workers' time that live analysis took since the last call."""
         self._ladder.record_load(load, monotonic_us, may_climb=not self.key_frames_only)
         self._load_control.record_period(had_idle_time=load < HIGH_LOAD)
+        self._promising.record_load(load, self._latest_us)
 
     def drain_skipped(self) -> list[SkippedWindow]:
         """Return and remove the windows skipped since the last call."""
@@ -217,8 +221,7 @@ class Scheduler:
         then borrows no more time, because new windows would become stale behind its old ones.
         """
         self._note_time(now_us)
-        newest = self._live_queue.next_camera(now_us)
-        live = newest or self._follow_ups.next_camera(now_us)
+        live = self._next_live_camera(now_us)
         backlog = self._backlog.next_camera(now_us)
         self._load_control.record_quiet_delay(self._live_queue.quiet_delay_us(now_us), now_us)
         if backlog is None and (live is None or not self.key_frames_only):
@@ -227,16 +230,18 @@ class Scheduler:
             return None
         if backlog is None or (live is not None and not self._shares.backlog_is_due):
             assert live is not None
-            job = self._take_live(live, now_us) if newest else self._take_follow_up(live, now_us)
+            job = (self._take_live if live.newest else self._take_follow_up)(live, now_us)
             if backlog is None:
                 self._shares.even_out(WindowQueue.LIVE)
             return job
+        if backlog.queue_state is LiveQueueState.DUE:  # an old window would block its check
+            return self._take_live(backlog, now_us)
         return self._take_backlog(backlog, now_us, other_is_empty=live is None)
 
     def next_due_us(self, now_us: int) -> int | None:
         """Time at which `take` may return a window without a further offer; None: never."""
         if (
-            self._live_queue.next_camera(now_us) is not None
+            self._promising.choose(self._live_queue.next_camera(now_us), now_us) is not None
             or self._backlog.next_camera(now_us) is not None
             or self._backlog.next_unchecked_camera(now_us) is not None
         ):
@@ -274,6 +279,9 @@ class Scheduler:
             return
         if job.queue is not WindowQueue.BACKLOG:
             self._plan_rest(camera, job, changed=changed, found=found)
+            is_check = job.queue is WindowQueue.LIVE and not (camera.active or changed or found)
+            self._promising.record_analysis(camera, cost_us, is_check=is_check)
+            camera.object_us = job.pending.start_us if found else camera.object_us
         if job.queue is WindowQueue.FOLLOW_UP:
             camera.active |= changed or found
             self._enqueue(camera)
@@ -438,6 +446,7 @@ class Scheduler:
         self._backlog.enqueue(camera)
         if not self._backlog.holds_newest(camera):
             self._live_queue.add(camera)
+            self._promising.add(camera)
         self._follow_ups.add(camera)
 
     def _plan_rest(
@@ -463,6 +472,18 @@ class Scheduler:
             else self._options.backlog_share
         )
 
+    def _effort_in(self, queue: WindowQueue) -> Effort:
+        is_raised = self._promising.follows_motion and queue is not WindowQueue.BACKLOG
+        effort = self.effort
+        return Effort.MEDIUM if is_raised and not effort.reaches(Effort.MEDIUM) else effort
+
+    def _next_live_camera(self, now_us: int) -> CameraQueueState | None:
+        in_turn = self._live_queue.next_camera(now_us)
+        chosen = self._promising.choose(in_turn, now_us)
+        if self.effort.reaches(Effort.HIGH) or not self._promising.yields_to_follow_ups(in_turn):
+            return chosen or self._follow_ups.next_camera(now_us)
+        return self._follow_ups.next_camera(now_us) or chosen
+
     def _take_live(self, camera: CameraQueueState, now_us: int) -> ScheduledWindow:
         pending, camera.newest = camera.newest, None
         assert pending is not None
@@ -470,7 +491,10 @@ class Scheduler:
         is_next = (
             previous is not None and 0 <= pending.start_us - previous.end_us <= MAX_WINDOW_GAP_US
         )
-        effort, max_lag_us = self.effort, self._options.max_whole_window_lag_us
+        effort, max_lag_us = (
+            self._effort_in(WindowQueue.LIVE),
+            self._options.max_whole_window_lag_us,
+        )
         include_previous = (
             is_next
             and late_us
@@ -499,9 +523,8 @@ class Scheduler:
     def _take_backlog(
         self, camera: CameraQueueState, now_us: int, *, other_is_empty: bool
     ) -> ScheduledWindow:
-        job = self._start_analysis(
-            camera, WindowQueue.BACKLOG, self._backlog.pop(camera, now_us), None, now_us
-        )
+        pending = self._backlog.pop(camera, now_us)
+        job = self._start_analysis(camera, WindowQueue.BACKLOG, pending, None, now_us)
         if other_is_empty:
             self._shares.even_out(WindowQueue.BACKLOG)
         return job
@@ -524,7 +547,7 @@ class Scheduler:
             pending=pending,
             previous=previous,
             estimated_cost_us=estimated_us,
-            effort=self.effort,
+            effort=self._effort_in(queue),
             taken_us=now_us,
             may_skip_key_frame=queue is WindowQueue.LIVE and self._seems_quiet(camera, pending),
         )

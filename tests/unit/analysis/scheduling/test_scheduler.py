@@ -412,8 +412,8 @@ def test_waiting_quiet_windows_are_skipped_once_the_baseline_is_known() -> None:
         if turn in (0, 9):
             assert harness.analyse_next() == ("a", start)
     # Window 2 stands out, and too much time passes until the second analysis to learn it as quiet.
-    # Windows 10 and 28 are far from any analysis.
-    assert sorted(harness.drain()) == [2, 10, 28, 38]
+    # Windows 10, 28 and 30 are far from any analysis.
+    assert sorted(harness.drain()) == [2, 10, 28, 30, 38]
     reasons = {reason for _, reason in harness.skipped()}
     assert reasons == {SkipReason.QUIET}
 
@@ -767,8 +767,8 @@ def test_backlog_of_a_new_camera_has_only_outstanding_windows() -> None:
     newest, *caught_up = harness.drain()
     assert newest == 58
     assert {38, 40} <= set(caught_up)
-    # The first four have nothing to be compared with; of the others one in three is checked.
-    assert caught_up == [40, 38, 0, 2, 4, 6, 12, 18, 24, 30, 46, 52]
+    # The first four have nothing to be compared with; of the others two in five are checked.
+    assert caught_up == [40, 38, 0, 2, 4, 6, 50, 46, 30, 36, 20, 26, 12, 18]
 
 
 def test_backlog_of_a_busy_camera_has_all_windows() -> None:
@@ -782,7 +782,7 @@ def test_backlog_of_a_busy_camera_has_all_windows() -> None:
         for start in range(2, 60, 2):
             one.offer("street", start, complexity=100)
     assert len(after.drain()) == 29
-    assert new.drain() == [58, 2, 4, 6, 8, *range(14, 54, 6)]
+    assert new.drain() == [58, 50, 40, 46, 30, 36, 20, 26, 10, 16, 2, 4, 6, 8]
 
 
 def test_baselines_outlive_the_lease_of_their_partition() -> None:
@@ -808,7 +808,7 @@ def test_usual_windows_of_a_known_quiet_camera_are_skipped() -> None:
     harness.now = 60.0
     for start in range(2, 60, 2):
         harness.offer("yard", start, complexity=500 if start == 30 else 90)
-    assert harness.drain() == [58, 30, 28, 2, 8, 14, 20, 36, 42, 48]
+    assert harness.drain() == [58, 50, 40, 46, 30, 36, 20, 26, 28, 10, 16, 2, 8]
 
 
 def test_sample_of_quiet_windows_is_audited() -> None:
@@ -879,10 +879,10 @@ def test_late_quiet_windows_are_skipped() -> None:
     # The complexity of a window describes the packets before it.
     for start in range(10, 60, 2):
         harness.offer("yard", start, complexity=500 if start == 30 else 90)
-    assert harness.drain() == [58, 30, 28, 10, 16, 22, 36, 42, 48]
+    assert harness.drain() == [50, 56, 58, 40, 46, 30, 36, 20, 26, 28, 10, 16]
     skipped = harness.skipped()
     assert {reason for _, reason in skipped} == {SkipReason.QUIET}
-    assert len(skipped) == 16
+    assert len(skipped) == 13
 
 
 def test_late_windows_end_at_the_start_of_the_next_in_any_order() -> None:

@@ -110,3 +110,11 @@ def test_unchecked_windows_near_a_failure_share_its_reason() -> None:
         harness.scheduler.give_up(job, cost_us=0, reason=SkipReason.AWAY)
     assert {reason for _, reason in harness.skipped()} == {SkipReason.AWAY}
     assert (attempts, harness.scheduler.pending) == (6, 0)
+
+
+def test_due_camera_uses_its_turn_in_the_catch_up_for_its_check() -> None:
+    harness = _stall()
+    harness.offer("b", 120)
+    assert harness.analyse_next() == ("a", 120)
+    _pass_time(harness, 126)
+    assert harness.analyse_next() == ("a", 126)

@@ -1,0 +1,130 @@
+"""Spends the time of a large fleet where visits are likely, beyond its step of effort.
+
+The live queue gives all quiet cameras the same turns. Among many large cameras these turns take all
+time, and a camera with people would wait as long as an empty one. So each new window gets a worth:
+its camera's wait, times the odds of a visit, divided by the CPU time of a check. A window may go
+before a large camera of less worth, whose worth grows meanwhile. Small cameras keep their turns.
+"""
+
+import heapq
+import math
+from collections.abc import Collection
+from typing import NamedTuple
+
+from kilocam.analysis.scheduling.camera_state import CameraQueueState
+from kilocam.analysis.scheduling.options import SchedulerOptions
+from kilocam.analysis.scheduling.types import PendingWindow
+from kilocam.core.types.analysis_effort import Effort
+
+CHECK_SHARE = 0.5
+"""Of the workers' time. A camera is checked before its turn if that fits into its part of it."""
+RECENT_US = 600_000_000
+RECENT_ODDS = ACTIVITY_ODDS = 8
+"""A visit counts as so much likelier soon after another one, and if the packets stand out."""
+MAX_FOLLOWED_PER_WORKER = 3
+MAX_MOTION_LOAD = 0.6
+"""With more cameras that show moving objects, or more of the workers' time for motion, none is
+favoured."""
+_LOAD_WEIGHT = 0.2
+_FRESH_US = 1_000_000
+_DETECTION_US = 20_000
+"""Roughly, for one picture. A camera's first analysis has one."""
+_MOVING_US = 10_000_000
+_MAX_COST_GROWTH = 1.2
+"""Now and then a check also runs the detector, which says little about the next one."""
+
+
+class _Candidate(NamedTuple):
+    rank: float
+    order: int
+    camera: CameraQueueState
+    window: PendingWindow
+
+    def is_waiting(self, now_us: int) -> bool:
+        is_fresh = self.camera.active or now_us - self.window.offered_us < _FRESH_US
+        return is_fresh and self.camera.newest is self.window and self.camera.in_flight is None
+
+
+class PromisingChecks:
+    """The newest windows by their worth. It has none until `record_load` is called regularly."""
+
+    def __init__(self, options: SchedulerOptions, cameras: Collection[CameraQueueState]) -> None:
+        self._options = options
+        self._cameras = cameras
+        self._candidates: list[_Candidate] = []
+        self._order = 0
+        self._min_worth: float | None = None
+        self._cost_us = self._motion_cost_us = 0
+        self._motion_load = 0.0
+        self.follows_motion = False
+        """Cameras with motion go first, and are analysed as at the step `MEDIUM`."""
+
+    def record_load(self, load: float, now_us: int) -> None:
+        """End a period of about a second, in which live analysis took this share of the time."""
+        options = self._options
+        motion_load = load * (self._motion_cost_us / self._cost_us if self._cost_us else 1)
+        self._motion_load += _LOAD_WEIGHT * (motion_load - self._motion_load)
+        self._cost_us = self._motion_cost_us = 0
+        if not (options.is_adaptive and options.effort.reaches(Effort.HIGH)):
+            return
+        self._min_worth = len(self._cameras) / (CHECK_SHARE * options.workers)
+        moving_count = sum(
+            camera.shows_objects and now_us - camera.object_us < _MOVING_US
+            for camera in self._cameras
+        )
+        self.follows_motion = (
+            self._motion_load < MAX_MOTION_LOAD
+            and moving_count <= MAX_FOLLOWED_PER_WORKER * options.workers
+        )
+        self._candidates = sorted(each for each in self._candidates if each.is_waiting(now_us))
+
+    def record_analysis(self, camera: CameraQueueState, cost_us: int, *, is_check: bool) -> None:
+        """Record a live analysis; `is_check`: the camera was quiet, and still is."""
+        self._cost_us += cost_us
+        if is_check:
+            most_us = _MAX_COST_GROWTH * camera.check_cost_us or math.inf
+            camera.check_cost_us = min(cost_us, most_us)
+        else:
+            self._motion_cost_us += cost_us
+
+    def add(self, camera: CameraQueueState) -> None:
+        """Consider the newest window of a free camera."""
+        window = camera.newest
+        if self._min_worth is None or window is None or window.left_to_camera:
+            return
+        if (worth := self._worth(camera, window.offered_us)) >= self._min_worth:
+            self._order += 1
+            heapq.heappush(self._candidates, _Candidate(-worth, self._order, camera, window))
+
+    def choose(self, in_turn: CameraQueueState | None, now_us: int) -> CameraQueueState | None:
+        """The camera to analyse: the one whose turn it is, or one of more worth."""
+        while self._candidates and not self._candidates[0].is_waiting(now_us):
+            heapq.heappop(self._candidates)
+        if not self._candidates:
+            return in_turn
+        best = self._candidates[0]
+        if in_turn is None or (_can_wait(in_turn) and -best.rank > self._worth(in_turn, now_us)):
+            return best.camera
+        return in_turn
+
+    def yields_to_follow_ups(self, in_turn: CameraQueueState | None) -> bool:
+        """Whether the rest of a window with motion goes before the camera whose turn it is."""
+        return in_turn is None or (self.follows_motion and _can_wait(in_turn))
+
+    def _worth(self, camera: CameraQueueState, now_us: int) -> float:
+        waited_us = now_us - camera.last_look_us
+        if camera.active:
+            cost_us = camera.check_cost_us + _DETECTION_US
+            return math.inf if self.follows_motion else ACTIVITY_ODDS * waited_us / cost_us
+        window, odds = camera.newest, 1
+        assert window is not None
+        if camera.object_us and now_us - camera.object_us < RECENT_US:
+            odds *= RECENT_ODDS
+        if window.busy or camera.threshold.exceeds(window.complexity[0]):
+            odds *= ACTIVITY_ODDS
+        return odds * waited_us / (camera.check_cost_us or _DETECTION_US)
+
+
+def _can_wait(camera: CameraQueueState) -> bool:
+    is_triggered = camera.newest is not None and camera.newest.is_triggered
+    return camera.prefers_fresh and not (camera.active or is_triggered)

@@ -1,0 +1,77 @@
+"""One worker among more large cameras than it can check in time."""
+
+from collections import defaultdict
+from itertools import pairwise
+
+import pytest
+from tests.unit.analysis.scheduling.test_scheduler import T0, S, _ref
+
+from kilocam.analysis.scheduling.options import SchedulerOptions
+from kilocam.analysis.scheduling.scheduler import Scheduler
+from kilocam.analysis.scheduling.types import WindowQueue
+from kilocam.bus import StreamPosition
+from kilocam.core.types.analysis_effort import Effort
+
+CAMERAS, STEP_S, CHECK_S = 200, 0.01, 0.07
+"""A round of checks takes 14 s."""
+
+
+def play(*, moves=lambda *_: False, is_busy=lambda *_: False, cheap=(), is_large=True, **options):
+    """The live analyses of each camera from second 80 to 120."""
+    scheduler = Scheduler(SchedulerOptions(**{"workers": 1, "effort": Effort.FULL} | options))
+    jobs, free_s = defaultdict(list), 0.0
+    for step in range(round(120 / STEP_S)):
+        now_s, number = step * STEP_S, step % CAMERAS
+        now_us, complexity = T0 + round(now_s * S), 900.0 if is_busy(number, now_s) else 100.0
+        scheduler.offer(_ref(str(number), now_s, complexity), StreamPosition(1, step), now_us)
+        if step % 100 == 0:
+            scheduler.record_load(1.0, now_us)
+        if now_s >= free_s and (job := scheduler.take(now_us)):
+            number = int(job.key.camera)
+            cost_s, found = 0.005 if number in cheap else CHECK_S, moves(number, now_s)
+            scheduler.complete(
+                job, cost_us=round(cost_s * S), changed=found, found=found, prefers_fresh=is_large
+            )
+            free_s = now_s + cost_s
+            if now_s >= 80 and job.queue is not WindowQueue.BACKLOG:
+                jobs[number].append(job)
+    scheduler.check_invariants()
+    assert len(jobs) == CAMERAS  # none starves
+    return jobs
+
+
+def longest_wait_s(jobs):
+    return max(b.taken_us - a.taken_us for a, b in pairwise(jobs)) / S
+
+
+def test_camera_with_a_visitor_is_followed_closely():
+    jobs = play(moves=lambda camera, at_s: camera == 7 and at_s > 50)
+    assert longest_wait_s(jobs[7]) < 1
+    assert {job.effort for job in jobs[7]} == {Effort.MEDIUM}
+
+
+@pytest.mark.parametrize(
+    "reason",
+    [
+        {"moves": lambda camera, at_s: camera == 7 and 40 < at_s < 70},
+        {"is_busy": lambda camera, at_s: camera == 7 and at_s > 78},
+        {"cheap": [7]},
+    ],
+    ids=["recent visit", "activity", "cheap check"],
+)
+def test_promising_camera_is_checked_more_often(reason):
+    jobs = play(**reason)
+    assert longest_wait_s(jobs[7][:3]) < 7 < longest_wait_s(jobs[8])
+
+
+def test_many_visitors_are_not_followed():
+    jobs = play(moves=lambda camera, at_s: camera < 8 and at_s > 40)
+    assert {job.queue for job in jobs[7]} == {WindowQueue.LIVE}
+
+
+@pytest.mark.parametrize(
+    "cause", [{"is_large": False}, {"is_adaptive": False}, {"effort": Effort.MEDIUM}]
+)
+def test_turns_stay_equal_for_small_cameras_and_by_the_settings(cause):
+    jobs = play(cheap=[7], **cause)
+    assert abs(len(jobs[7]) - len(jobs[8])) <= 1
