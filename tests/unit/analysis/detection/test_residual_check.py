@@ -92,3 +92,18 @@ def test_marks_that_were_no_change_are_ignored_at_their_place_for_a_while():
     later = check(one.state, residual())
     later.learn(key_frame(3000), GREY, changed=False, has_object=False)
     assert later.state.find_marks(residual(marked=True)).show_motion
+
+
+def test_residuals_that_never_replace_a_key_frame_pause_and_are_tried_again():
+    state, tried, noisy, clear = SETTLED, [], residual(sigma=2.5), residual()
+    for at_s in range(1010, 1310, 10):
+
+        def find_marks(its, at_s=at_s):
+            tried.append(at_s)
+            return its.find_marks(noisy if at_s < 1200 else clear)
+
+        one = ResidualCheck(state, find_marks)
+        if not one.replaces_key_frame(at_s * S):
+            one.learn(key_frame(at_s), GREY, changed=False, has_object=False)
+        state = one.state
+    assert tried == [1010, 1020, 1030, 1040, 1160, 1280, 1290, 1300]

@@ -24,6 +24,9 @@ MAX_KEY_FRAME_INTERVAL_US = 60_000_000
 MISS_DOUBT, MAX_DOUBT, DISTRUST = 2, 8, 3
 """Each object that the residual does not show adds doubt, and each one that it shows takes 1 away.
 A single miss proves nothing: the object may have stood still."""
+MAX_WASTED, PAUSE_US = 4, 120_000_000
+"""A residual is wasted if it asks for a key frame that shows no change. It costs half as much, so
+residuals pause when so many more were wasted than have replaced one."""
 _GAIN = 8
 """Strengths are in eighths of a grey level."""
 _NOISE_RANK = WIDTH * HEIGHT * 3 // 4
@@ -56,6 +59,9 @@ class ResidualState:
     contrast: float = 0.0
     """Of the last key frame."""
     doubt: int = 0
+    wasted: int = 0
+    wasted_us: int = 0
+    """Time of the last wasted residual."""
     restless: bytes = b""
     """For each cell, the strength of marks that were no change, as of leaves; empty without any."""
 
@@ -100,11 +106,17 @@ class ResidualCheck:
             return False
         if state.contrast < _MIN_CONTRAST:
             return False
+        if state.wasted >= MAX_WASTED and 0 <= at_us - state.wasted_us < PAUSE_US:
+            return False
         interval_us = min(MAX_KEY_FRAME_INTERVAL_US, state.key_frame_us - state.changed_us)
         if not 0 < at_us - state.key_frame_us < interval_us:
             return False
         self._marks = self._find_marks(state)
-        return self._marks is not None and self._marks.are_clear and not self._marks.show_motion
+        if self._marks is None or self._marks.show_motion or not self._marks.are_clear:
+            return False
+        if state.wasted:
+            self.state = replace(state, wasted=state.wasted - 1)
+        return True
 
     def learn(self, key_frame: Picture, grey: Grey, *, changed: bool, has_object: bool) -> None:
         """Record a key frame: whether it differs from the background, and by a moving object."""
@@ -117,6 +129,8 @@ class ResidualCheck:
         if self._marks is not None and self._marks.show_motion and not changed:
             known = _as_cells(restless) if restless else 0
             restless = np.maximum(self._marks.strengths, known).tobytes()
+        if self._marks is not None and not changed:
+            state = replace(state, wasted=min(MAX_WASTED, state.wasted + 1), wasted_us=at_us)
         changed_us = at_us if changed and not has_object else state.changed_us
         self.state = replace(
             state, key_frame_us=at_us, changed_us=changed_us, restless=restless,
