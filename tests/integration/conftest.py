@@ -53,10 +53,10 @@ def forgotten_applications() -> Iterator[None]:
 def ordinary_workers() -> Iterator[None]:
     """Beside a busy test, a worker of low priority would get a hundredth of a core."""
 
-    async def start(command: Sequence[str]) -> ChildProcess:
+    async def start(command: Sequence[str], **options) -> ChildProcess:
         if command[1:2] == ("-m",) and command[2].startswith("kilocam."):
             command = (command[0], "-P", ordinary_worker.__file__, *command[2:])
-        return await start_process(command)
+        return await start_process(command, **options)
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(worker_pool, "start_process", start)

@@ -100,7 +100,9 @@ class AnalysisOptions:
     load_objects: LoadObjects | None = None
     """With it, windows that are caught up late continue stored events."""
     busy_s: Callable[[], float] = float
-    """Gives the time that a worker has spent on tasks, on average; the effort follows it."""
+    worker_count: Callable[[], int] = lambda: 1
+    """They give the time that all workers have spent on tasks, and how many may share it. The
+    effort follows these."""
     key_frame_waits_s: tuple[float, ...] = (0.3, 0.6, 1.2)
     """Waits before each new attempt if only a part of the key frame has arrived yet."""
     max_key_frame_distance_us: int = MAX_KEY_FRAME_DISTANCE_US
@@ -467,7 +469,7 @@ class AnalysisService:
             now_us = self._clock.monotonic_us()
             live_share = 1 - self._cost_us[WindowQueue.BACKLOG] / max(1, self._cost_us.total())
             elapsed_s = max(1, now_us - began_us) / 1e6
-            load = live_share * (options.busy_s() - busy_s) / elapsed_s
+            load = live_share * (options.busy_s() - busy_s) / elapsed_s / options.worker_count()
             self._scheduler.record_load(load, now_us)
             if self._scheduler.effort is not effort:
                 effort = self._scheduler.effort

@@ -13,7 +13,7 @@ import subprocess
 import threading
 from asyncio import StreamReader, StreamReaderProtocol, StreamWriter
 from asyncio.subprocess import PIPE
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import IO
 
 
@@ -65,18 +65,21 @@ class ChildProcess:
         self._exited.set()
 
 
-async def start_process(command: Sequence[str], *, stderr: int | None = None) -> ChildProcess:
+async def start_process(
+    command: Sequence[str], *, stderr: int | None = None, env: Mapping[str, str] | None = None
+) -> ChildProcess:
     """Start a program.
 
     Args:
         command: program and arguments.
         stderr: as `subprocess` takes it; by default the program shares this process's.
+        env: its environment; by default that of this process.
 
     Raises:
         OSError: it cannot be run.
     """
     popen = subprocess.Popen(  # noqa: ASYNC220 - returns as soon as the program is there
-        command, stdin=PIPE, stdout=PIPE, stderr=stderr
+        command, stdin=PIPE, stdout=PIPE, stderr=stderr, env=env
     )
     assert popen.stdin is not None
     assert popen.stdout is not None

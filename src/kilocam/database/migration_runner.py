@@ -79,7 +79,9 @@ class MigrationPackage:
             MigrationError: a file name is not `NNNN_words.sql`, or a number is missing or used
                 twice.
         """
-        folder = files(f"kilocam.{self.package}") / "migrations"
+        folder = files("kilocam").joinpath(
+            *self.package.split("."), "migrations"
+        )  # imports nothing
         found = [
             _read(self.recorded_as or self.package, file.name, file.read_text())
             for file in folder.iterdir()

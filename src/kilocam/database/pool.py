@@ -27,7 +27,8 @@ from kilocam.database.transaction import Transaction
 _PG_EPOCH_US = 946_684_800_000_000
 _IDLE_IN_TRANSACTION_MS = 60_000
 _ROLLBACK_S = 1.0
-_KEEP_IDLE_S = 300.0
+_KEEP_IDLE_S = 20.0
+"""Each connection is a process of some megabytes in the server, and a burst opens many."""
 _PROBE_S = 0.5
 
 

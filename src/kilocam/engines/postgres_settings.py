@@ -23,6 +23,8 @@ password_encryption = 'scram-sha-256'
 shared_buffers = '{cache}MB'
 effective_cache_size = '{effective}MB'
 work_mem = '8MB'
+# Transactions are small, and all of this buffer is always in memory.
+wal_buffers = '4MB'
 maintenance_work_mem = '128MB'
 # Committed transactions survive a power cut.
 fsync = on

@@ -12,10 +12,12 @@ from kilocam.analysis.models.manifest import (
     sound_model_name,
 )
 from kilocam.analysis.workers.worker import NICENESS, prepare_process, serve_tasks
+from kilocam.core.machine.heap import returning_memory
 from kilocam.core.machine.resources import die_first_without_memory
 from kilocam.core.types.faces import FACE_MODEL
 from kilocam.core.types.model_states import VISION_MODEL
 
+_KEEP_BUFFERS_S = 1.0
 AWAITED_NICENESS = 2
 """After recording (0), but before the analyst (5) and its detectors (10), which can catch up."""
 _AWAITED = frozenset({"embed_text", "embed_picture", "embed_asked", "enrol", "vision", "language"})
@@ -157,7 +159,8 @@ def main() -> None:
     _, kind, directory, *names = sys.argv
     is_urgent = kind in _AWAITED or kind == "sounds"  # an alarm must not wait for speech
     pipes = prepare_process(kind, niceness=AWAITED_NICENESS if is_urgent else NICENESS)
-    serve_tasks(lambda: _TASK_LOADERS[kind](Path(directory), *names), *pipes)
+    load = _TASK_LOADERS[kind]
+    serve_tasks(lambda: returning_memory(load(Path(directory), *names), _KEEP_BUFFERS_S), *pipes)
 
 
 if __name__ == "__main__":

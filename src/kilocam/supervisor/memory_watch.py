@@ -13,8 +13,8 @@ from kilocam.core.failures import LastingFailure
 from kilocam.supervisor.process_group import descendants
 
 _MIB = 1 << 20
-MIN_ANALYSIS_BYTES = 1536 * _MIB
-"""With all workers of one analyst. They start on demand, so a measurement would warn too late."""
+MIN_ANALYSIS_BYTES = 1024 * _MIB
+"""With the workers of a small machine. They start on demand, so a measurement warns too late."""
 _HEADROOM = 1.1
 """For peaks between two measurements, and for the kernel."""
 _EVERY_S = 20.0

@@ -23,6 +23,7 @@ from kilocam.core import ConfigError, KilocamError
 from kilocam.core.background import cancel_tasks, in_background
 from kilocam.core.failures import task_failure
 from kilocam.core.imports import import_program
+from kilocam.core.machine.heap import return_freed_memory
 from kilocam.core.metrics import Metrics, MetricsPage
 from kilocam.supervisor.event_loop import RoleLoop
 from kilocam.supervisor.exec_wrapper import die_with_parent
@@ -173,6 +174,7 @@ def freeze_garbage_collector() -> None:
     """Exclude all present objects from garbage collection: they live as long as the process."""
     gc.collect()
     gc.freeze()
+    return_freed_memory()
     gc.set_threshold(*_GC_THRESHOLDS)
 
 

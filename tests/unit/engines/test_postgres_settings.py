@@ -13,7 +13,8 @@ GB = 1 << 30
 
 
 @pytest.mark.parametrize(
-    ("memory", "cache_mb"), [(GB // 2, 128), (8 * GB, 1024), (24 * GB, 3072), (512 * GB, 4096)]
+    ("memory", "cache_mb"),
+    [(GB, 32), (2 * GB, 256), (8 * GB, 1024), (24 * GB, 3072), (512 * GB, 4096)],
 )
 def test_cache_is_an_eighth_of_the_memory_within_limits(memory: int, cache_mb: int) -> None:
     text = settings(Path("/run/it's"), machine_limits(2, memory, Settings()))

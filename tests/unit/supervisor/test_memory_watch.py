@@ -27,7 +27,8 @@ def reported(monkeypatch, tmp_path):
 @pytest.mark.parametrize(
     ("limit", "analyses", "used", "words"),
     [
-        (1024, True, 100, ("1536 MiB", "1024 MiB", "--roles")),
+        (768, True, 100, ("1024 MiB", "768 MiB", "--roles")),
+        (1024, True, 900, ()),
         (2048, True, 2000, ("2200 MiB", "speech")),
         (512, False, 500, ("550 MiB", "fewer cameras")),
         (1900, True, 1500, ()),

@@ -1,17 +1,22 @@
 """Runs a model's network in ONNX Runtime, on one thread, because there is one worker per core."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import numpy as np
-import onnxruntime  # type: ignore[import-untyped] # it ships no types
 from numpy.typing import NDArray
-from onnxruntime import datasets
 
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.execution_providers import PROVIDERS, ExecutionProvider
 from kilocam.analysis.models.manifest import Model
+from kilocam.core.imports import deferred_import
+from kilocam.core.machine.heap import return_freed_memory
 from kilocam.core.types.accelerators import Accelerator
+
+with deferred_import("onnxruntime"):  # the analyst and the API run no network
+    import onnxruntime  # type: ignore[import-untyped] # it ships no types
 
 _ERRORS_ONLY = 3
 _WEIGHTS_FOLDER = "session.model_external_initializers_file_folder_path"
@@ -34,6 +39,7 @@ class OnnxSession:
 
     def __init__(self, model: Model, file: str = "", accelerator: Accelerator = "cpu") -> None:
         self._session = _open_session(model, file, accelerator)
+        return_freed_memory()  # loading makes several copies of the weights
         self.inputs: Mapping[str, str] = {
             each.name: each.type for each in self._session.get_inputs()
         }
@@ -77,6 +83,8 @@ def flush_denormals() -> None:
 
     Call it before a model is loaded: ONNX Runtime follows only the first session of a process.
     """
+    from onnxruntime import datasets
+
     options = onnxruntime.SessionOptions()
     options.intra_op_num_threads = 1
     options.add_session_config_entry("session.set_denormal_as_zero", "1")
@@ -115,6 +123,8 @@ def _options(model: Model, file: str) -> onnxruntime.SessionOptions:
     options.intra_op_num_threads = 1
     options.inter_op_num_threads = 1
     options.log_severity_level = _ERRORS_ONLY
+    # YOLOX gets inputs of many sizes, for each of which an arena would grow.
+    options.enable_cpu_mem_arena = model.manifest.runtime != "yolox"
     # A large network keeps its weights in a file beside it.
     folder = model.path(file or model.manifest.file).parent.resolve()
     options.add_session_config_entry(_WEIGHTS_FOLDER, str(folder))

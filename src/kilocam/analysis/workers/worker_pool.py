@@ -13,6 +13,7 @@ import asyncio
 import contextlib
 import logging
 import math
+import os
 import sys
 import time
 from collections.abc import Callable, Sequence
@@ -36,6 +37,7 @@ from kilocam.analysis.workers.ipc import (
 from kilocam.core.background import cancel_tasks
 from kilocam.core.child_process import ChildProcess, start_process
 from kilocam.core.machine.demand import ProcessDemand
+from kilocam.core.machine.heap import COMPACT_HEAP
 from kilocam.core.machine.resources import machine_cores
 from kilocam.core.types.accelerators import GRAPHICS_ACCELERATORS, split_accelerator
 
@@ -98,6 +100,8 @@ class WorkerPool(Generic[Task, Outcome]):
         self._command = tuple(command)
         self.size = min(self.options.min_workers or self.options.workers, self.options.workers)
         """Workers that may have a task at the same time."""
+        self.max_size: Callable[[], int] = lambda: self.options.workers
+        """Gives the size up to which the pool follows the load."""
         self._done_s = 0.0
         self._busy_since_s: dict[_WorkerProcess, float] = {}
         self._taken_slots = 0
@@ -137,10 +141,10 @@ class WorkerPool(Generic[Task, Outcome]):
             grow_after_s=options.grow_after_s,
             shrink_after_s=options.shrink_after_s,
         )
-        while demand.least < demand.most:
+        while demand.least < options.workers:
             busy_s, began_s = self.busy_s, time.monotonic()
             await asyncio.sleep(options.grow_after_s)
-            now_s = time.monotonic()
+            now_s, demand.most = time.monotonic(), self.max_size()
             wanted = demand.wanted(self.size, (self.busy_s - busy_s) / (now_s - began_s), now_s)
             if wanted < self.size:
                 await self._shrink()
@@ -334,7 +338,7 @@ class WorkerPool(Generic[Task, Outcome]):
     async def _start(self) -> "_WorkerProcess":
         command = self._command
         try:
-            process = await start_process(command)
+            process = await start_process(command, env={**COMPACT_HEAP, **os.environ})
         except OSError as error:
             raise WorkerStartError(f"cannot start a worker process: {error}") from None
         worker = _WorkerProcess(process, command)

@@ -1,9 +1,19 @@
 """Tunes the C library's allocator for processes that pass on large buffers all the time."""
 
+import atexit
 import ctypes
+import signal
+from collections.abc import Callable
+from typing import TypeVar
+
+_Task = TypeVar("_Task")
+_Outcome = TypeVar("_Outcome")
 
 _M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3
 _KEPT_BYTES, _MAX_HEAP_BLOCK_BYTES = 64 << 20, 16 << 20
+COMPACT_HEAP = {"GLIBC_TUNABLES": "glibc.malloc.tcache_count=0:glibc.malloc.mxfast=0"}
+"""The environment of a process that runs networks. Each aligned tensor leaves small blocks beside
+it. In glibc's caches these keep freed tensors from merging, so that the heap grows by half."""
 
 
 def keep_freed_memory() -> None:
@@ -17,3 +27,20 @@ def return_freed_memory() -> None:
     """Give free pages back, also those between used blocks: malloc_trim(3)."""
     if malloc_trim := getattr(ctypes.CDLL(None), "malloc_trim", None):
         malloc_trim(0)
+
+
+def returning_memory(
+    do: Callable[[_Task], _Outcome], after_s: float
+) -> Callable[[_Task], _Outcome]:
+    """Give the buffers of a task back unless the next one begins soon; for the main thread."""
+    signal.signal(signal.SIGALRM, lambda *_: return_freed_memory())
+    atexit.register(signal.alarm, 0)  # without its handler, the signal would kill the process
+
+    def do_task(task: _Task) -> _Outcome:
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        try:
+            return do(task)
+        finally:
+            signal.setitimer(signal.ITIMER_REAL, after_s)
+
+    return do_task

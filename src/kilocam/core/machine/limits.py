@@ -30,13 +30,16 @@ _WRITE_BUFFER_MEMORY = 1 / 8
 """Used only while disks pause."""
 _MIN_WORKERS = 2
 """With little memory, and with a graphics card: each worker takes gigabytes of its memory."""
+SMALL_MEMORY_BYTES = 1536 * _MIB
+"""Below this, one worker detects objects, the cache is small, and large workers take turns."""
+_SMALL_CACHE_BYTES = 32 * _MIB
 
 CONNECTIONS_PER_PROCESS = 10
 """Of an analyst or an API process: its pool, and connections that hold locks."""
 _BASE_CONNECTIONS = 40
 """For control, outputs and the other single processes, and for commands."""
 _CORES_PER_PARALLEL_WORKER = 4
-_MIN_CACHE_BYTES, _MAX_CACHE_BYTES_PER_CORE = 128 * _MIB, 2 * _GIB
+_MAX_CACHE_BYTES_PER_CORE = 2 * _GIB
 
 _SHARE_CORES = 4
 """The default shares are those of a machine with up to so many cores."""
@@ -89,6 +92,11 @@ class MachineLimits:
     """Parallel workers of the embedded Postgres."""
     database_cache_bytes: int
 
+    @property
+    def has_small_memory(self) -> bool:
+        """See `SMALL_MEMORY_BYTES`."""
+        return self.memory_bytes < SMALL_MEMORY_BYTES
+
     def workers_of(self, analyst: int) -> int:
         """The part of `workers` that the analyst with this number has."""
         each, rest = divmod(self.workers, self.analysts)
@@ -105,8 +113,9 @@ def machine_limits(cores: float, memory_bytes: int, settings: Settings) -> Machi
     memory = settings.machine.memory or memory_bytes
     analysis, database = settings.analysis, settings.database
     is_on_card = analysis.accelerator in GRAPHICS_ACCELERATORS
-    workers = analysis.workers or _workers(cores, 0 if is_on_card else memory * _ANALYSIS_MEMORY)
-    workers = max(workers, analysis.processes or 1)
+    is_small = memory < SMALL_MEMORY_BYTES
+    fitting = 1 if is_small else _workers(cores, 0 if is_on_card else memory * _ANALYSIS_MEMORY)
+    workers = max(analysis.workers or fitting, analysis.processes or 1)
     shares = _shares(analysis, max(1.0, min(cores, workers) / _SHARE_CORES))
     needed = max(math.ceil(workers / WORKERS_PER_ANALYST), shares.analysts)
     analysts = analysis.processes or min(needed, workers, MAX_ANALYSTS)
@@ -125,14 +134,14 @@ def machine_limits(cores: float, memory_bytes: int, settings: Settings) -> Machi
         cores=cores,
         memory_bytes=memory,
         workers=workers,
-        spare_workers=0 if analysis.workers else 1,
+        spare_workers=0 if analysis.workers or is_small else 1,
         analysts=analysts,
         recorders=recorders,
         api_processes=api_processes,
         shares=shares,
         database_connections=database.connections or connections,
         database_workers=parallel,
-        database_cache_bytes=database.cache or max(cache, _MIN_CACHE_BYTES),
+        database_cache_bytes=database.cache or (_SMALL_CACHE_BYTES if is_small else cache),
     )
 
 

@@ -132,7 +132,8 @@ class DatabaseSettings(Section):
     """Processes of the embedded server that help with large queries and indexes. Default: one for
     each 4 cores beyond the first 4."""
     cache: Annotated[SizeBytes, AfterValidator(_enough_cache)] | None = None
-    """Cache of the embedded server. Default: an eighth of the memory, up to 2 GiB for each core."""
+    """Cache of the embedded server. Default: an eighth of the memory, up to 2 GiB for each core.
+    Below 1.5 GiB of memory it is 32 MiB."""
     read_url: str = ""
     """A streaming replica that serves searches, lists of events and digests:
     `postgresql://host/name`. While it is down or behind, the primary serves them."""

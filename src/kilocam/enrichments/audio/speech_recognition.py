@@ -32,6 +32,8 @@ MAX_SPEECH_S = 14.0
 """Longer speech is cut."""
 CONVERSATION_US = 30_000_000
 """For this long after a sentence, single words are expected in its language."""
+KEEP_MODEL_S = 120.0
+"""Without speech for so long, Whisper leaves memory. The worker stays, because audio goes on."""
 _MAX_CAMERAS = 4096
 _VAD_OPTIONS = VadOptions(
     threshold=0.5,
@@ -85,7 +87,8 @@ class Transcriber:
         stopwatch_ns: Callable[[], int] = time.process_time_ns,
     ) -> None:
         self._choice = choice
-        self._recogniser = WhisperRecogniser(choice.load())
+        self._recogniser: WhisperRecogniser | None = WhisperRecogniser(choice.load())
+        self._used_s = time.monotonic()
         self._stopwatch_ns = stopwatch_ns
         self._readers = Cache[CameraKey, AudioReader](_MAX_CAMERAS)
         self._last_sentences = Cache[CameraKey, Transcript](_MAX_CAMERAS)
@@ -110,6 +113,8 @@ class Transcriber:
                     run.transcripts.append(transcript)
             if not broken and until_us < sound.end_us - OVERLAP_US:
                 break  # speech continues; the next task starts where it began
+        if time.monotonic() - self._used_s > KEEP_MODEL_S:
+            self._recogniser = None
         return run.outcome()
 
     def _transcribe(
@@ -127,8 +132,9 @@ class Transcriber:
         return transcript
 
     def _chosen_recogniser(self) -> WhisperRecogniser:
-        """Load another model if one was added or removed."""
-        if self._recogniser.name != self._choice.name:
+        """Load the model again after a silence, or another one if one was added or removed."""
+        self._used_s = time.monotonic()
+        if self._recogniser is None or self._recogniser.name != self._choice.name:
             self._recogniser = WhisperRecogniser(self._choice.load())
         return self._recogniser
 

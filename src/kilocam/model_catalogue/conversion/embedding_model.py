@@ -1,7 +1,7 @@
 """Makes the model for similarity search from the first layers of the detector.
 
 An early layer distinguishes objects of one class best: later layers are trained to treat all people
-alike (`docs/design/analysis.md`, "Enrichments"). Its values are averaged in four horizontal strips,
+alike (`docs/design/embeddings.md`). Its values are averaged in four horizontal strips,
 then centred and scaled.
 
 Mean and deviation were measured once on real footage (`python -m bench.embeddings --calibrate`) and

@@ -45,6 +45,7 @@ from kilocam.enrichments.runner import EnrichmentRunner
 from kilocam.enrichments.strong_look.service import ObjectStorage, StrongLookService
 from kilocam.enrichments.tags.service import TagService
 from kilocam.enrichments.worker import enrichment_command
+from kilocam.enrichments.worker_turns import AlternatingPool, WorkerTurns
 from kilocam.events import EnrichmentStore, SimilarityIndex, WindowWriter
 from kilocam.events.store.past_enrichments import PastAudioStore
 from kilocam.fleet import Keyring, load_camera_rules
@@ -59,9 +60,11 @@ from kilocam.roles.analyst.states import state_enrichment
 _log = logging.getLogger(__name__)
 
 AUDIO = "audio"
-_POOL = PoolOptions(workers=1, idle_s=1800.0, start_s=300.0, task_s=120.0)
+_POOL = PoolOptions(workers=1, idle_s=600.0, start_s=300.0, task_s=120.0)
 """Long timeouts, because these workers get only a tenth of a core while detection is busy."""
 _PLUGIN_POOL = replace(_POOL, start_s=120.0, task_s=60.0, max_rss_bytes=3 * 1024**3)
+_TEXT_POOL = replace(_POOL, idle_s=120.0)
+"""It is large and starts quickly, and a quiet camera needs it only every ten minutes."""
 _STORED_POOL = replace(_POOL, idle_s=60.0)
 _SETTLE_US, _PLUGIN_SETTLE_US = 8_000_000, 2_000_000
 
@@ -85,6 +88,8 @@ class EnrichmentParts:
     state_boxes: Callable[[CameraKey], Sequence[StateBox]] = lambda _: ()
     recording_gaps: Callable[[CameraKey, int, int], Sequence[Gap]] = lambda *_: ()
     erased: ErasedTimes = lambda *_: ()
+    turns: WorkerTurns | None = None
+    """With it, the workers of OCR, speech and embeddings are never in memory together."""
 
 
 @asynccontextmanager
@@ -108,13 +113,17 @@ async def enrichment_runner(parts: EnrichmentParts) -> AsyncIterator[EnrichmentR
         yield runner
 
 
-def _pool(kind: str, *names: str, options: PoolOptions = _POOL) -> WorkerPool[Any, Any]:
+def _pool(
+    kind: str, *names: str, options: PoolOptions = _POOL, turns: WorkerTurns | None = None
+) -> WorkerPool[Any, Any]:
     """`Any`: the kind of a worker decides on its tasks."""
-    return WorkerPool(enrichment_command(models_directory(), kind, *names), options)
+    command = enrichment_command(models_directory(), kind, *names)
+    return AlternatingPool(command, options, turns) if turns else WorkerPool(command, options)
 
 
 def _text(parts: EnrichmentParts) -> Iterator[Enrichment]:
-    pool, store, switches = _pool("read"), EnrichmentStore(parts.database), parts.switches
+    pool = _pool("read", options=_TEXT_POOL, turns=parts.turns)
+    store, switches = EnrichmentStore(parts.database), parts.switches
     ocr = OcrService(parts.footage, parts.clock, pool, store, stored_texts=store.load_ocr_texts)
     yield Enrichment(
         name="ocr", title="OCR", service=ocr, switch=switches.reads_text,
@@ -134,7 +143,7 @@ def _audio(parts: EnrichmentParts) -> Enrichment:
     speech = SpeechModelChoice(models, parts.settings.analysis.speech_model)
     if problem := speech.language_problem(language):
         _log.warning("%s", problem)
-    pool = _pool("listen", speech.configured)
+    pool = _pool("listen", speech.configured, turns=parts.turns)
     service = AudioService(
         parts.sound, parts.clock, pool, EnrichmentStore(parts.database), language=language,
         is_wanted=parts.switches.transcribes,
@@ -184,7 +193,7 @@ def _embeddings(parts: EnrichmentParts) -> Iterator[Enrichment]:
     models, index = models_directory(), SimilarityIndex(parts.database)
 
     def declare(name: str, title: str, model: str, **options: Any) -> Enrichment:
-        pool = _pool("embed", model)
+        pool = _pool("embed", model, turns=parts.turns)
         service = EmbeddingService(parts.footage, parts.clock, pool, index, model, **options)
         return Enrichment(
             name=name, title=title, service=service, models=lambda: [model], workers=pool,

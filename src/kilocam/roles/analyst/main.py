@@ -46,6 +46,7 @@ from kilocam.core.types.state_boxes import HISTORY_KIND
 from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.database import DatabaseError, TenantDatabase
 from kilocam.enrichments.runner import EnrichmentRunner
+from kilocam.enrichments.worker_turns import WorkerTurns
 from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ORDER_TOPIC
 from kilocam.events.backfill.skipped_windows import load_objects
@@ -90,8 +91,8 @@ _log = logging.getLogger(__name__)
 _RETRY_S = 1.0
 _MODEL_RETRY_S = 15.0
 _REPORT_S = 1.0
-_MIN_WORKERS = 3
-"""These stay without load."""
+_FEW_CAMERAS = 8
+"""For up to so many, the spare worker is not worth its memory."""
 _Loop = Callable[[], Coroutine[object, object, None]]
 
 
@@ -196,7 +197,7 @@ class _AnalystProcess:
                 machine, documents = self._installation.machine_name, DocumentStore(database)
                 await stack.enter_async_context(manage_models(self._bus, machine, documents))
             workers = self._workers + self._limits.spare_workers
-            options = PoolOptions(workers=workers, min_workers=_MIN_WORKERS)
+            options = PoolOptions(workers=workers, min_workers=1)
             pool = await _start_pool(child, models, options)
             stack.push_async_exit(pool)
             archive = open_archive(self._installation)
@@ -243,6 +244,7 @@ class _AnalystProcess:
 
         storage = LiveResultStorage(database, DisabledClassLog(database, disabled_of))
         parts = EnrichmentParts(
+            turns=WorkerTurns() if self._limits.has_small_memory else None,
             footage=ArchiveFootage(archive), sound=ArchiveSound(archive), database=database,
             clock=self._clock, settings=self._settings, switches=switches, objects=storage,
             states=self._states, labels=by_camera.labels_of, keyring=self._installation.keyring,
@@ -275,6 +277,12 @@ class _AnalystProcess:
             duty=devices.duty_at,
             is_adaptive=settings.quiet_rule == "adaptive",
         )
+
+        def worker_count() -> int:
+            has_few = analyst.status().cameras <= _FEW_CAMERAS
+            return self._workers if has_few else pool.options.workers
+
+        pool.max_size = worker_count
         analyst = AnalysisService(
             source=BusWindowSource(self._bus, leases),
             sink=storage,
@@ -286,7 +294,8 @@ class _AnalystProcess:
                     health.needs_pictures(key) or enrichments.needs_pictures(key)
                 ),
                 load_objects=storage.load_objects,
-                busy_s=lambda: pool.busy_s / pool.options.workers,
+                busy_s=lambda: pool.busy_s,
+                worker_count=worker_count,
             ),
             clock=self._clock,
             learnt=await asyncio.to_thread(load_machine_thresholds, self._installation),

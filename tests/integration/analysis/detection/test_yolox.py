@@ -57,16 +57,20 @@ def test_network_that_cannot_be_reshaped_keeps_the_proportions(tmp_path: Path) -
     assert detector.detect(np.zeros((390, 693, 3), np.uint8), 16 / 9, 0) == []
 
 
-def test_least_recently_used_session_is_closed(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("accelerator", ["cpu", "openvino"])
+def test_cpu_has_one_session_and_an_accelerator_the_last_used_ones(
+    accelerator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    detector, loaded = _load(tmp_path), []
+    on_cpu = yolox.OnnxSession
+    monkeypatch.setattr(yolox, "OnnxSession", lambda model, **_: on_cpu(model))
+    model = load_model(install_yolox(tmp_path).name, tmp_path)
+    detector, loaded = YoloxDetector(model, accelerator), []
     reshape = yolox.reshape_network
     monkeypatch.setattr(yolox, "reshape_network", lambda *a: loaded.append(a[1]) or reshape(*a))
     widths = [64 + 32 * n for n in range(yolox.MAX_SESSIONS + 1)]
     for width in (*widths, widths[-1], widths[0]):
         _spot(detector, width, 64)
-    assert loaded == [*widths, widths[0]]
+    assert loaded == ([] if accelerator == "cpu" else [*widths, widths[0]])
 
 
 def test_manifest_that_does_not_fit_is_refused_in_one_line(tmp_path: Path) -> None:

@@ -1,6 +1,7 @@
 """The real speech models with real and synthetic speech, encoded like a camera's."""
 
 import subprocess
+import weakref
 from dataclasses import replace
 from itertools import count
 from pathlib import Path
@@ -21,6 +22,7 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.core import CameraKey
+from kilocam.enrichments.audio import speech_recognition
 from kilocam.enrichments.audio.speech_recognition import Transcriber
 from kilocam.enrichments.audio.types import AudioOutcome, AudioTask, Transcript
 from kilocam.enrichments.audio.whisper_model import WhisperRecogniser
@@ -213,3 +215,12 @@ def test_default_model_transcribes_only_the_language_of_the_site(tmp_path: Path)
     (tmp_path / "whisper-small.json").touch()  # a better model is taken without a restart
     with pytest.raises(ModelError, match="models add whisper-small"):
         texts(spanish, "es")
+
+
+def test_model_leaves_memory_in_a_silence_and_returns(listener, sentence, monkeypatch) -> None:
+    monkeypatch.setattr(speech_recognition, "KEEP_MODEL_S", 0)
+    model = weakref.ref(listener._chosen_recogniser())
+    _listen(listener, _scene(silence(2)), 0, 2, last=True)
+    assert model() is None
+    scene = _scene(silence(1), sentence, silence(1))
+    assert _listen(listener, scene, 0, scene.seconds, last=True).transcripts

@@ -17,7 +17,7 @@ def counts(limits: MachineLimits) -> tuple[int, int, int, int]:
     return limits.workers, limits.analysts, limits.recorders, limits.api_processes
 
 
-@pytest.mark.parametrize("memory", [GB // 2, 4 * GB, 512 * GB])
+@pytest.mark.parametrize("memory", [3 * GB // 2, 4 * GB, 512 * GB])
 def test_two_cores_have_one_process_of_each_kind(memory: int) -> None:
     limits = machine_limits(2, memory, DEFAULTS)
     assert (*counts(limits), limits.spare_workers) == (2, 1, 1, 1, 1)
@@ -41,6 +41,13 @@ def test_counts_follow_cores_and_memory(
     cores: float, memory_gb: int, expected: tuple[int, ...]
 ) -> None:
     assert counts(machine_limits(cores, memory_gb * GB, DEFAULTS)) == expected
+
+
+def test_one_gigabyte_has_one_worker_and_a_small_cache() -> None:
+    limits = machine_limits(4, GB, DEFAULTS)
+    assert (*counts(limits), limits.spare_workers) == (1, 1, 1, 1, 0)
+    assert limits.has_small_memory
+    assert limits.database_cache_bytes == GB // 32
 
 
 def test_settings_have_priority() -> None:

@@ -33,7 +33,8 @@ CAR_LOOKALIKES = frozenset({"cell phone", "remote", "parking meter"})
 MAX_ASPECT = 4.0
 """Wider and higher pictures are squeezed to this."""
 MAX_SESSIONS = 6
-"""Each input size has a session of some 15 MB. The one that was not used for longest is closed."""
+"""An accelerator compiles a session for each input size; the one unused for longest is closed.
+On the CPU, one session takes all sizes."""
 _STEP = STRIDES[-1]
 _PADDING = 114
 """The grey with which the makers fill the input."""
@@ -56,7 +57,7 @@ class YoloxDetector:
         classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in DETECTOR_LABELS}
         self._columns, self._labels = np.array(list(classes)), tuple(classes.values())
         self._guessed = [c for c, k in model.manifest.classes.items() if k in CAR_LOOKALIKES]
-        self._sessions: OrderedDict[tuple[int, int], OnnxSession] = OrderedDict()
+        self._sessions: OrderedDict[tuple[int | None, int | None], OnnxSession] = OrderedDict()
         self._fixed: OnnxSession | None = None
         width, height = self.input_size(1920, 1080)
         try:
@@ -130,15 +131,14 @@ class YoloxDetector:
         return [part.T.reshape(-1, *grid) for part, grid in zip(parts, grids, strict=True)]
 
     def _session(self, width: int, height: int) -> OnnxSession:
-        if (width, height) not in self._sessions:
-            model = replace(
-                self._model, network=reshape_network(self._model.network, width, height)
-            )
-            self._sessions[width, height] = OnnxSession(model, accelerator=self._accelerator)
+        size = (None, None) if self._accelerator == "cpu" else (width, height)
+        if size not in self._sessions:
+            model = replace(self._model, network=reshape_network(self._model.network, *size))
+            self._sessions[size] = OnnxSession(model, accelerator=self._accelerator)
             if len(self._sessions) > MAX_SESSIONS:
                 self._sessions.popitem(last=False)
-        self._sessions.move_to_end((width, height))
-        return self._sessions[width, height]
+        self._sessions.move_to_end(size)
+        return self._sessions[size]
 
     def _check(self, width: int, height: int) -> None:
         """Run the network on a black picture."""

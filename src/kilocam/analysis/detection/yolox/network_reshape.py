@@ -17,11 +17,11 @@ _TO_THE_END = np.iinfo(np.int64).max
 Shapes = dict[str, tuple[int, ...]]
 
 
-def reshape_network(network: bytes, width: int, height: int) -> bytes:
+def reshape_network(network: bytes, width: int | None, height: int | None) -> bytes:
     """A network with the input 1 x 3 x height x width, both multiples of the largest stride.
 
     Its outputs are the heads, each 1 x columns x (height / stride) x (width / stride). The nodes
-    that join them into one list are dropped, and with them most sizes.
+    that join them into one list are dropped, and with them most sizes. None allows any size.
 
     Raises:
         ValueError: the network has another structure.
@@ -44,7 +44,7 @@ def reshape_network(network: bytes, width: int, height: int) -> bytes:
         graph.name,
         [
             helper.make_tensor_value_info(
-                picture.name, onnx.TensorProto.FLOAT, (1, 3, height, width)
+                picture.name, onnx.TensorProto.FLOAT, (1, 3, height or "height", width or "width")
             )
         ],
         [helper.make_tensor_value_info(name, onnx.TensorProto.FLOAT, None) for name in heads],
