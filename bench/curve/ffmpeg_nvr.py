@@ -30,7 +30,7 @@ from numpy.typing import NDArray
 
 from kilocam.analysis import models_directory
 from kilocam.analysis.detection.default_detector import make_default_detector
-from kilocam.analysis.detection.plugins import Detector, ScalingDetector
+from kilocam.analysis.detection.plugins import Detector, has_fixed_size
 from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.bench.lost_packets import camera_id
 from kilocam.core import CameraKey, format_time
@@ -97,9 +97,9 @@ class NvrCamera:
         self._detector = detector
         self._aspect = aspect
         self._input_size = (
-            detector.input_size(round(HEIGHT * aspect), HEIGHT)
-            if isinstance(detector, ScalingDetector)
-            else (detector.width, detector.height)
+            (detector.width, detector.height)
+            if has_fixed_size(detector)
+            else detector.input_size(round(HEIGHT * aspect), HEIGHT)
         )
         self._picture = np.zeros((HEIGHT * 3 // 2, WIDTH), np.uint8)
         self._bytes = self._picture.data.cast("B")

@@ -37,7 +37,7 @@ class Point:
     dropped_pieces: int = 0
     """Footage that the disk did not take in time."""
     key_frames_only_share: float = 0.0
-    """Of the time. Text and speech get almost no CPU time then."""
+    """Of the time. Text, plates and embeddings get almost no CPU time then."""
     percent_of_core: dict[str, float] = field(default_factory=dict)
     """By process, and by stage of analysis."""
 
