@@ -234,7 +234,9 @@ class Scheduler:
             if backlog is None:
                 self._shares.even_out(WindowQueue.LIVE)
             return job
-        if backlog.queue_state is LiveQueueState.DUE:  # an old window would block its check
+        if backlog.queue_state is LiveQueueState.DUE and not backlog.prefers_fresh:
+            # An old window would block its check, so the check takes this turn of the backlog.
+            self._shares.spend(WindowQueue.BACKLOG, self._backlog.cost_us, self._share)
             return self._take_live(backlog, now_us)
         return self._take_backlog(backlog, now_us, other_is_empty=live is None)
 
