@@ -1,7 +1,7 @@
 """What Kilocam uses for one camera and one viewer.
 
-Measured values are those of docs/explanation/performance.md: change them together. CPU time
-is in cores of the machine that is described there.
+Each measured value names its benchmark. CPU time is in cores of the machine that
+docs/explanation/performance.md describes.
 """
 
 from dataclasses import dataclass
