@@ -223,7 +223,8 @@ def process_cost_s(it: RunningKilocam) -> Counter[str]:
     used = Counter[str]()
     for name, process in (*named_processes(it), ("simulator", psutil.Process(it.cameras_pid))):
         with suppress(psutil.NoSuchProcess):
-            used[name] += sum(process.cpu_times()[:2])
+            # Postgres ends the processes of idle connections; their time goes to its first one.
+            used[name] += sum(process.cpu_times()[: 4 if name == "postgres" else 2])
     return used
 
 
