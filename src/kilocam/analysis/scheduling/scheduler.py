@@ -334,7 +334,7 @@ class Scheduler:
         for camera in self._backlog.drop_partition(partition):
             del self._cameras[camera.key]
             self._live_queue.remove(camera)
-            camera.follow_up_us = 0
+            camera.newest, camera.follow_up_us = None, 0
             self._counters.remove_camera(camera)
             self._baselines[camera.baseline_key] = camera.baseline()
         self._ladder.record_cameras(len(self._cameras))

@@ -75,3 +75,12 @@ def test_many_visitors_are_not_followed():
 def test_turns_stay_equal_for_small_cameras_and_by_the_settings(cause):
     jobs = play(cheap=[7], **cause)
     assert abs(len(jobs[7]) - len(jobs[8])) <= 1
+
+
+def test_window_of_a_lost_partition_is_not_analysed():
+    scheduler = Scheduler(SchedulerOptions(workers=1, effort=Effort.FULL))
+    scheduler.record_load(0.0, T0)
+    scheduler.offer(_ref("gate", 0), StreamPosition(1, 1), T0, partition=3)
+    scheduler.drop_partition(3)
+    assert scheduler.take(T0) is None
+    scheduler.check_invariants()
