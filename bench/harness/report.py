@@ -40,17 +40,10 @@ def not_behind(
     goal: str = "",
     more_is_better: bool = False,
 ) -> Check:
-    """The median of some rounds must be no worse than the worst round of the last release.
-
-    So a difference counts only if it is larger than that between the rounds of equal code.
-    """
-    middle = round(median(now), 3)
-    check = (
-        at_least(name, middle, min(before))
-        if more_is_better
-        else at_most(name, middle, max(before))
-    )
-    return check._replace(name=f"{name} (last release: {median(before):g})", goal=goal)
+    """The median of some rounds must be no worse than that of the last release."""
+    compare = at_least if more_is_better else at_most
+    new, old = round(median(now), 3), round(median(before), 3)
+    return compare(f"{name} (last release: {old:g})", new, old)._replace(goal=goal)
 
 
 def within(name: str, seconds: float, limit: float) -> Check:

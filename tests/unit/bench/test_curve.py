@@ -56,7 +56,7 @@ def test_plot_has_no_delay_where_nothing_was_found():
 
 
 def test_missed_goal_is_printed_and_only_falling_behind_fails(capsys):
-    assert print_checks([not_behind("cost", [5, 6, 9], [4, 5, 6], goal="2")]) == 0
+    assert print_checks([not_behind("cost", [4, 5, 9], [4, 5, 6], goal="2")]) == 0
     assert "goal: 2" in capsys.readouterr().out
-    assert not not_behind("cost", [7], [4, 5, 6]).passed
-    assert not not_behind("speed", [3], [4, 5, 6], more_is_better=True).passed
+    assert not not_behind("cost", [6], [4, 5, 6]).passed
+    assert not not_behind("speed", [4], [4, 5, 6], more_is_better=True).passed
