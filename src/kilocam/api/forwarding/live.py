@@ -34,7 +34,8 @@ class LiveAdmission(BaseModel):
 class _Announcement(ApiModel):
     """What the next binary message is: an init segment, or a fragment with a key frame."""
 
-    mime: Annotated[str, Field(pattern=r'^video/mp4; codecs="[\w.,-]{1,200}"$')] = ""
+    # With `\w`, which has all letters of Unicode, the compiled pattern would take 18 MB.
+    mime: Annotated[str, Field(pattern=r'^video/mp4; codecs="[A-Za-z0-9_.,-]{1,200}"$')] = ""
     key: bool = False
 
 
