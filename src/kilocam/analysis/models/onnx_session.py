@@ -88,7 +88,16 @@ def flush_denormals() -> None:
     options = onnxruntime.SessionOptions()
     options.intra_op_num_threads = 1
     options.add_session_config_entry("session.set_denormal_as_zero", "1")
-    _load(Path(datasets.get_example("sigmoid.onnx")).read_bytes(), options, PROVIDERS["cpu"])
+    _load(Path(datasets.get_example("sigmoid.onnx")), options, PROVIDERS["cpu"])
+
+
+def open_lean_session(model: Model, file: str) -> onnxruntime.InferenceSession:
+    """A session on the CPU for another library. It frees each tensor after its last use."""
+    options = _options(model, file)
+    options.enable_cpu_mem_arena = options.enable_mem_pattern = options.enable_mem_reuse = False
+    session = _load(model.path(file), options, PROVIDERS["cpu"])  # it would keep bytes in memory
+    return_freed_memory()
+    return session
 
 
 def _open_session(
@@ -124,7 +133,7 @@ def _options(model: Model, file: str) -> onnxruntime.SessionOptions:
     options.inter_op_num_threads = 1
     options.log_severity_level = _ERRORS_ONLY
     # YOLOX gets inputs of many sizes, for each of which an arena would grow.
-    options.enable_cpu_mem_arena = model.manifest.runtime != "yolox"
+    options.enable_cpu_mem_arena = options.enable_mem_pattern = model.manifest.runtime != "yolox"
     # A large network keeps its weights in a file beside it.
     folder = model.path(file or model.manifest.file).parent.resolve()
     options.add_session_config_entry(_WEIGHTS_FOLDER, str(folder))
@@ -144,7 +153,7 @@ def _has_vnni() -> bool:
 
 
 def _load(
-    network: bytes, options: onnxruntime.SessionOptions, provider: ExecutionProvider
+    network: bytes | Path, options: onnxruntime.SessionOptions, provider: ExecutionProvider
 ) -> onnxruntime.InferenceSession:
     if provider.optimises_itself:
         options.graph_optimization_level = onnxruntime.GraphOptimizationLevel.ORT_DISABLE_ALL

@@ -11,6 +11,7 @@ from collections.abc import Callable
 import numpy as np
 import rapidocr
 from numpy.typing import NDArray
+from omegaconf import flag_override
 from rapidocr.ch_ppocr_det import TextDetOutput
 from rapidocr.ch_ppocr_rec import TextRecOutput
 from rapidocr.utils.output import RapidOCROutput
@@ -18,6 +19,7 @@ from rapidocr.utils.process_img import get_rotate_crop_image
 
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import Model
+from kilocam.analysis.models.onnx_session import open_lean_session
 from kilocam.analysis.pictures import Picture, PictureSource, box_slices, picture_at
 from kilocam.core.types.geometry import Box
 from kilocam.enrichments.ocr.types import OcrOutcome, OcrTask, TextLine
@@ -48,9 +50,11 @@ class OcrEngine:
     ) -> None:
         self._pictures = pictures
         self._stopwatch_ns = stopwatch_ns
-        det, rec = (str(model.path(f"{model.manifest.name}/{n}.onnx")) for n in ("det", "rec"))
         try:
-            self._engine = rapidocr.RapidOCR(params={**_OPTIONS, _DET: det, _REC: rec})
+            self._engine = rapidocr.RapidOCR(params=_OPTIONS)
+            for name in ("rec", "det"):
+                with flag_override(step := self._engine.cfg[name.title()], "allow_objects", True):
+                    step.session = open_lean_session(model, f"{model.manifest.name}/{name}.onnx")
         except Exception as error:  # the library's errors share no narrower type
             raise ModelError(
                 f"model {model.manifest.name}: RapidOCR cannot load it "
@@ -119,11 +123,8 @@ def _scale(picture: Picture, region: Box) -> float:
     return min(MAX_ZOOM, widest, math.sqrt(MAX_PIXELS / max(pixels, 1.0)))
 
 
-_DET, _REC = "Det.model_path", "Rec.model_path"
-_THREADS = "EngineConfig.onnxruntime.{}_op_num_threads"
 _OPTIONS = {
-    _THREADS.format("intra"): 1,
-    _THREADS.format("inter"): 1,
+    "Rec.rec_batch_num": 1,  # a batch pads all lines to the longest one
     "Det.limit_type": "max",  # the part is already scaled
     "Det.limit_side_len": MAX_WIDTH,
     "Global.use_cls": False,  # no check for text that is upside down
