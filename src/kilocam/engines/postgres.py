@@ -251,7 +251,8 @@ class EmbeddedPostgres:
         limits = self._limits or machine_limits(
             machine_cores(), machine_memory(), Settings.model_construct()
         )
-        text = settings(socket, limits)
+        database_bytes = sum(file.lstat().st_size for file in self.cluster.glob("base/*/*"))
+        text = settings(socket, limits, database_bytes)
         owner = (account.uid, account.gid)
         write_atomic(self.cluster / "postgresql.conf", text, owner=owner, durable=False)
         write_atomic(self.cluster / "pg_hba.conf", _ACCESS, owner=owner, durable=False)

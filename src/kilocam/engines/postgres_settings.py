@@ -51,9 +51,9 @@ log_parameter_max_length_on_error = 0
 """
 
 
-def settings(socket: Path, limits: MachineLimits) -> str:
+def settings(socket: Path, limits: MachineLimits, database_bytes: int) -> str:
     """The text of `postgresql.conf`."""
-    cache, workers = limits.database_cache_bytes // _MB, limits.database_workers
+    cache, workers = limits.cache_bytes_for(database_bytes) // _MB, limits.database_workers
     return _SETTINGS.format(
         socket=str(socket).replace("'", "''"),
         connections=limits.database_connections,

@@ -39,7 +39,8 @@ CONNECTIONS_PER_PROCESS = 10
 _BASE_CONNECTIONS = 40
 """For control, outputs and the other single processes, and for commands."""
 _CORES_PER_PARALLEL_WORKER = 4
-_MAX_CACHE_BYTES_PER_CORE = 2 * _GIB
+_MIN_CACHE_BYTES_PER_CORE, _MAX_CACHE_BYTES_PER_CORE = 256 * _MIB, 2 * _GIB
+_CACHE_GROWTH = 4
 
 _SHARE_CORES = 4
 """The default shares are those of a machine with up to so many cores."""
@@ -91,6 +92,12 @@ class MachineLimits:
     database_workers: int
     """Parallel workers of the embedded Postgres."""
     database_cache_bytes: int
+    min_database_cache_bytes: int
+
+    def cache_bytes_for(self, database_bytes: int) -> int:
+        """The cache of a database with room to grow. Even empty, a cache takes 2 % of its size."""
+        wanted = max(self.min_database_cache_bytes, _CACHE_GROWTH * database_bytes)
+        return min(self.database_cache_bytes, wanted)
 
     @property
     def has_small_memory(self) -> bool:
@@ -142,6 +149,7 @@ def machine_limits(cores: float, memory_bytes: int, settings: Settings) -> Machi
         database_connections=database.connections or connections,
         database_workers=parallel,
         database_cache_bytes=database.cache or (_SMALL_CACHE_BYTES if is_small else cache),
+        min_database_cache_bytes=database.cache or int(max(2, cores) * _MIN_CACHE_BYTES_PER_CORE),
     )
 
 

@@ -132,8 +132,9 @@ class DatabaseSettings(Section):
     """Processes of the embedded server that help with large queries and indexes. Default: one for
     each 4 cores beyond the first 4."""
     cache: Annotated[SizeBytes, AfterValidator(_enough_cache)] | None = None
-    """Cache of the embedded server. Default: an eighth of the memory, up to 2 GiB for each core.
-    Below 1.5 GiB of memory it is 32 MiB."""
+    """Cache of the embedded server. Default: four times the database's size at the start, from
+    256 MiB to 2 GiB for each core. It is at most an eighth of the memory, and 32 MiB below
+    1.5 GiB."""
     read_url: str = ""
     """A streaming replica that serves searches, lists of events and digests:
     `postgresql://host/name`. While it is down or behind, the primary serves them."""
