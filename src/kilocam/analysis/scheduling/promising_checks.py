@@ -2,8 +2,8 @@
 
 The live queue gives all quiet cameras the same turns. Among many large cameras these turns take all
 time, and a camera with people would wait as long as an empty one. So each new window gets a worth:
-its camera's wait, times the odds of a visit, divided by the CPU time of a check. A window may go
-before a large camera of less worth, whose worth grows meanwhile. Small cameras keep their turns.
+its camera's wait and weight, times the odds of a visit, divided by the CPU time of a check. It may
+go before a large camera of less worth, whose worth grows meanwhile. Small cameras keep their turns.
 """
 
 import heapq
@@ -112,7 +112,7 @@ class PromisingChecks:
         return in_turn is None or (self.follows_motion and _can_wait(in_turn))
 
     def _worth(self, camera: CameraQueueState, now_us: int) -> float:
-        waited_us = now_us - camera.last_look_us
+        waited_us = (now_us - camera.last_look_us) * self._options.weight(camera.key)
         if camera.active:
             cost_us = camera.check_cost_us + _DETECTION_US
             return math.inf if self.follows_motion else ACTIVITY_ODDS * waited_us / cost_us

@@ -64,6 +64,11 @@ def test_promising_camera_is_checked_more_often(reason):
     assert longest_wait_s(jobs[7][:3]) < 7 < longest_wait_s(jobs[8])
 
 
+def test_camera_of_low_weight_does_not_go_first():
+    jobs = play(cheap=[6, 7], weight=lambda key: 0.25 if key.camera == "7" else 1.0)
+    assert len(jobs[6]) > 2 * len(jobs[7])
+
+
 def test_many_visitors_are_not_followed():
     jobs = play(moves=lambda camera, at_s: camera < 8 and at_s > 40)
     assert {job.queue for job in jobs[7]} == {WindowQueue.LIVE}
