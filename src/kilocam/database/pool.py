@@ -29,6 +29,8 @@ _IDLE_IN_TRANSACTION_MS = 60_000
 _ROLLBACK_S = 1.0
 _KEEP_IDLE_S = 20.0
 """Each connection is a process of some megabytes in the server, and a burst opens many."""
+_PROMPT_CONNECTIONS = 2
+"""So many are opened without a wait."""
 _PROBE_S = 0.5
 
 
@@ -37,6 +39,8 @@ class PoolLimits:
     """Number of connections of a process to one server, and time limits."""
 
     connections: int = 8
+    grow_after_s: float = 0.0
+    """So long a caller waits for a connection that is in use, before it opens a further one."""
     free_place_s: float = 5.0
     connect_s: float = 3.0
     begin_s: float = 3.0
@@ -63,6 +67,9 @@ class Pool:
         self._pool: asyncpg.Pool[asyncpg.Record] | None = None
         self._opening = asyncio.Lock()
         self._connections: WeakSet[asyncpg.Connection[Any]] = WeakSet()
+        self._user_count = 0
+        self._returned: asyncio.Future[None] | None = None
+        """Done when the next user leaves its connection."""
         self._probes = probes
         self._probe: asyncio.Task[None] | None = None
         self._problem = ""
@@ -119,6 +126,7 @@ class Pool:
     async def _connection(self) -> AsyncIterator["asyncpg.Connection[Any]"]:
         if self._problem:
             raise DatabaseUnavailable(self._problem)
+        grows_at_s = asyncio.get_running_loop().time() + self._limits.grow_after_s
         try:
             async with asyncio.timeout(self._limits.free_place_s):
                 await self._free.acquire()
@@ -128,13 +136,35 @@ class Pool:
                 f"in use for {self._limits.free_place_s:g} s: ask for less at a time"
             ) from None
         try:
-            pool, connection = await self._acquire()
-            try:
-                yield connection
-            finally:
-                await self._give_back(pool, connection)
+            await self._wait_for_open_connection(grows_at_s)
+            with self._counting_user():
+                pool, connection = await self._acquire()
+                try:
+                    yield connection
+                finally:
+                    await self._give_back(pool, connection)
         finally:
             self._free.release()
+
+    async def _wait_for_open_connection(self, ends_s: float) -> None:
+        loop = asyncio.get_running_loop()
+        while (left_s := ends_s - loop.time()) > 0:
+            open_count = self._pool.get_size() if self._pool else 0
+            if self._user_count < max(_PROMPT_CONNECTIONS, open_count):
+                return
+            self._returned = self._returned or loop.create_future()
+            await asyncio.wait([self._returned], timeout=left_s)
+
+    @contextmanager
+    def _counting_user(self) -> Iterator[None]:
+        self._user_count += 1
+        try:
+            yield
+        finally:
+            self._user_count -= 1
+            if self._returned is not None:
+                self._returned.set_result(None)
+                self._returned = None
 
     async def _acquire(self) -> tuple["asyncpg.Pool[asyncpg.Record]", Any]:
         if self._problem or not self._breaker.allow_call():

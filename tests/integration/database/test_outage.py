@@ -247,3 +247,19 @@ async def test_misuse_is_not_reported_as_an_outage(installation: Installation) -
                 async with database.for_tenant("default") as transaction:
                     await transaction.fetch(statement, *arguments)
             assert type(caught.value) is kind
+
+
+async def test_patient_pool_grows_only_for_callers_that_have_waited(own: Installation) -> None:
+    async def servers(grow_after_s, together):
+        barrier = asyncio.Barrier(together)
+
+        async def server():
+            async with database.for_tenant("default") as transaction:
+                await barrier.wait()
+                return (await transaction.fetch("select pg_backend_pid() as pid"))[0]["pid"]
+
+        async with own.database(PoolLimits(grow_after_s=grow_after_s)) as database:
+            return set(await asyncio.wait_for(asyncio.gather(*(server() for _ in range(6))), 60))
+
+    assert len(await servers(60, together=2)) == 2
+    assert len(await servers(0.01, together=6)) == 6

@@ -102,6 +102,8 @@ class WorkerPool(Generic[Task, Outcome]):
         """Workers that may have a task at the same time."""
         self.max_size: Callable[[], int] = lambda: self.options.workers
         """Gives the size up to which the pool follows the load."""
+        self.grow_after_s: Callable[[], float] = lambda: self.options.grow_after_s
+        """May give a longer time, so that a short peak starts no worker."""
         self._done_s = 0.0
         self._busy_since_s: dict[_WorkerProcess, float] = {}
         self._taken_slots = 0
@@ -144,7 +146,8 @@ class WorkerPool(Generic[Task, Outcome]):
         while demand.least < options.workers:
             busy_s, began_s = self.busy_s, time.monotonic()
             await asyncio.sleep(options.grow_after_s)
-            now_s, demand.most = time.monotonic(), self.max_size()
+            demand.most, demand.grow_after_s = self.max_size(), self.grow_after_s()
+            now_s = time.monotonic()
             wanted = demand.wanted(self.size, (self.busy_s - busy_s) / (now_s - began_s), now_s)
             if wanted < self.size:
                 await self._shrink()

@@ -17,7 +17,7 @@ from kilocam.fleet import load_camera_rules
 from kilocam.roles.analyst.corrections import CorrectingWorkers, CorrectionCache
 from kilocam.supervisor.role_process import RoleProcess
 
-_OPTIONS = PoolOptions(workers=1, start_s=300.0, task_s=120.0)
+_OPTIONS = PoolOptions(workers=1, idle_s=120.0, start_s=300.0, task_s=120.0)
 """Long timeouts, because the worker has the lowest priority."""
 
 

@@ -9,6 +9,7 @@ import asyncio
 import json
 import logging
 import os
+import time
 from collections.abc import Callable, Coroutine, Iterable, Sequence
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
 from dataclasses import replace
@@ -44,7 +45,7 @@ from kilocam.core.types.analysis_results import Contribution, UnwrittenResults, 
 from kilocam.core.types.device_reports import DeviceReport, DeviceReports
 from kilocam.core.types.state_boxes import HISTORY_KIND
 from kilocam.core.types.sub_streams import sub_stream_key
-from kilocam.database import DatabaseError, TenantDatabase
+from kilocam.database import DatabaseError, PoolLimits, TenantDatabase
 from kilocam.enrichments.runner import EnrichmentRunner
 from kilocam.enrichments.worker_turns import WorkerTurns
 from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
@@ -92,7 +93,11 @@ _RETRY_S = 1.0
 _MODEL_RETRY_S = 15.0
 _REPORT_S = 1.0
 _FEW_CAMERAS = 8
-"""For up to so many, the spare worker is not worth its memory."""
+"""For up to so many, the spare worker is not worth its memory, nor another one for a short peak."""
+_SHORT_PEAK_S, _START_PEAK_S = 4.0, 30.0
+"""At the start, all processes load their code and models at once."""
+_DATABASE_LIMITS = PoolLimits(grow_after_s=0.5)
+"""Many loops begin at the same moment, and each would open a connection."""
 _Loop = Callable[[], Coroutine[object, object, None]]
 
 
@@ -169,7 +174,9 @@ class _AnalystProcess:
         """Those of the services beside detection."""
         self._clock = SystemClock()
         self._bus = create_bus(child)
-        self._database = TenantDatabase(installation.shards, installation.database_secrets)
+        self._database = TenantDatabase(
+            installation.shards, installation.database_secrets, limits=_DATABASE_LIMITS
+        )
         self._corrections = CorrectionCache(self._database, self._clock)
         self._states = DetectionStateStore()
         analysis = self._settings.analysis
@@ -278,11 +285,7 @@ class _AnalystProcess:
             is_adaptive=settings.quiet_rule == "adaptive",
         )
 
-        def worker_count() -> int:
-            has_few = analyst.status().cameras <= _FEW_CAMERAS
-            return self._workers if has_few else pool.options.workers
-
-        pool.max_size = worker_count
+        _follow_camera_count(pool, self._workers, lambda: analyst.status().cameras)
         analyst = AnalysisService(
             source=BusWindowSource(self._bus, leases),
             sink=storage,
@@ -295,7 +298,7 @@ class _AnalystProcess:
                 ),
                 load_objects=storage.load_objects,
                 busy_s=lambda: pool.busy_s,
-                worker_count=worker_count,
+                worker_count=pool.max_size,
             ),
             clock=self._clock,
             learnt=await asyncio.to_thread(load_machine_thresholds, self._installation),
@@ -413,6 +416,18 @@ async def _wait_for_database(child: RoleProcess, windows: WindowWriter) -> None:
         except DatabaseError as error:
             child.report(f"waiting for the database: {error}", ready=False)
         await asyncio.sleep(_RETRY_S)
+
+
+def _follow_camera_count(pool: AnalysisPool, workers: int, cameras: Callable[[], int]) -> None:
+    options, began_s = pool.options, time.monotonic()
+
+    def grow_after_s() -> float:
+        if cameras() > _FEW_CAMERAS:
+            return options.grow_after_s
+        return _START_PEAK_S if time.monotonic() - began_s < _START_PEAK_S else _SHORT_PEAK_S
+
+    pool.max_size = lambda: workers if cameras() <= _FEW_CAMERAS else options.workers
+    pool.grow_after_s = grow_after_s
 
 
 async def _start_pool(

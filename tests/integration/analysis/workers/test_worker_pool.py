@@ -321,3 +321,12 @@ async def test_further_worker_runs_only_while_the_load_needs_it(tmp_path: Path) 
             assert pool.size == 1
             assert await _pid(pool) in pids
         assert (pool.counts.started, pool.counts.crashed) == (2, 0)
+
+
+@pytest.mark.asyncio
+async def test_short_peak_starts_no_worker(tmp_path: Path) -> None:
+    async with _pool(tmp_path, PoolOptions(workers=2, min_workers=1, grow_after_s=0.01)) as pool:
+        pool.grow_after_s = lambda: 600.0
+        async with in_background(pool.follow_load()):
+            await asyncio.gather(*(_pid(pool, "slow") for _ in range(3)))
+        assert pool.counts.started == 1
