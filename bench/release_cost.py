@@ -1,10 +1,8 @@
-"""Compares the CPU time of all processes with that of an earlier checkout, with large cameras.
+"""Compares the CPU time of all processes with that of the last release, with large cameras.
 
-    git worktree add ../before COMMIT && (cd ../before && ./test tests/unit/core/test_settings.py)
-    python -m bench.release_cost ../before/.venv/bin/python [--cameras 200] [--seconds 90]
+    python -m bench.release_cost [--cameras 200] [--seconds 90]
 
-The first argument is the Python of the other checkout, with its compiled modules built. Both read
-the same models folder; each uses its own default detector. Both get the same cameras of 1920x1080
+Both read the same models folder, and use their own default detector. They get cameras of 1920x1080
 and 4 Mbit/s, one after the other. The share `--busy` shows a street with people, the others a quiet
 scene. A full machine costs the same whatever runs, so the analysed windows are compared too.
 """
@@ -13,6 +11,7 @@ import sys
 import time
 
 from bench.harness.measurements import recording_kilocam, stage_cost_s
+from bench.harness.released_code import compiled_release
 from bench.harness.report import at_least, at_most, load_average, parse_options, print_result
 from bench.sub_stream import MAIN, scenes
 
@@ -38,7 +37,7 @@ def measure(python: str, groups: list[CameraGroup], settling_s: float, seconds: 
 
 
 def main() -> int:
-    options = parse_options(__doc__, "python", cameras=200, busy=0.03, settling=60.0, seconds=90.0)
+    options = parse_options(__doc__, cameras=200, busy=0.03, settling=60.0, seconds=90.0)
     street, quiet = scenes(*MAIN)
     busy = max(1, round(options.cameras * options.busy))
     groups = [
@@ -46,10 +45,11 @@ def main() -> int:
         CameraGroup(count=options.cameras - busy, source=quiet),
     ]
     load = load_average()
-    before, now = (
-        measure(python, groups, options.settling, options.seconds)
-        for python in (options.python, sys.executable)
-    )
+    with compiled_release() as release:
+        before, now = (
+            measure(python, groups, options.settling, options.seconds)
+            for python in (release, sys.executable)
+        )
 
     def ratio(name: str) -> float:
         return round(now[name] / before[name], 3)

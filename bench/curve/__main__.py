@@ -13,6 +13,7 @@ FILMS is a folder as for `kilocam bench visits`. Its labelled films play among q
 | ffmpeg | one `ffmpeg` for each camera and the same detector (`ffmpeg_nvr.py`) |
 
 The fleets are 1.3M, 1.3M+sub, 4M and 4M+sub: the bit rate, and a sub stream of 640x360.
+In 1.3M+speech, somebody talks at one of the quiet cameras.
 The capacity of a design is the largest number of cameras that keeps 95 % of the visits that it
 finds without quiet ones, with a median delay of at most 2.5 s and no footage lost.
 The simulator shares the cores.

@@ -1,5 +1,6 @@
 """The quiet cameras among which the labelled films are played."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from itertools import cycle, islice
 from pathlib import Path
@@ -12,10 +13,12 @@ from kilocam.bench.visits.labels import read_film_set
 from kilocam.bench.visits.programme import cut_film
 from kilocam.core import ConfigError
 from kilocam.media import MediaFile, VideoEncoding, decode_pictures, encode_media
+from kilocam.simulate.demo_cameras import DemoFootage, open_talk
 
 FLEETS = {
     "1.3M": "1.3 Mbit/s",
     "1.3M+sub": "1.3 Mbit/s, sub stream",
+    "1.3M+speech": "1.3 Mbit/s, one speaker",
     "4M": "4 Mbit/s",
     "4M+sub": "4 Mbit/s, sub stream",
 }
@@ -37,6 +40,17 @@ def quiet_streams(folder: Path, fleet: str) -> tuple[MediaFile, ...]:
     else:
         main = MediaFile(name="quiet", video=cut_film(folder, labels).track, audio=None)
     return (main, _encode(file, SUB)) if fleet.endswith("+sub") else (main,)
+
+
+def quiet_cameras(
+    fleet: str, streams: Sequence[MediaFile], count: int
+) -> list[Sequence[MediaFile]]:
+    """The streams of each camera. In a fleet with speech, the first has the sound of the demo."""
+    cameras = [streams] * count
+    if cameras and fleet.endswith("+speech"):
+        talk = open_talk(DemoFootage.find(cache_directory()))
+        cameras[0] = [replace(streams[0], name="speaker", audio=talk.audio)]
+    return cameras
 
 
 def _encode(file: Path, encoding: VideoEncoding) -> MediaFile:

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 from statistics import mean
 
+from bench.curve.fleets import quiet_cameras
 from bench.curve.points import Point
 from bench.harness.measurements import process_cost_s, read_metrics, recording_fleet, stage_cost_s
 from bench.harness.running_kilocam import RunningKilocam
@@ -24,7 +25,7 @@ def measure_kilocam(
     point: Point, python: str, programme: Programme, streams: Sequence[MediaFile]
 ) -> None:
     """Fill in the figures of a point."""
-    cameras = [streams] * point.quiet_count
+    cameras = quiet_cameras(point.fleet, streams, point.quiet_count)
     with recording_fleet(python, cameras, _SETTINGS, prefix="quiet", gather_s=GATHER_S) as it:
         run = asyncio.run(_play(it, point, programme, sum(map(bytes_per_s, streams))))
     point.add_run(run)

@@ -31,6 +31,8 @@ class Point:
     delay_median_s: float | None = None
     delay_p95_s: float | None = None
     text_events: int = 0
+    speech_s: int = 0
+    """Transcribed during the films."""
     check_interval_s: float = 0.0
     """Between two analysed windows of a camera, on average."""
     stored_share: float = 1.0
@@ -72,6 +74,8 @@ class Point:
         )
         self.delay_median_s, self.delay_p95_s = score.delay_s(0.5), score.delay_s(0.95)
         self.text_events = score.other_events.get("text", 0)
+        spoken = (e for e in events if e.label == "speech" and not e.film and e.start_s >= since_s)
+        self.speech_s = round(sum(each.end_s - each.start_s for each in spoken))
 
     def keeps_quality_of(self, idle: "Point") -> bool:
         """Whether its number of cameras is within the capacity."""

@@ -67,7 +67,7 @@ def demo_fleet(footage: DemoFootage, count: int) -> SimulatedFleet:
     groups = []
     sources = itertools.cycle(footage.outdoor)
     for n in range(count):
-        source = _talk(footage) if _speaks(n, count) else open_outdoor(next(sources), footage)
+        source = open_talk(footage) if _speaks(n, count) else open_outdoor(next(sources), footage)
         groups.append(CameraGroup(count=1, source=source))
     return SimulatedFleet(groups=groups)
 
@@ -85,7 +85,7 @@ def _name(n: int, count: int) -> str:
     return "talk" if _speaks(n, count) else f"street-{n + 1}"
 
 
-def _talk(footage: DemoFootage) -> MediaFile:
+def open_talk(footage: DemoFootage) -> MediaFile:
     """A video call with speech, or without sound if no speech was downloaded."""
     return encode_media(
         "talk",
