@@ -46,11 +46,16 @@ SMALL_DETECTION_S, LARGE_DETECTION_S = 0.011, 0.035
 """What a key frame with people costs beside its decoding. One core analyses 77 such windows a
 second at 640x360 (`kilocam bench analyse`), and 19 at 1920x1080 (`bench.analysis_cost`)."""
 
+# Measured by `python -m bench.curve`.
+CAPACITY = {1.3: 600, 4.0: 300}
+"""By Mbit/s: quiet cameras of H.264 and 1920x1080 among which `MEASURED_CORES` still find visits.
+It is the same with sub streams."""
+
 # Measured with running cameras, 3 % of them busy, on a full machine. The small cameras are those of
-# `python -m bench.capacity`, the large ones those of `bench.real_cameras`.
+# `python -m bench.capacity`, the large ones those of `bench.real_cameras` and the curve.
 MEASURED_CAMERAS = {
     ("h264", (640, 360)): 2000,
-    ("h264", (1920, 1080)): 400,
+    ("h264", (1920, 1080)): max(CAPACITY.values()),
     ("h265", (2560, 1440)): 200,
 }
 """By codec and size. The large ones also ran with sub streams."""

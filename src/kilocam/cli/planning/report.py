@@ -1,4 +1,4 @@
-"""A plan as text and as JSON, with what was derived, extrapolated and assumed."""
+"""A plan as text and as JSON, with what was measured, derived, extrapolated and assumed."""
 
 from dataclasses import asdict
 
@@ -23,6 +23,7 @@ def plan_json(demand: Demand, hardware: Hardware, plan: Plan) -> dict[str, objec
         "read_bytes_per_s": demand.read_bytes_per_s,
         **asdict(plan),
         "warnings": _warnings(demand, plan),
+        "measured": _measured(demand),
         "derived": _derived(demand),
         "extrapolated": _extrapolated(demand, plan),
         "assumed": _assumed(demand),
@@ -43,6 +44,7 @@ def plan_text(demand: Demand, hardware: Hardware, plan: Plan) -> str:
     ]
     for heading, notes in (
         ("Mind", _warnings(demand, plan)),
+        ("Measured", _measured(demand)),
         ("Derived", _derived(demand)),
         ("Extrapolated", _extrapolated(demand, plan)),
         ("Assumed", _assumed(demand)),
@@ -134,6 +136,16 @@ def _warnings(demand: Demand, plan: Plan) -> list[str]:
     if demand.viewers > demand.cameras and plan.machines[0].spare:
         notes.append("The load balancer has to send the viewers of a camera to one machine.")
     return notes
+
+
+def _measured(demand: Demand) -> list[str]:
+    """The capacity at the nearest bit rate, and why a plan has more cores than it suggests."""
+    mbits = min(costs.CAPACITY, key=lambda each: abs(each - demand.mbits))
+    return [
+        f"{costs.MEASURED_CORES} full cores still find visits among {costs.CAPACITY[mbits]} quiet "
+        f"cameras of H.264, 1920x1080 and {mbits:g} Mbit/s. The plan adds cores for busy cameras, "
+        "text, speech and peaks."
+    ]
 
 
 def _derived(demand: Demand) -> list[str]:

@@ -61,6 +61,14 @@ def test_plan_agrees_with_measured_h265_and_sub_streams(kind, recorder, whole):
     assert found["derived"] == []
 
 
+@pytest.mark.parametrize("streams", ["", "--sub-stream"])
+@pytest.mark.parametrize(("mbits", "cameras"), costs.CAPACITY.items())
+def test_plan_names_the_capacity_and_stays_below_it(mbits, cameras, streams):
+    found = planned(f"--cameras {cameras} --bitrate {mbits}M --size 1080p --busy 0 {streams}")
+    assert f"among {cameras} quiet" in found["measured"][0]
+    assert found["machines"][0]["cores"] > costs.MEASURED_CORES
+
+
 def test_rules_of_analysis_are_those_of_the_program():
     assert costs.LARGE_PIXELS == MIN_PIXELS
     assert SchedulerOptions(workers=1).quiet_interval_us == costs.QUIET_INTERVAL_S * 1e6
