@@ -3,6 +3,7 @@
 import itertools
 
 import pytest
+from tests.fakes.erasing import ASYNC
 from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import SPAN, ok
 from tests.integration.api.test_permissions import EXPECTED, USERS, build_request, is_denied
@@ -17,9 +18,13 @@ SET_UP = AT_NAMED_SITE | {
     "change_camera", "remove_camera", "restore_camera", "find_sub_stream", "put_rule",
     "remove_rule", "put_ignored_area", "remove_ignored_area",
 }  # fmt: skip
+AT_CENTRE = {"import_footage", "preview_footage_erasure", "erase_footage"}
+"""The central server answers these itself; test_erase_at_sites.py shows what reaches the site."""
 
 
 def site_allows(level, operation):
+    if operation.name in AT_CENTRE:
+        return True
     if operation.name in SET_UP:
         return level == "admin"
     return level != "view" or operation.needs is Role.VIEWER
@@ -33,6 +38,8 @@ def request_for(operation, camera):
         request["json"]["url"] = "none://"  # refused at the site, before it connects
     if operation.name == "change_camera":
         request["json"]["weight"] = 2
+    if operation.name == "erase_footage":
+        request["headers"] = ASYNC  # no machine runs that could confirm it
     return request
 
 
