@@ -38,8 +38,8 @@ from kilocam.bench.visits.labels import read_film_set
 from kilocam.bench.visits.programme import Pace, Programme, cut_film
 
 RUNS = (
-    "kilocam 1.3M 0 300 600 1000; release 1.3M 600; ffmpeg 1.3M 0 6 12; "
-    "kilocam 1.3M+sub 600 1000; kilocam 4M 200 400; kilocam 4M+sub 200 400"
+    "kilocam 1.3M 0 600 1000; release 1.3M 600; ffmpeg 1.3M 0 12; kilocam 1.3M+speech 100 300; "
+    "kilocam 1.3M+sub 600 1000; kilocam 4M 300; kilocam 4M+sub 300"
 )
 TIMES_FFMPEG = 20
 
