@@ -39,9 +39,8 @@ async def open_bench_database(folder: Path) -> AsyncIterator[BenchDatabase]:
     # Ignore the environment, so that no other database is used.
     settings = Settings(database=DatabaseSettings(), security=SecuritySettings())
     # The database is still empty, but gets the cache with which a full one would start.
-    full = DatabaseSettings(
-        cache=Installation(DataDir(folder), settings).limits.database_cache_bytes
-    )
+    cache_bytes = Installation(DataDir(folder), settings).limits.database_cache_bytes
+    full = settings.database.model_copy(update={"cache": cache_bytes})
     installation = Installation(DataDir(folder), settings.model_copy(update={"database": full}))
     engine = installation.postgres
     assert engine is not None  # no `database.url` is set
