@@ -26,7 +26,7 @@ from kilocam.core import RetryDelay
 from kilocam.core.background import wait_for_event
 from kilocam.database.errors import DatabaseError
 from kilocam.database.named_queries import load_queries
-from kilocam.database.pool import Pool, PoolLimits, connect
+from kilocam.database.pool import Pool, PoolLimits, closing_on_error, connect
 from kilocam.database.tenant_placement import SEARCH_PATH
 from kilocam.database.transaction import Transaction
 
@@ -166,7 +166,8 @@ class _Alarm:
     async def __aenter__(self) -> "_Alarm":
         self._connection = await connect(self._url, "kilocam-outbox", PoolLimits())
         self._connection.add_termination_listener(lambda _: self._notified.set())
-        await self._connection.add_listener("kilocam_outbox", lambda *_: self._notified.set())
+        with closing_on_error(self._connection):
+            await self._connection.add_listener("kilocam_outbox", lambda *_: self._notified.set())
         return self
 
     async def __aexit__(self, *_: object) -> None:

@@ -1,9 +1,10 @@
 """A connection pool for one login on one server, limited in size and time.
 
 A transaction has these steps, each with a time limit (`PoolLimits`): 1. wait for a free connection
-slot; 2. check the circuit breaker; 3. take or open a connection; 4. BEGIN and set the context; 5.
-run the caller's statements; 6. COMMIT, or ROLLBACK after an exception; 7. return the connection. A
-connection that did not answer in time is closed, never reused.
+slot, and up to `grow_after_s` for an open connection; 2. check the circuit breaker; 3. take or open
+a connection; 4. BEGIN and set the context; 5. run the caller's statements; 6. COMMIT, or ROLLBACK
+after an exception; 7. return the connection. A connection that did not answer in time is closed,
+never reused.
 """
 
 import asyncio
@@ -66,6 +67,7 @@ class Pool:
         self._breaker = CircuitBreaker(SystemClock(), random.Random())  # noqa: S311 - jitter
         self._pool: asyncpg.Pool[asyncpg.Record] | None = None
         self._opening = asyncio.Lock()
+        self._is_closed = False
         self._connections: WeakSet[asyncpg.Connection[Any]] = WeakSet()
         self._user_count = 0
         self._returned: asyncio.Future[None] | None = None
@@ -77,7 +79,7 @@ class Pool:
 
     async def close(self) -> None:
         """Close all connections, including those in use."""
-        self._probes = False
+        self._probes, self._is_closed = False, True
         if self._probe is not None:
             self._probe.cancel()
             await asyncio.wait([self._probe])
@@ -244,6 +246,8 @@ class Pool:
 
     async def _opened(self) -> "asyncpg.Pool[asyncpg.Record]":
         async with self._opening:
+            if self._is_closed:
+                raise asyncpg.InterfaceError("pool is closed")
             if self._pool is None:
                 self._pool = await asyncpg.create_pool(
                     self._url,
@@ -321,8 +325,19 @@ async def connect(url: str, application: str, limits: PoolLimits) -> "asyncpg.Co
                 command_timeout=limits.statement_s + 1,
                 server_settings=_startup(application),
             )
-            await prepare_connection(connection, limits=limits)
+            with closing_on_error(connection):
+                await prepare_connection(connection, limits=limits)
     return connection
+
+
+@contextmanager
+def closing_on_error(connection: "asyncpg.Connection[Any]") -> Iterator[None]:
+    """For the set-up of a connection that has no owner yet; a cancellation counts, too."""
+    try:
+        yield
+    except BaseException:
+        connection.terminate()
+        raise
 
 
 @contextmanager
