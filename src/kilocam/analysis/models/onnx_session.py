@@ -111,7 +111,7 @@ def _open_session(
             f"{provider.names[0]}; install {provider.package} in its place, or remove the setting"
         )
     try:
-        network = model.path(file).read_bytes() if file else model.network
+        network = model.path(file) if file else model.network
         session = _load(network, _options(model, file), provider)
     except Exception as error:  # ONNX Runtime's errors have no narrower common type
         if accelerator != "cpu":
