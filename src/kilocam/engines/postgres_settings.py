@@ -59,7 +59,7 @@ def settings(socket: Path, limits: MachineLimits, database_bytes: int) -> str:
         connections=limits.database_connections,
         cache=cache,
         effective=max(limits.memory_bytes // 2 // _MB, cache),
-        wal=max(cache, 1024),
+        wal=max(limits.database_cache_bytes // _MB, 1024),
         all_workers=_OTHER_WORKERS + workers,
         workers=workers,
         query_workers=min(workers, _MAX_WORKERS_PER_QUERY),
