@@ -51,8 +51,8 @@ CAPACITY = {1.3: 600, 4.0: 300}
 """By Mbit/s: quiet cameras of H.264 and 1920x1080 among which `MEASURED_CORES` still find visits.
 It is the same with sub streams."""
 
-# Measured with running cameras, 3 % of them busy, on a full machine. The small cameras are those of
-# `python -m bench.capacity`, the large ones those of `bench.real_cameras` and the curve.
+# Measured with running cameras on a full machine: `python -m bench.capacity` has the small ones and
+# `bench.real_cameras` those of H.265, both with 3 % busy. The others are the curve's, and quieter.
 MEASURED_CAMERAS = {
     ("h264", (640, 360)): 2000,
     ("h264", (1920, 1080)): max(CAPACITY.values()),
