@@ -22,7 +22,8 @@ def servers():
         with running_kilocam(cameras=2, extra=edge, roles="edge") as region:
             region.wait_ready()
             region.wait_footage(3)
-            wait_until(lambda: centre.answers("/v1/cameras/north-cam1/streams"), 120, "the tunnel")
+            picture = "/v1/cameras/north-cam1/snapshot.jpg"  # only the region can give it
+            wait_until(lambda: centre.answers(picture), 120, "the tunnel")
             yield centre, region
 
 
