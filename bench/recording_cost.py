@@ -95,7 +95,7 @@ def main() -> int:
         "mediamtx",
         cameras=200,
         seconds=20.0,
-        rounds=5,
+        rounds=6,
         folder=("", "where the footage goes, such as /dev/shm; by default the temporary folder"),
     )
     film, load = real_films.quiet(real_films.H264), load_average()
@@ -112,9 +112,10 @@ def main() -> int:
             "now": partial(kilocam, sys.executable),
         }
         urls = [played.url(number) for number in range(options.cameras)]
-        for _ in range(options.rounds):
-            for which, start in programs.items():
-                runs[which].append(measure(start, urls, options.folder, options.seconds))
+        for number in range(options.rounds):
+            # A run inherits the state of memory and disk, so each Kilocam gets each place.
+            for which in "MediaMTX", *("before", "now")[:: -1 if number % 2 else 1]:
+                runs[which].append(measure(programs[which], urls, options.folder, options.seconds))
                 print(which, runs[which][-1], file=sys.stderr, flush=True)
     rates = {which: [run["mb_per_cpu_s"] for run in some] for which, some in runs.items()}
     stored = {which: median(run["mb_per_s"] for run in some) for which, some in runs.items()}

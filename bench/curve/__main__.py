@@ -1,7 +1,7 @@
 """Measures visits found, false events and delay against the number of cameras.
 
     python -m bench.curve FILMS --plot docs/pictures/capacity.svg
-    python -m bench.curve FILMS --runs "kilocam 1.3M 0 1000; release 1.3M 600"
+    python -m bench.curve FILMS --runs "kilocam 1.3M 0 1000; release 1.3M 1000"
 
 FILMS is a folder as for `kilocam bench visits`. Its labelled films play among quiet cameras of
 1920x1080, which loop its film without takes. Each number of quiet cameras takes about six minutes.
@@ -10,6 +10,7 @@ FILMS is a folder as for `kilocam bench visits`. Its labelled films play among q
 |---|---|
 | kilocam | this checkout, with default settings |
 | release | the last release |
+| 0.3.0 | that release, as in the manual |
 | ffmpeg | one `ffmpeg` for each camera and the same detector (`ffmpeg_nvr.py`) |
 
 The fleets are 1.3M, 1.3M+sub, 4M and 4M+sub: the bit rate, and a sub stream of 640x360.
@@ -31,23 +32,24 @@ from bench.curve.fleets import FLEETS, quiet_streams
 from bench.curve.kilocam_run import measure_kilocam
 from bench.curve.plot import draw_curve
 from bench.curve.points import Point, capacity, lines_of
-from bench.harness.released_code import compiled_release
+from bench.harness.released_code import LAST_RELEASE, compiled_release
 from bench.harness.report import Check, at_least, at_most, parse_options, print_checks
 
 from kilocam.bench.visits.labels import read_film_set
 from kilocam.bench.visits.programme import Pace, Programme, cut_film
 
 RUNS = (
-    "kilocam 1.3M 0 600 1000; release 1.3M 600; ffmpeg 1.3M 0 12; kilocam 1.3M+speech 100 300; "
+    "kilocam 1.3M 0 600 1000; 0.3.0 1.3M 600; ffmpeg 1.3M 0 12; kilocam 1.3M+speech 100 300; "
     "kilocam 1.3M+sub 600 1000; kilocam 4M 300; kilocam 4M+sub 300"
 )
 TIMES_FFMPEG = 20
+_COMMITS = {"release": LAST_RELEASE, "0.3.0": "7f4599aa"}
 
 
 def read_runs(text: str) -> Iterator[Point]:
     for words in (part.split() for part in text.split(";")):
         match words:
-            case ["kilocam" | "release" | "ffmpeg" as design, fleet, *counts] if (
+            case ["kilocam" | "release" | "0.3.0" | "ffmpeg" as design, fleet, *counts] if (
                 fleet in FLEETS and counts and all(map(str.isdecimal, counts))
             ):
                 yield from (Point(design=design, fleet=fleet, quiet_count=int(n)) for n in counts)
@@ -60,8 +62,8 @@ def measure(point: Point, folder: Path) -> Point:
     programme, streams = Programme.compose(films, Pace()), quiet_streams(folder, point.fleet)
     if point.design == "ffmpeg":
         measure_ffmpeg(point, programme, streams)
-    elif point.design == "release":
-        with compiled_release() as python:
+    elif point.design in _COMMITS:
+        with compiled_release(_COMMITS[point.design]) as python:
             measure_kilocam(point, python, programme, streams)
     else:
         measure_kilocam(point, sys.executable, programme, streams)
@@ -77,9 +79,9 @@ def checks_of(points: Sequence[Point]) -> Iterator[Check]:
             yield Check(f"capacity of {design}, {fleet}", capacity(line))
         if design == "kilocam" or not (ours := lines.get(("kilocam", fleet))):
             continue
-        if design == "release":
+        if design in _COMMITS:
             now, before = ours[-1], line[-1]
-            name = f"among {now.quiet_count}, against the release among {before.quiet_count}"
+            name = f"among {now.quiet_count}, against {design} among {before.quiet_count}"
             yield at_least(f"visits {name}", now.found, before.found)
             yield at_most(f"median delay {name}", now.delay_s, before.delay_s)
             yield Check(

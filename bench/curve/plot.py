@@ -10,7 +10,12 @@ from bench.harness.line_plot import svg_document, svg_text
 
 _LEFT, _RIGHT, _TOP, _PANEL, _GAP = 60, 690, 130, 130, 45
 _COLOURS = ("#0072b2", "#777777", "#d55e00", "#56b4e9", "#009e73", "#cc79a7", "#e69f00")
-_DESIGNS = {"kilocam": "Kilocam", "release": "last release", "ffmpeg": "one ffmpeg each"}
+_DESIGNS = {
+    "kilocam": "Kilocam",
+    "release": "last release",
+    "0.3.0": "Kilocam 0.3.0",
+    "ffmpeg": "one ffmpeg each",
+}
 _TICK = 200
 _Lines = Sequence[tuple[Sequence[Point], str]]
 
