@@ -4,7 +4,8 @@
 
 Two cameras of two tenants record a test pattern twice, encrypted. The first recording is only in an
 object store, whose objects are in the folder `store`. There are events, rules, a mask, a saved
-search with alerts, a token, a user, and a case with links. `data.json` has the API's answers.
+search with alerts, a token, a user, and a case with links. The first tenant also has an imported
+film with an erased part, plates with periods, and a condition. `data.json` has the API's answers.
 """
 
 import asyncio
@@ -21,7 +22,14 @@ from pathlib import Path
 
 from bench.harness.s3 import S3Server
 from tests.released.server import running
-from tests.released.stored import PASSWORD, TENANTS, describe, describe_access
+from tests.released.stored import (
+    FILM_MINUTE,
+    PASSWORD,
+    TENANTS,
+    describe,
+    describe_access,
+    describe_additions,
+)
 
 from kilocam.analysis import Contribution, StageCount, TimedBox, WindowResult, event_id
 from kilocam.bus import StreamPosition
@@ -83,6 +91,8 @@ def main(release):
         first_files = list((data / "footage").glob("*.kcw"))
         with running(data, config) as server:
             _record(server)
+            _add_film(server, data)
+            _add_guests(server)
             while not all((f.parent / "copied" / f.name).exists() for f in first_files):
                 time.sleep(0.2)
         for file in first_files:
@@ -93,6 +103,7 @@ def main(release):
             answers = {
                 "start": start, "end": end, "tenants": describe(server, start, end),
                 "secrets": secrets, "access": describe_access(server, secrets),
+                "additions": describe_additions(server),
             }  # fmt: skip
         _download(Bucket.from_settings(load_settings(config).storage), place / "store")
         config.write_text(config.read_text().replace(in_store, STORE_SETTINGS))
@@ -147,6 +158,27 @@ def fill(server, data, config, start):
         while len(server.get(path)["items"]) < EVENTS:
             time.sleep(0.5)
     return secrets
+
+
+def _add_film(server, data):
+    film = data.parent / "film.mp4"
+    pattern = "-f", "lavfi", "-i", "testsrc=size=160x90:rate=5:duration=12"
+    encoding = "-pix_fmt", "yuv420p", "-g", "5", "-bf", "0"
+    subprocess.run(["ffmpeg", "-v", "error", *pattern, *encoding, film], check=True)
+    options = "--camera", "film", "--start", f"{FILM_MINUTE}:00Z", "--yes", "--data", data
+    subprocess.run([sys.executable, "-m", "kilocam", "import", film, *options], check=True)
+    span = f"from={FILM_MINUTE}:04Z&to={FILM_MINUTE}:08Z"
+    server.request(f"/v1/cameras/film/footage?{span}&reason=7", method="DELETE")
+
+
+def _add_guests(server):
+    entries = [
+        {"plate": "B AB 123", "valid_from": "2020-01-01", "valid_until": "2099-12-31"},
+        {"plate": "B CD 456", "valid_from": "2020-01-01", "valid_until": "2020-12-31"},
+    ]
+    server.send("/v1/plate-lists/guests", {"name": "Guests", "entries": entries}, "PUT")
+    condition = {"classes": ["person"], "with_classes": ["dog"], "min_seconds": 5}
+    server.send("/v1/searches", {"name": "guests", "condition": condition})
 
 
 def _add_user(server, tenant, camera):

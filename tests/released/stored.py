@@ -10,6 +10,7 @@ import av
 
 TENANTS = ("default", "second")
 PASSWORD = "a password of the first day"
+FILM_MINUTE = "2021-06-01T12:00"
 
 
 def describe(server, start, end):
@@ -20,6 +21,23 @@ def describe(server, start, end):
 def describe_access(server, secrets):
     """Users and cases by tenant, and what the holders of passwords, tokens and links get."""
     return {tenant: _access(server, tenant, secrets[tenant]) for tenant in TENANTS}
+
+
+def describe_additions(server):
+    """The formats of 0.4.0: a partly erased import, plates with periods, and a condition."""
+    plates = server.get("/v1/plate-lists/guests")
+    (search,) = (each for each in server.items("/v1/searches") if each["name"] == "guests")
+    span = f"from={FILM_MINUTE}:00Z&to={FILM_MINUTE}:59Z"
+    return {
+        "film": _camera(server, "film", "tenant=default", span),
+        "plates": {
+            kind: [[e["plate"], e["valid_from"], e["valid_until"]] for e in plates[kind]]
+            for kind in ("entries", "inactive_entries")
+        },
+        "condition": {
+            name: search["condition"][name] for name in ("classes", "with_classes", "min_seconds")
+        },
+    }
 
 
 def _access(server, tenant, secrets):

@@ -2,7 +2,7 @@
 
 import json
 
-from tests.released.stored import describe, describe_access
+from tests.released.stored import describe, describe_access, describe_additions
 from tests.released.surface import FILE, SURFACES, example_imports, losses, wait_for_metrics
 from tests.released.surface import describe as surface
 
@@ -58,3 +58,5 @@ def test_stored_data_of_an_earlier_release_is_complete_and_plays(release, server
     assert found == stored["tenants"], "\n".join(differences(stored["tenants"], found))
     if "access" in stored:  # the first release had no users and cases
         assert describe_access(server, stored["secrets"]) == stored["access"]
+    if "additions" in stored:
+        assert describe_additions(server) == stored["additions"]
