@@ -19,7 +19,7 @@ pytestmark = [pytest.mark.full, pytest.mark.timeout(1200)]
 
 ROOT = Path(__file__).parents[2]
 TESTS = {
-    "_code_products": ["property/events/test_coded_vectors.py"],
+    "_code_products": ["property/visual_search/test_coded_vectors.py"],
     "_grey": ["property/media/test_grey.py"],
     "_key_frame": ["property/analysis/test_key_frame.py"],
     "_luma": ["property/media/test_luma.py", "fuzz/media/test_damaged_key_frames.py"],
