@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator
+from dataclasses import replace
 
 import pytest
 import pytest_asyncio
@@ -21,6 +22,8 @@ from kilocam.database import (
 pytestmark = pytest.mark.asyncio
 
 QUICK = PoolLimits(free_place_s=0.5, connect_s=0.5, begin_s=0.5, statement_s=1.0, connections=3)
+HEALTHY = replace(QUICK, connect_s=10.0, begin_s=10.0)
+"""For tests without an outage: on a busy machine, connecting can take over half a second."""
 NOTES = """
 set role kilocam_owner; set search_path = kilocam;
 create table note (tenant text not null, id int not null, primary key (tenant, id));
@@ -101,6 +104,7 @@ async def test_calls_to_a_frozen_postgres_fail_within_their_deadline_and_recover
     own: Installation,
 ) -> None:
     async with own.database(QUICK) as database:
+        await until_available(database)
         await note(database, 1)
         own.server.freeze()
         try:
@@ -121,6 +125,7 @@ async def test_a_transaction_caught_by_the_freeze_ends_within_its_deadline(
     own: Installation,
 ) -> None:
     async with own.database(QUICK) as database:
+        await until_available(database)
 
         async def caught() -> None:
             async with database.for_tenant("default") as transaction:
@@ -136,6 +141,7 @@ async def test_a_transaction_caught_by_the_freeze_ends_within_its_deadline(
 
 async def test_a_commit_caught_by_the_freeze_ends_within_its_deadline(own: Installation) -> None:
     async with own.database(QUICK) as database:
+        await until_available(database)
 
         async def caught() -> None:
             async with database.for_tenant("default") as transaction:
@@ -168,7 +174,7 @@ async def test_process_started_before_postgres_connects_later() -> None:
 async def test_transactions_wait_for_connections_up_to_a_limit(
     installation: Installation,
 ) -> None:
-    async with installation.database(QUICK) as database:
+    async with installation.database(HEALTHY) as database:
         await database.placement("default")
         holding = asyncio.Event()
         all_hold = asyncio.Barrier(4)
@@ -192,7 +198,7 @@ async def test_transactions_wait_for_connections_up_to_a_limit(
 async def test_slow_statement_is_cancelled_by_the_server(
     installation: Installation,
 ) -> None:
-    async with installation.database(QUICK) as database:
+    async with installation.database(HEALTHY) as database:
         with pytest.raises(StatementTimeout):
             async with database.for_tenant("default") as transaction:
                 await transaction.fetch("select pg_sleep(30)")
@@ -202,7 +208,7 @@ async def test_slow_statement_is_cancelled_by_the_server(
 
 async def test_cancelled_transaction_is_rolled_back(installation: Installation) -> None:
     await run_as_admin(installation, NOTES)
-    async with installation.database(QUICK) as database:
+    async with installation.database(HEALTHY) as database:
         await database.placement("default")
         inside = asyncio.Event()
 
