@@ -88,6 +88,7 @@ class ShardPools:
         self._role = role
         self._limits = limits
         self._pools: dict[str, Pool] = {}
+        self._is_closed = False
 
     @property
     def all(self) -> tuple[Shard, ...]:
@@ -111,6 +112,8 @@ class ShardPools:
     def pool(self, name: str) -> Pool:
         """The pool of shard `name`."""
         if name not in self._pools:
+            if self._is_closed:
+                raise DatabaseUnavailable(f"the connections to database shard {name!r} are closed")
             application = self._role.replace("_", "-")
             self._pools[name] = Pool(
                 self.url(name),
@@ -129,7 +132,8 @@ class ShardPools:
 
     async def close(self) -> None:
         """Close all connections."""
-        for pool in list(self._pools.values()):
+        self._is_closed = True
+        for pool in self._pools.values():
             await pool.close()
 
 

@@ -7,7 +7,7 @@ import pytest
 from bench.harness.postgres import PostgresServer
 
 from kilocam.core.background import cancel_tasks
-from kilocam.database import DatabaseUnavailable, PoolLimits
+from kilocam.database import DatabaseSecrets, DatabaseUnavailable, PoolLimits, Shard, TenantDatabase
 from kilocam.database.credentials import ADMIN
 from kilocam.database.outbox import _Alarm
 from kilocam.database.pool import Pool, connect
@@ -58,3 +58,10 @@ async def test_pool_that_was_closed_unused_opens_nothing(url) -> None:
     await pool.close()
     with pytest.raises(DatabaseUnavailable, match="closed"):
         await use(pool.transaction({}))
+
+
+async def test_closed_database_opens_no_shard_that_it_never_used(url) -> None:
+    database = TenantDatabase((Shard(url=url),), DatabaseSecrets(bytes(32)))
+    await database.close()
+    with pytest.raises(DatabaseUnavailable, match="closed"):
+        await use(database.for_tenant("default"))
