@@ -31,7 +31,7 @@ from bench.curve.ffmpeg_run import measure_ffmpeg
 from bench.curve.fleets import FLEETS, quiet_streams
 from bench.curve.kilocam_run import measure_kilocam
 from bench.curve.plot import draw_curve
-from bench.curve.points import Point, capacity, lines_of
+from bench.curve.points import DESIGNS, Point, capacity, lines_of
 from bench.harness.released_code import LAST_RELEASE, compiled_release
 from bench.harness.report import Check, at_least, at_most, parse_options, print_checks
 
@@ -49,8 +49,8 @@ _COMMITS = {"release": LAST_RELEASE, "0.3.0": "7f4599aa"}
 def read_runs(text: str) -> Iterator[Point]:
     for words in (part.split() for part in text.split(";")):
         match words:
-            case ["kilocam" | "release" | "0.3.0" | "ffmpeg" as design, fleet, *counts] if (
-                fleet in FLEETS and counts and all(map(str.isdecimal, counts))
+            case [design, fleet, *counts] if (
+                design in DESIGNS and fleet in FLEETS and counts and all(map(str.isdecimal, counts))
             ):
                 yield from (Point(design=design, fleet=fleet, quiet_count=int(n)) for n in counts)
             case _:

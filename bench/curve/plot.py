@@ -5,17 +5,11 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import cycle
 
 from bench.curve.fleets import FLEETS
-from bench.curve.points import KEPT_SHARE, MAX_DELAY_S, Point, lines_of
+from bench.curve.points import DESIGNS, KEPT_SHARE, MAX_DELAY_S, Point, lines_of
 from bench.harness.line_plot import svg_document, svg_text
 
 _LEFT, _RIGHT, _TOP, _PANEL, _GAP = 60, 690, 130, 130, 45
 _COLOURS = ("#0072b2", "#777777", "#d55e00", "#56b4e9", "#009e73", "#cc79a7", "#e69f00")
-_DESIGNS = {
-    "kilocam": "Kilocam",
-    "release": "last release",
-    "0.3.0": "Kilocam 0.3.0",
-    "ffmpeg": "one ffmpeg each",
-}
 _TICK = 200
 _Lines = Sequence[tuple[Sequence[Point], str]]
 
@@ -30,7 +24,7 @@ def draw_curve(points: Sequence[Point]) -> str:
         return round(_LEFT + (_RIGHT - _LEFT) * cameras / most)
 
     parts = [
-        svg_text(210 + 320 * (n % 2), 22 + 20 * (n // 2), f"● {_DESIGNS[d]}, {FLEETS[f]}", colour)
+        svg_text(210 + 320 * (n % 2), 22 + 20 * (n // 2), f"● {DESIGNS[d]}, {FLEETS[f]}", colour)
         for n, ((d, f), colour) in enumerate(zip(named, cycle(_COLOURS)))
     ]
     first = lines[0][0][0]

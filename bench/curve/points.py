@@ -8,6 +8,13 @@ from itertools import takewhile
 
 from kilocam.bench.visits.run import FilmRun
 
+DESIGNS = {
+    "kilocam": "Kilocam",
+    "release": "last release",
+    "0.3.0": "Kilocam 0.3.0",
+    "ffmpeg": "one ffmpeg each",
+}
+"""With their titles in the picture."""
 KEPT_SHARE = 0.95
 """Of the visits that are found without quiet cameras."""
 MAX_DELAY_S = 2.5
