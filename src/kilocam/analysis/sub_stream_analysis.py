@@ -10,6 +10,7 @@ from kilocam.analysis.streams.alignment import MAX_OFFSET_US
 from kilocam.analysis.streams.comparison import FootageLookup, compare_streams
 from kilocam.analysis.streams.measurement import StreamMeasurement
 from kilocam.core import CameraKey
+from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import StageCount
 from kilocam.core.types.sub_streams import sub_stream_key
 
@@ -84,6 +85,9 @@ def _compare(
 def _is_due(task: AnalysisTask, known: StreamMeasurement, session: int) -> bool:
     if task.is_complete:  # old windows must not replace what the newest ones have shown
         return not known.session
+    lacks_time = task.effort is Effort.MINIMAL and not task.compare_unchanged
+    if lacks_time and known.has_area and known.session == session:
+        return False  # boxes are in their place, and a comparison costs as much as 30 checks
     return known.is_due(session, task.window.start_us, moves=_moves(task))
 
 

@@ -17,6 +17,7 @@ from kilocam.analysis.streams.measurement import MEASURE_EVERY_US, StreamMeasure
 from kilocam.analysis.sub_stream_analysis import analyse_sub_stream
 from kilocam.analysis.workers.worker import load_analyser
 from kilocam.core import CameraKey, Window
+from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.geometry import iou
 
 S = 1_000_000
@@ -117,6 +118,18 @@ def test_without_spare_time_streams_are_compared_at_the_first_change(analyse: An
     task = replace(task_at(T0 + 1_500_000), compare_unchanged=False, state=first.state)
     outcome = analyse_sub_stream(task, read, PictureReader(), analyse)
     assert outcome.sub_stream.has_area
+    check_boxes_fit_the_main_stream(outcome, analyse)
+
+
+@pytest.mark.parametrize("has_budget", [False, True])
+def test_full_machine_compares_again_only_within_the_budget(has_budget, analyse: Analyse) -> None:
+    read = lookup(stream("main"), stream("cropped"))
+    known = StreamMeasurement().after(compare("cropped"), 1, T0 - MEASURE_EVERY_US)
+    task = replace(
+        task_at(T0 + 1_500_000, known), compare_unchanged=has_budget, effort=Effort.MINIMAL
+    )
+    outcome = analyse_sub_stream(task, read, PictureReader(), analyse)
+    assert ("alignment" in outcome.stages) is has_budget
     check_boxes_fit_the_main_stream(outcome, analyse)
 
 
