@@ -240,13 +240,15 @@ class ResultWriter:
             total.seen += count.seen
             total.passed += count.passed
             total.cost_us += count.cost_us
+        residuals = outcome.state.residuals
         self._scheduler.complete(
             job,
             cost_us=outcome.cost_us,
             changed=outcome.changed,
             found=outcome.has_moving_object,
             moved=outcome.stages.get("audit", _UNCOUNTED).passed > 0,
-            prefers_fresh=job.pending.of_sub_stream or outcome.state.residuals is not None,
+            prefers_fresh=job.pending.of_sub_stream or residuals is not None,
+            pixel_count=residuals.pixel_count if residuals else 0,
         )
         if job.queue is not WindowQueue.FOLLOW_UP:
             self._settle_position(job.partition, job.pending.position)

@@ -77,6 +77,11 @@ class ActivityThreshold:
         """Whether enough quiet windows are known."""
         return len(self._sorted) >= MIN_SAMPLES
 
+    @property
+    def can_compare(self) -> bool:
+        """Whether `exceeds_first_windows` has enough windows, quiet or not."""
+        return self.is_trained or len(self._first) >= MIN_SAMPLES
+
     def observe(self, complexity: float, level: float = MIN_LEVEL) -> bool:
         """Record the complexity of a window and return whether it is busy."""
         if not _is_known(complexity):
@@ -111,7 +116,7 @@ class ActivityThreshold:
 
         So only part of a new camera's windows go to the backlog.
         """
-        if self.is_trained or len(self._first) < MIN_SAMPLES or not _is_known(complexity):
+        if self.is_trained or not self.can_compare or not _is_known(complexity):
             return self.exceeds(complexity, level)
         median, upper = _median_and_upper(self._first, level)
         return math.log(complexity) > _percentile(median, upper, level) + MARGIN

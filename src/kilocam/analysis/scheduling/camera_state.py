@@ -53,8 +53,12 @@ class CameraQueueState:
     """The last analysis found a moving object."""
     object_us: int = 0
     """Start of the last live window with one."""
+    unchanged_us: int = 0
+    """Time of the last analysis that found the quiet camera unchanged."""
     check_cost_us: float = 0.0
     """CPU time of an analysis that finds no change; 0 before the first."""
+    pixel_count: int = 0
+    """Of its analysed pictures; 0 if they are small or not known."""
     newest: PendingWindow | None = None
     """The window in the live queue."""
     last_offered: PendingWindow | None = None

@@ -68,12 +68,12 @@ class LoadControl:
 
     def record_skipped(self) -> None:
         """Record a window that was skipped as quiet."""
-        if self._has_time:
+        if self.has_time:
             self.miss_rate_control.record_skipped()
 
     def record_analysed(self, *, audit: bool, found: bool, moved: bool) -> None:
         """Record the result of an analysis; `moved` applies to audits only."""
-        if not self._has_time:
+        if not self.has_time:
             return
         if audit:
             self.miss_rate_control.record_audit(moved=moved)
@@ -81,5 +81,6 @@ class LoadControl:
             self.miss_rate_control.record_found()
 
     @property
-    def _has_time(self) -> bool:
+    def has_time(self) -> bool:
+        """Whether there is no sign of load."""
         return self._missed < LOW_MISSED_SHARE and self._delay_us < LOW_QUIET_DELAY_US

@@ -11,7 +11,9 @@ import math
 from collections.abc import Collection
 from typing import NamedTuple
 
+from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL
 from kilocam.analysis.scheduling.camera_state import CameraQueueState
+from kilocam.analysis.scheduling.load_control import LoadControl
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.types import PendingWindow
 from kilocam.core.types.analysis_effort import Effort
@@ -19,17 +21,26 @@ from kilocam.core.types.analysis_effort import Effort
 CHECK_SHARE = 0.5
 """Of the workers' time. A camera is checked before its turn if that fits into its part of it."""
 RECENT_US = 600_000_000
-RECENT_ODDS = ACTIVITY_ODDS = 8
-"""A visit counts as so much likelier soon after another one, and if the packets stand out."""
+RECENT_ODDS = MOTION_ODDS = 8
+"""A visit counts as so much likelier soon after another one, and in a changed picture ..."""
+ACTIVITY_ODDS, STRONG_ACTIVITY_ODDS = 3, 32
+"""... with packets that one in seven quiet windows has, and one in a hundred."""
+_RECENT_TURNS = 0.5
+"""For each turn of all others. The odds of recent visits fall if many cameras had one."""
 MAX_FOLLOWED_PER_WORKER = 3
 MAX_MOTION_LOAD = 0.6
 """With more cameras that show moving objects, or more of the workers' time for motion, none is
 favoured."""
+MAX_CHEAP_PIXELS = 1280 * 720
+WORKERS_PER_COSTLY, MAX_COSTLY_US = 2, 60_000_000
+"""Following a window of larger pictures costs as much as 25 checks. While others wait, each such
+camera needs so many workers, and is followed for so long."""
 _LOAD_WEIGHT = 0.2
 _FRESH_US = 1_000_000
 _DETECTION_US = 20_000
 """Roughly, for one picture. A camera's first analysis has one."""
-_MOVING_US = 10_000_000
+_OFFLINE_US = 10_000_000
+"""The last objects of a camera without newer windows do not count as moving."""
 _MAX_COST_GROWTH = 1.2
 """Now and then a check also runs the detector, which says little about the next one."""
 
@@ -48,16 +59,25 @@ class _Candidate(NamedTuple):
 class PromisingChecks:
     """The newest windows by their worth. It has none until `record_load` is called regularly."""
 
-    def __init__(self, options: SchedulerOptions, cameras: Collection[CameraQueueState]) -> None:
+    def __init__(
+        self, options: SchedulerOptions, cameras: Collection[CameraQueueState], load: LoadControl
+    ) -> None:
         self._options = options
         self._cameras = cameras
+        self._load = load
         self._candidates: list[_Candidate] = []
         self._order = 0
         self._min_worth: float | None = None
         self._cost_us = self._motion_cost_us = 0
         self._motion_load = 0.0
-        self.follows_motion = False
-        """Cameras with motion go first, and are analysed as at the step `MEDIUM`."""
+        self._follows_motion = self._follows_costly = False
+        self._recent_odds: float = RECENT_ODDS
+
+    def follows(self, camera: CameraQueueState) -> bool:
+        """Whether its motion goes first, and is analysed as at the step `MEDIUM`."""
+        if camera.pixel_count <= MAX_CHEAP_PIXELS or self._load.has_time:
+            return self._follows_motion
+        return self._follows_costly and camera.last_look_us - camera.unchanged_us < MAX_COSTLY_US
 
     def record_load(self, load: float, now_us: int) -> None:
         """End a period of about a second, in which live analysis took this share of the time."""
@@ -68,14 +88,20 @@ class PromisingChecks:
         if not (options.is_adaptive and options.effort.reaches(Effort.HIGH)):
             return
         self._min_worth = len(self._cameras) / (CHECK_SHARE * options.workers)
-        moving_count = sum(
-            camera.shows_objects and now_us - camera.object_us < _MOVING_US
+        moving = [
+            camera
             for camera in self._cameras
-        )
-        self.follows_motion = (
+            if camera.shows_objects and now_us - camera.latest_us < _OFFLINE_US
+        ]
+        self._follows_motion = (
             self._motion_load < MAX_MOTION_LOAD
-            and moving_count <= MAX_FOLLOWED_PER_WORKER * options.workers
+            and len(moving) <= MAX_FOLLOWED_PER_WORKER * options.workers
         )
+        needed = WORKERS_PER_COSTLY * sum(each.pixel_count > MAX_CHEAP_PIXELS for each in moving)
+        self._follows_costly = self._follows_motion and needed <= options.workers
+        recent_count = sum(_is_recent(camera, now_us) for camera in self._cameras)
+        odds = _RECENT_TURNS * (len(self._cameras) - recent_count) / max(1, recent_count)
+        self._recent_odds = min(max(1, odds), RECENT_ODDS)
         self._candidates = sorted(each for each in self._candidates if each.is_waiting(now_us))
 
     def record_analysis(self, camera: CameraQueueState, cost_us: int, *, is_check: bool) -> None:
@@ -84,6 +110,7 @@ class PromisingChecks:
         if is_check:
             most_us = _MAX_COST_GROWTH * camera.check_cost_us or math.inf
             camera.check_cost_us = min(cost_us, most_us)
+            camera.unchanged_us = camera.last_look_us
         else:
             self._motion_cost_us += cost_us
 
@@ -109,20 +136,30 @@ class PromisingChecks:
 
     def yields_to_follow_ups(self, in_turn: CameraQueueState | None) -> bool:
         """Whether the rest of a window with motion goes before the camera whose turn it is."""
-        return in_turn is None or (self.follows_motion and _can_wait(in_turn))
+        return in_turn is None or (self._follows_motion and _can_wait(in_turn))
 
     def _worth(self, camera: CameraQueueState, now_us: int) -> float:
         waited_us = (now_us - camera.last_look_us) * self._options.weight(camera.key)
         if camera.active:
             cost_us = camera.check_cost_us + _DETECTION_US
-            return math.inf if self.follows_motion else ACTIVITY_ODDS * waited_us / cost_us
-        window, odds = camera.newest, 1
-        assert window is not None
-        if camera.object_us and now_us - camera.object_us < RECENT_US:
-            odds *= RECENT_ODDS
-        if window.busy or camera.threshold.exceeds(window.complexity[0]):
-            odds *= ACTIVITY_ODDS
+            return math.inf if self.follows(camera) else MOTION_ODDS * waited_us / cost_us
+        odds = _packet_odds(camera) * (self._recent_odds if _is_recent(camera, now_us) else 1)
         return odds * waited_us / (camera.check_cost_us or _DETECTION_US)
+
+
+def _is_recent(camera: CameraQueueState, now_us: int) -> bool:
+    return bool(camera.object_us) and now_us - camera.object_us < RECENT_US
+
+
+def _packet_odds(camera: CameraQueueState) -> int:
+    """A new camera is compared with its first windows: a full machine learns for minutes."""
+    window, exceeds = camera.newest, camera.threshold.exceeds_first_windows
+    assert window is not None
+    complexity = window.complexity[0]  # 0 if it is not known
+    if not (window.stands_out or exceeds(complexity)):
+        return 1
+    is_strong = window.has_onset or (complexity > 0 and exceeds(complexity, MAX_LEVEL))
+    return STRONG_ACTIVITY_ODDS if is_strong else ACTIVITY_ODDS
 
 
 def _can_wait(camera: CameraQueueState) -> bool:

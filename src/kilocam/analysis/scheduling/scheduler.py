@@ -71,10 +71,10 @@ class Scheduler:
         self._cameras: dict[CameraKey, CameraQueueState] = {}
         self._live_queue = LiveQueue(options.quiet_interval_us, options.weight)
         self._follow_ups = FollowUps()
-        self._promising = PromisingChecks(options, self._cameras.values())
         self._ladder = EffortLadder(options.effort, options.workers)
         self._shares = QueueShares()
         self._load_control = LoadControl()
+        self._promising = PromisingChecks(options, self._cameras.values(), self._load_control)
         self._counters = WindowCounters()
         self._backlog = Backlog(options, self._cameras, self._counters, self._load_control)
         self._latest_us = 0
@@ -264,6 +264,7 @@ class Scheduler:
         found: bool,
         moved: bool = False,
         prefers_fresh: bool = False,
+        pixel_count: int = 0,
     ) -> None:
         """Record an analysis whose result is stored.
 
@@ -275,6 +276,7 @@ class Scheduler:
             found: a moving object was found, so the rest of the window is worth one, too.
             moved: an audited window showed motion.
             prefers_fresh: the camera has large pictures or a sub stream (`live_queue.py`).
+            pixel_count: of its pictures, if they are large.
         """
         camera = self._finish_analysis(job, cost_us)
         if camera is None:
@@ -295,6 +297,7 @@ class Scheduler:
                 camera.reliability.record_object(was_announced=job.pending.busy)
             camera.active, camera.shows_objects = changed or found, found
             camera.prefers_fresh = prefers_fresh and self._options.is_adaptive
+            camera.pixel_count = pixel_count
             self._backlog.skip_noise(camera, job.pending)
             was_trained = camera.threshold.is_trained
             camera.threshold.analysis_finished(quiet=not camera.active)
@@ -432,9 +435,11 @@ class Scheduler:
         last = camera.last_offered
         if not ref.onset or last is None or last.start_us != ref.start_us:
             return
+        threshold = camera.onset_threshold
         stands_out = (
-            camera.onset_threshold.observe(ref.onset, MAX_LEVEL)
-            and camera.onset_threshold.is_trained
+            threshold.observe(ref.onset, MAX_LEVEL)
+            and threshold.can_compare
+            and threshold.exceeds_first_windows(ref.onset, MAX_LEVEL)
         )
         if stands_out and camera.newest is last:
             last.busy = last.stands_out = True
@@ -474,8 +479,8 @@ class Scheduler:
             else self._options.backlog_share
         )
 
-    def _effort_in(self, queue: WindowQueue) -> Effort:
-        is_raised = self._promising.follows_motion and queue is not WindowQueue.BACKLOG
+    def _effort_in(self, camera: CameraQueueState, queue: WindowQueue) -> Effort:
+        is_raised = self._promising.follows(camera) and queue is not WindowQueue.BACKLOG
         effort = self.effort
         return Effort.MEDIUM if is_raised and not effort.reaches(Effort.MEDIUM) else effort
 
@@ -494,7 +499,7 @@ class Scheduler:
             previous is not None and 0 <= pending.start_us - previous.end_us <= MAX_WINDOW_GAP_US
         )
         effort, max_lag_us = (
-            self._effort_in(WindowQueue.LIVE),
+            self._effort_in(camera, WindowQueue.LIVE),
             self._options.max_whole_window_lag_us,
         )
         include_previous = (
@@ -549,7 +554,7 @@ class Scheduler:
             pending=pending,
             previous=previous,
             estimated_cost_us=estimated_us,
-            effort=self._effort_in(queue),
+            effort=self._effort_in(camera, queue),
             taken_us=now_us,
             may_skip_key_frame=queue is WindowQueue.LIVE and self._seems_quiet(camera, pending),
         )

@@ -6,17 +6,29 @@ from itertools import pairwise
 import pytest
 from tests.unit.analysis.scheduling.test_scheduler import T0, S, _ref
 
+from kilocam.analysis.scheduling.camera_state import CameraQueueState
+from kilocam.analysis.scheduling.load_control import LoadControl
 from kilocam.analysis.scheduling.options import SchedulerOptions
+from kilocam.analysis.scheduling.promising_checks import PromisingChecks
 from kilocam.analysis.scheduling.scheduler import Scheduler
-from kilocam.analysis.scheduling.types import WindowQueue
+from kilocam.analysis.scheduling.types import PendingWindow, WindowQueue
 from kilocam.bus import StreamPosition
+from kilocam.core import CameraKey
 from kilocam.core.types.analysis_effort import Effort
 
 CAMERAS, STEP_S, CHECK_S = 200, 0.01, 0.07
 """A round of checks takes 14 s."""
 
 
-def play(*, moves=lambda *_: False, is_busy=lambda *_: False, cheap=(), is_large=True, **options):
+def play(
+    *,
+    moves=lambda *_: False,
+    is_busy=lambda *_: False,
+    cheap=(),
+    is_large=True,
+    pixel_count=1280 * 720,
+    **options,
+):
     """The live analyses of each camera from second 80 to 120."""
     scheduler = Scheduler(SchedulerOptions(**{"workers": 1, "effort": Effort.FULL} | options))
     jobs, free_s = defaultdict(list), 0.0
@@ -30,8 +42,9 @@ def play(*, moves=lambda *_: False, is_busy=lambda *_: False, cheap=(), is_large
             number = int(job.key.camera)
             cost_s, found = 0.005 if number in cheap else CHECK_S, moves(number, now_s)
             scheduler.complete(
-                job, cost_us=round(cost_s * S), changed=found, found=found, prefers_fresh=is_large
-            )
+                job, cost_us=round(cost_s * S), changed=found, found=found, prefers_fresh=is_large,
+                pixel_count=pixel_count,
+            )  # fmt: skip
             free_s = now_s + cost_s
             if now_s >= 80 and job.queue is not WindowQueue.BACKLOG:
                 jobs[number].append(job)
@@ -51,6 +64,40 @@ def test_camera_with_a_visitor_is_followed_closely():
 
 
 @pytest.mark.parametrize(
+    ("visited", "since_s", "cheap", "is_followed"),
+    [
+        ([7], 70, (), True),
+        ([7, 8], 70, (), False),
+        ([7], 10, (), False),
+        ([7, 8], 10, range(CAMERAS), True),
+    ],
+    ids=["one visit", "two visits", "lasting motion", "nobody waits"],
+)
+def test_full_hd_is_followed_only_if_the_others_can_afford_it(visited, since_s, cheap, is_followed):
+    jobs = play(
+        moves=lambda camera, at_s: camera in visited and at_s > since_s,
+        pixel_count=1920 * 1080, cheap=cheap, workers=2,
+    )  # fmt: skip
+    later = [job for job in jobs[7] if T0 + 95 * S < job.taken_us < T0 + 110 * S]
+    assert {job.effort is Effort.MEDIUM for job in later} == {is_followed}
+
+
+def test_new_cameras_go_by_their_packets_before_their_thresholds_are_learnt():
+    checks = PromisingChecks(SchedulerOptions(workers=1, effort=Effort.FULL), [], LoadControl())
+    checks.record_load(1.0, T0)
+    for name, complexity in {"usual": 104.0, "unusual": 111.0, "strong": 200.0}.items():
+        camera = CameraQueueState(CameraKey("default", name), 0, T0 - 10 * S)
+        for first in range(100, 110):
+            camera.threshold.observe(first)
+        camera.newest = PendingWindow(
+            T0, T0, StreamPosition(1, 1), busy=True, stands_out=False, end_us=T0 + 2 * S,
+            complexity=(complexity,), offered_us=T0,
+        )  # fmt: skip
+        checks.add(camera)
+        assert checks.choose(None, T0) is camera
+
+
+@pytest.mark.parametrize(
     "reason",
     [
         {"moves": lambda camera, at_s: camera == 7 and 40 < at_s < 70},
@@ -62,6 +109,11 @@ def test_camera_with_a_visitor_is_followed_closely():
 def test_promising_camera_is_checked_more_often(reason):
     jobs = play(**reason)
     assert longest_wait_s(jobs[7][:3]) < 7 < longest_wait_s(jobs[8])
+
+
+def test_many_recent_visits_do_not_take_the_turns_of_the_others():
+    jobs = play(moves=lambda camera, at_s: camera < 70 and 20 < at_s < 50)
+    assert sum(len(jobs[n]) for n in range(70)) < sum(len(jobs[n]) for n in range(70, CAMERAS))
 
 
 def test_camera_of_low_weight_does_not_go_first():

@@ -629,6 +629,14 @@ def test_second_offer_is_enough_if_the_first_was_lost() -> None:
     assert harness.analyse_next() == ("a", 0)
 
 
+@pytest.mark.parametrize(("onset", "has_onset"), [(20.0, False), (500.0, True)])
+def test_camera_without_any_analysis_has_onsets_by_its_first_windows(onset, has_onset) -> None:
+    scheduler = Scheduler(SchedulerOptions(workers=1))
+    for n, each in enumerate([20.0] * 10 + [onset]):
+        scheduler.offer(_ref("a", 2 * n, 100.0, each), StreamPosition(1, n), T0 + 2 * n * S)
+    assert scheduler.take(T0 + 20 * S).pending.has_onset is has_onset
+
+
 def test_usual_onset_has_no_effect() -> None:
     harness = SchedulerWithClock()
     harness.learn_quiet_scene("a", 60)

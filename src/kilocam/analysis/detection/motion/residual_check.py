@@ -57,7 +57,8 @@ class ResidualState:
     changed_us: int
     """... and of the last one with a change that no object explains, or of the first one."""
     contrast: float = 0.0
-    """Of the last key frame."""
+    pixel_count: int = 0
+    """Both of the last key frame."""
     doubt: int = 0
     wasted: int = 0
     wasted_us: int = 0
@@ -120,8 +121,8 @@ class ResidualCheck:
 
     def learn(self, key_frame: Picture, grey: Grey, *, changed: bool, has_object: bool) -> None:
         """Record a key frame: whether it differs from the background, and by a moving object."""
-        at_us = key_frame.at_us
-        if key_frame.width * key_frame.height < MIN_PIXELS:
+        at_us, pixel_count = key_frame.at_us, key_frame.width * key_frame.height
+        if pixel_count < MIN_PIXELS:
             self.state = None
             return
         state = self.state or ResidualState(key_frame_us=at_us, changed_us=at_us)
@@ -134,7 +135,7 @@ class ResidualCheck:
         changed_us = at_us if changed and not has_object else state.changed_us
         self.state = replace(
             state, key_frame_us=at_us, changed_us=changed_us, restless=restless,
-            contrast=float(grey.std()),
+            contrast=float(grey.std()), pixel_count=pixel_count,
         )  # fmt: skip
 
     def audit(self) -> None:
