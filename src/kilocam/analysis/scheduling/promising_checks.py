@@ -30,11 +30,15 @@ _RECENT_TURNS = 0.5
 MAX_FOLLOWED_PER_WORKER = 3
 MAX_MOTION_LOAD = 0.6
 """With more cameras that show moving objects, or more of the workers' time for motion, none is
-favoured."""
+followed."""
+MAX_FAVOURED_PER_WORKER, MAX_FAVOURED_LOAD = 6, 0.8
+"""Up to these, the key frames of a cheap camera with a visit still go first."""
+MAX_VISIT_US = 60_000_000
+"""Motion that lasts longer is that of a busy place."""
 MAX_CHEAP_PIXELS = 1280 * 720
-WORKERS_PER_COSTLY, MAX_COSTLY_US = 2, 60_000_000
+WORKERS_PER_COSTLY = 2
 """Following a window of larger pictures costs as much as 25 checks. While others wait, each such
-camera needs so many workers, and is followed for so long."""
+camera needs so many workers, and is followed only during a visit."""
 _LOAD_WEIGHT = 0.2
 _FRESH_US = 1_000_000
 _DETECTION_US = 20_000
@@ -70,14 +74,14 @@ class PromisingChecks:
         self._min_worth: float | None = None
         self._cost_us = self._motion_cost_us = 0
         self._motion_load = 0.0
-        self._follows_motion = self._follows_costly = False
+        self._follows_motion = self._follows_costly = self._favours_visits = False
         self._recent_odds: float = RECENT_ODDS
 
     def follows(self, camera: CameraQueueState) -> bool:
         """Whether its motion goes first, and is analysed as at the step `MEDIUM`."""
         if camera.pixel_count <= MAX_CHEAP_PIXELS or self._load.has_time:
             return self._follows_motion
-        return self._follows_costly and camera.last_look_us - camera.unchanged_us < MAX_COSTLY_US
+        return self._follows_costly and _was_quiet_lately(camera)
 
     def record_load(self, load: float, now_us: int) -> None:
         """End a period of about a second, in which live analysis took this share of the time."""
@@ -96,6 +100,10 @@ class PromisingChecks:
         self._follows_motion = (
             self._motion_load < MAX_MOTION_LOAD
             and len(moving) <= MAX_FOLLOWED_PER_WORKER * options.workers
+        )
+        self._favours_visits = (
+            self._motion_load < MAX_FAVOURED_LOAD
+            and len(moving) <= MAX_FAVOURED_PER_WORKER * options.workers
         )
         needed = WORKERS_PER_COSTLY * sum(each.pixel_count > MAX_CHEAP_PIXELS for each in moving)
         self._follows_costly = self._follows_motion and needed <= options.workers
@@ -141,10 +149,16 @@ class PromisingChecks:
     def _worth(self, camera: CameraQueueState, now_us: int) -> float:
         waited_us = (now_us - camera.last_look_us) * self._options.weight(camera.key)
         if camera.active:
-            cost_us = camera.check_cost_us + _DETECTION_US
-            return math.inf if self.follows(camera) else MOTION_ODDS * waited_us / cost_us
+            is_cheap_visit = camera.pixel_count <= MAX_CHEAP_PIXELS and _was_quiet_lately(camera)
+            if self.follows(camera) or (self._favours_visits and is_cheap_visit):
+                return math.inf
+            return MOTION_ODDS * waited_us / (camera.check_cost_us + _DETECTION_US)
         odds = _packet_odds(camera) * (self._recent_odds if _is_recent(camera, now_us) else 1)
         return odds * waited_us / (camera.check_cost_us or _DETECTION_US)
+
+
+def _was_quiet_lately(camera: CameraQueueState) -> bool:
+    return camera.last_look_us - camera.unchanged_us < MAX_VISIT_US
 
 
 def _is_recent(camera: CameraQueueState, now_us: int) -> bool:

@@ -121,6 +121,13 @@ def test_camera_of_low_weight_does_not_go_first():
     assert len(jobs[6]) > 2 * len(jobs[7])
 
 
+def test_a_few_more_visitors_than_can_be_followed_keep_every_key_frame():
+    jobs = play(moves=lambda camera, at_s: camera < 5 and at_s > 75)
+    later = [job for job in jobs[3] if T0 + 100 * S < job.taken_us < T0 + 115 * S]
+    assert {job.queue for job in later} == {WindowQueue.LIVE}
+    assert longest_wait_s(later) < 3
+
+
 def test_many_visitors_are_not_followed():
     jobs = play(moves=lambda camera, at_s: camera < 8 and at_s > 40)
     assert {job.queue for job in jobs[7]} == {WindowQueue.LIVE}
