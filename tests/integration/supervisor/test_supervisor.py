@@ -276,8 +276,7 @@ async def test_dead_server_delays_later_stages_only_for_its_timeout(
         [role("api", "steady", journal)],
     ]
     async with running(run_dir, *stages) as supervisor:
-        await until(lambda: child(supervisor, "api").ready)
-        assert child(supervisor, "recorder").ready
+        await until(lambda: child(supervisor, "api").ready and child(supervisor, "recorder").ready)
         assert not supervisor.ready
         await until(lambda: "No such file or directory" in child(supervisor, "nats").reason)
     assert set(events(journal, "start")) == {"recorder", "api"}
