@@ -271,12 +271,13 @@ async def test_dead_server_delays_later_stages_only_for_its_timeout(
         limits=ChildTimeouts(boot_wait_s=0.5),
     )
     stages: list[list[ChildSpec]] = [
-        [role("recorder", "steady", journal)],
+        [role("recorder", "steady", journal, replace(PATIENT, boot_wait_s=60.0))],
         [broken],
         [role("api", "steady", journal)],
     ]
     async with running(run_dir, *stages) as supervisor:
-        await until(lambda: child(supervisor, "api").ready and child(supervisor, "recorder").ready)
+        await until(lambda: child(supervisor, "api").ready)
+        assert child(supervisor, "recorder").ready
         assert not supervisor.ready
         await until(lambda: "No such file or directory" in child(supervisor, "nats").reason)
     assert set(events(journal, "start")) == {"recorder", "api"}
