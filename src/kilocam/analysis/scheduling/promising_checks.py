@@ -79,7 +79,7 @@ class PromisingChecks:
 
     def follows(self, camera: CameraQueueState) -> bool:
         """Whether its motion goes first, and is analysed as at the step `MEDIUM`."""
-        if camera.pixel_count <= MAX_CHEAP_PIXELS or self._load.has_time:
+        if _is_cheap(camera) or self._load.has_time:
             return self._follows_motion
         return self._follows_costly and _was_quiet_lately(camera)
 
@@ -105,7 +105,7 @@ class PromisingChecks:
             self._motion_load < MAX_FAVOURED_LOAD
             and len(moving) <= MAX_FAVOURED_PER_WORKER * options.workers
         )
-        needed = WORKERS_PER_COSTLY * sum(each.pixel_count > MAX_CHEAP_PIXELS for each in moving)
+        needed = WORKERS_PER_COSTLY * sum(not _is_cheap(each) for each in moving)
         self._follows_costly = self._follows_motion and needed <= options.workers
         recent_count = sum(_is_recent(camera, now_us) for camera in self._cameras)
         odds = _RECENT_TURNS * (len(self._cameras) - recent_count) / max(1, recent_count)
@@ -149,12 +149,16 @@ class PromisingChecks:
     def _worth(self, camera: CameraQueueState, now_us: int) -> float:
         waited_us = (now_us - camera.last_look_us) * self._options.weight(camera.key)
         if camera.active:
-            is_cheap_visit = camera.pixel_count <= MAX_CHEAP_PIXELS and _was_quiet_lately(camera)
+            is_cheap_visit = _is_cheap(camera) and _was_quiet_lately(camera)
             if self.follows(camera) or (self._favours_visits and is_cheap_visit):
                 return math.inf
             return MOTION_ODDS * waited_us / (camera.check_cost_us + _DETECTION_US)
         odds = _packet_odds(camera) * (self._recent_odds if _is_recent(camera, now_us) else 1)
         return odds * waited_us / (camera.check_cost_us or _DETECTION_US)
+
+
+def _is_cheap(camera: CameraQueueState) -> bool:
+    return camera.pixel_count <= MAX_CHEAP_PIXELS
 
 
 def _was_quiet_lately(camera: CameraQueueState) -> bool:
