@@ -156,6 +156,17 @@ async def test_analysts_get_places_and_areas_of_their_camera(api):
     assert not await cache.of_camera(GATE)
 
 
+@pytest.mark.parametrize(("age_s", "waits"), [(3, False), (5, True)])
+async def test_other_tasks_wait_for_the_database_only_with_old_corrections(api, age_s, waits):
+    cache = CorrectionCache(api.stores.database, clock := FakeClock())
+    assert not await cache.of_camera(GATE)
+    ok(await api.admin().put("/v1/cameras/gate/ignored-areas/street", json=AREA))
+    clock.advance(age_s * S)
+    first, other = await asyncio.gather(cache.of_camera(GATE), cache.of_camera(GATE))
+    assert first.areas
+    assert bool(other.areas) == waits
+
+
 async def test_site_gets_the_corrections_and_areas_of_its_cameras(postgres, tmp_path, ten_seconds):
     async with linked_sites(postgres, tmp_path, ten_seconds, north={"events": "send"}) as linked:
         site, ann = linked.sites["north"].api, await linked.centre.user("Ann", role="operator")

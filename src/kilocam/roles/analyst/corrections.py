@@ -33,6 +33,9 @@ class _TenantCorrections:
     due_us: int | None = None
     lock: asyncio.Lock = field(default_factory=asyncio.Lock)
 
+    def is_due(self, at_us: int) -> bool:
+        return self.due_us is None or at_us >= self.due_us
+
 
 class CorrectionCache:
     """Loads them before they are used, so that no dismissed object opens an event after a start.
@@ -46,11 +49,15 @@ class CorrectionCache:
         self._tenants: dict[str, _TenantCorrections] = defaultdict(_TenantCorrections)
 
     async def of_camera(self, key: CameraKey) -> CameraCorrections:
-        """The corrections of a camera, at most 2 s old."""
+        """The corrections of a camera; they are loaded again after 2 s.
+
+        Other tasks go on meanwhile with those of up to 4 s ago, or all workers would stand still.
+        """
         known = self._tenants[key.tenant]
-        async with known.lock:
-            if known.due_us is None or self._clock.monotonic_us() >= known.due_us:
-                await self._refresh(key.tenant, known)
+        if known.is_due(self._clock.monotonic_us() - (_FRESH_US if known.lock.locked() else 0)):
+            async with known.lock:
+                if known.is_due(self._clock.monotonic_us()):
+                    await self._refresh(key.tenant, known)
         return known.by_camera.get(key.camera, NO_CORRECTIONS)
 
     def parcel_areas(self, key: CameraKey) -> Sequence[ParcelArea]:
