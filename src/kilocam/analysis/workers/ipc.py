@@ -6,11 +6,13 @@ the pipes. A message to a worker is a list of tasks, and one message answers all
 
 import io
 import pickle
+import pkgutil
 import struct
 from asyncio import StreamReader, StreamWriter
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, fields, is_dataclass
-from functools import cache
+from dataclasses import dataclass, fields, is_dataclass, make_dataclass
+from enum import Enum
+from functools import cache, partial
 from operator import attrgetter
 from typing import Any, BinaryIO, Generic, Protocol, TypeVar
 
@@ -82,40 +84,61 @@ class WorkerTask(Protocol):
 
 
 class _ValuePickler(pickle.Pickler):
-    """Pickles frozen dataclasses with slots faster than Python, which looks up fields each time."""
+    """Pickles frozen dataclasses with slots, named tuples and enums faster than Python.
+
+    That would import each of their classes again in each message, and set one field at a time.
+    """
 
     @override
     def reducer_override(self, obj: object) -> Any:  # `Any`: as in `pickle`
         kind: type = type(obj)
-        get_values = _values_getter(kind)
-        return (_rebuild, (kind, get_values(obj))) if get_values else NotImplemented
+        if (found := _name_and_getter(kind)) is None:
+            return NotImplemented
+        name, get_values = found
+        return _rebuild, (name, get_values(obj))
 
 
 @cache
-def _field_names(kind: type) -> tuple[str, ...]:
-    """Empty unless the class is a frozen dataclass with slots."""
+def _name_and_getter(kind: type) -> tuple[str, Callable[[Any], object]] | None:
+    """`Any`: an instance of the class."""
+    name = f"{kind.__module__}:{kind.__qualname__}"
+    if issubclass(kind, Enum):
+        return name, attrgetter("_value_")
+    if "_make" in vars(kind) and issubclass(kind, tuple):
+        return name, tuple
     is_value = "__slots__" in vars(kind) and "__setstate__" in vars(kind)
-    return tuple(each.name for each in fields(kind)) if is_value and is_dataclass(kind) else ()
-
-
-@cache
-def _values_getter(kind: type) -> Callable[[object], Sequence[object]] | None:
-    names = _field_names(kind)
+    names = [each.name for each in fields(kind)] if is_value and is_dataclass(kind) else []
     if len(names) == 1:  # `attrgetter` would not return a tuple
-        return lambda value: (getattr(value, names[0]),)
-    return attrgetter(*names) if names else None
+        return name, lambda value: (getattr(value, names[0]),)
+    return (name, attrgetter(*names)) if names else None
+
+
+def _rebuild(name: str, values: object) -> object:
+    return _builder(name)(values)
 
 
 @cache
-def _field_setters(kind: type) -> tuple[Callable[[object, object], None], ...]:
-    return tuple(getattr(kind, name).__set__ for name in _field_names(kind))
+def _builder(name: str) -> Callable[[Any], object]:
+    """`Any`: what the getter of the class has returned."""
+    kind: type = pkgutil.resolve_name(name)
+    if issubclass(kind, Enum):
+        return kind
+    if issubclass(kind, tuple):
+        return partial(tuple.__new__, kind)
+    assert is_dataclass(kind)
+    # A subclass that is not frozen fills its slots several times as fast.
+    plain = make_dataclass(kind.__name__, [each.name for each in fields(kind)])
+    methods = {"__setattr__": object.__setattr__, "__delattr__": object.__delattr__}
+    unfrozen = type(
+        kind.__name__, (kind,), {"__slots__": (), "__init__": vars(plain)["__init__"], **methods}
+    )
 
+    def build(values: Sequence[object]) -> object:
+        built = unfrozen(*values)
+        built.__class__ = kind
+        return built
 
-def _rebuild(kind: type, values: Sequence[object]) -> object:
-    rebuilt: object = object.__new__(kind)
-    for set_field, value in zip(_field_setters(kind), values):  # noqa: B905 - `strict` is slow
-        set_field(rebuilt, value)
-    return rebuilt
+    return build
 
 
 def encode(message: object) -> bytes:

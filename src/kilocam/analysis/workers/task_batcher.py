@@ -113,12 +113,12 @@ class TaskBatcher(Generic[Task, Outcome]):
     async def _wait_for_change(self) -> None:
         """The sender whose worker becomes free looks for the next tasks itself."""
         self._has_tasks.clear()
-        until_s = None
-        if self._waiting_for_own:
-            now_s, until_s = asyncio.get_running_loop().time(), self._waiting_for_own[0][3]
-            until_s = until_s if until_s > now_s else now_s + PATIENCE_S
+        if not self._waiting_for_own:
+            await self._has_tasks.wait()
+            return
+        now_s, until_s = asyncio.get_running_loop().time(), self._waiting_for_own[0][3]
         with suppress(TimeoutError):
-            async with asyncio.timeout_at(until_s):
+            async with asyncio.timeout_at(until_s if until_s > now_s else now_s + PATIENCE_S):
                 await self._has_tasks.wait()
 
     def _remember(self, tasks: Sequence[Task], pid: int) -> None:
