@@ -347,9 +347,9 @@ class OcrQueue(WorkQueue[OcrRequest]):
 
     def pause(self, key: CameraKey, now_us: int) -> None:
         """Forget the texts of a camera that is switched off, and take no request for a while."""
-        if key in self._states:
-            for each in self.of(key):
-                self.remove(each, "off")
+        for each in self.of(key):
+            self.remove(each, "off")
+        if key in self._states and now_us >= self._states[key].paused_until_us:
             self._states[key] = _Camera(
                 TextTracker(key), now_us, paused_until_us=now_us + SWITCHED_OFF_US
             )

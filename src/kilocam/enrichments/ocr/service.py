@@ -56,6 +56,8 @@ class OcrService(EnrichmentService[OcrRequest]):
     options: OcrOptions = field(default_factory=OcrOptions)
     stored_texts: StoredTexts | None = None
     """Without it, a sign gets a new event after a restart."""
+    is_known_off: Callable[[CameraKey], bool] = lambda _: False
+    """Such a camera makes no request, because each one costs a look at all others."""
 
     def __post_init__(self) -> None:
         self._queue = OcrQueue(self.options, self.counts)
@@ -63,7 +65,9 @@ class OcrService(EnrichmentService[OcrRequest]):
 
     @override
     def looked(self, summary: AnalysisSummary) -> None:
-        if self._queue.add_summary(summary, self.clock.monotonic_us()):
+        if self.is_known_off(summary.key):
+            self._queue.pause(summary.key, self.clock.monotonic_us())
+        elif self._queue.add_summary(summary, self.clock.monotonic_us()):
             self.wake.set()  # not for each window: `take` looks at all requests
 
     @override

@@ -33,6 +33,10 @@ class EnrichmentSwitches:
         await self._refresh(key)
         return TEXT not in self.disabled_of(key)
 
+    def is_text_known_off(self, key: CameraKey) -> bool:
+        """Whether `reads_text` would say no without asking the database."""
+        return TEXT in self.disabled_of(key) and self._is_fresh(key.tenant)
+
     async def reads_plates(self, key: CameraKey) -> bool:
         """Whether OCR is switched on, and the tenant's administrator allows plates."""
         try:
@@ -54,10 +58,13 @@ class EnrichmentSwitches:
         """The labels of the events that are not made, as last loaded."""
         return self._disabled.get(key.tenant, {}).get(key.camera, frozenset())
 
+    def _is_fresh(self, tenant: str) -> bool:
+        return self._clock.monotonic_us() - self._loaded_us[tenant] < _FRESH_US
+
     async def _refresh(self, key: CameraKey) -> None:
         now_us = self._clock.monotonic_us()
         is_known = key in self._known or bool(self.disabled_of(key))
-        if is_known and now_us - self._loaded_us[key.tenant] < _FRESH_US:
+        if is_known and self._is_fresh(key.tenant):
             return
         try:
             disabled = await load_enrichment_switches(self._database, key.tenant)

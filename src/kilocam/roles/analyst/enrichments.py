@@ -124,7 +124,10 @@ def _pool(
 def _text(parts: EnrichmentParts) -> Iterator[Enrichment]:
     pool = _pool("read", options=_TEXT_POOL, turns=parts.turns)
     store, switches = EnrichmentStore(parts.database), parts.switches
-    ocr = OcrService(parts.footage, parts.clock, pool, store, stored_texts=store.load_ocr_texts)
+    ocr = OcrService(
+        parts.footage, parts.clock, pool, store,
+        stored_texts=store.load_ocr_texts, is_known_off=switches.is_text_known_off,
+    )  # fmt: skip
     yield Enrichment(
         name="ocr", title="OCR", service=ocr, switch=switches.reads_text,
         share=lambda shares: shares.ocr, overload_share=0.01,

@@ -403,6 +403,16 @@ async def test_camera_that_is_switched_off_is_not_read() -> None:
 
 
 @pytest.mark.asyncio
+async def test_camera_that_is_known_to_be_off_makes_no_request() -> None:
+    scenario = RunningService()
+    scenario.looked()
+    scenario.service.is_known_off = lambda _: True
+    scenario.looked()
+    assert await scenario.service.take() is None
+    assert scenario.service.counts == {"wished": 1, "off": 1}
+
+
+@pytest.mark.asyncio
 async def test_picture_without_text_stores_nothing() -> None:
     async with _running() as scenario:
         scenario.workers.lines = ()
