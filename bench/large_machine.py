@@ -12,7 +12,7 @@ picture a second, a key frame every 2 s). Enough of them show motion that there 
 this machine's cores, the rest counts as idle. Recorders of large cameras take more CPU time than
 these; OCR, speech and embeddings do not run.
 
-That figure follows the speed of this machine, so the last release runs in turn with this code.
+That figure follows the speed of this machine, so release 0.3.0 runs in turn with this code.
 """
 
 import sys
@@ -162,7 +162,7 @@ def main() -> int:
         people=options.people, moving=options.moving, settling_s=options.settling,
         wait_s=(options.shortest, options.longest),
     )  # fmt: skip
-    with compiled_release() as release:
+    with compiled_release("0.3.0") as release:
         rounds = [(run(python=release), run()) for _ in range(options.rounds)]
     before, now = zip(*rounds, strict=True)
     busy = ([each.busy_percent for each in runs] for runs in (now, before))

@@ -34,7 +34,7 @@ from bench.harness.measurements import (
     stage_cost_s,
 )
 from bench.harness.real_films import H264, H265, LOOP_S, SUB, VISIT_S
-from bench.harness.released_code import compiled_release
+from bench.harness.released_code import LAST_RELEASE, compiled_release
 from bench.harness.report import (
     Check,
     at_most,
@@ -188,9 +188,10 @@ def main() -> int:
         cameras=(0, "number of cameras; 0: as many of each line as two cores can take"),
         busy=(0.03, "share of cameras with people, at any time"),
         settling=(45.0, "seconds before the measurement"),
+        release=(LAST_RELEASE, "the version to compare with"),
     )
     load, figures, checks = load_average(), {}, []
-    with compiled_release() as release:
+    with compiled_release(options.release) as release:
         for name in options.lines.split(","):
             cameras = cameras_of(LINES[name], options.cameras or LINES[name].cameras, options.busy)
             runs: dict[str, list[Run]] = {"before": [], "now": []}

@@ -40,10 +40,10 @@ from kilocam.bench.visits.programme import Pace, Programme, cut_film
 
 RUNS = (
     "kilocam 1.3M 0 600 1000; 0.3.0 1.3M 600; ffmpeg 1.3M 0 12; kilocam 1.3M+speech 100 300; "
-    "kilocam 1.3M+sub 600 1000; kilocam 4M 300; kilocam 4M+sub 300"
+    "kilocam 1.3M+sub 600 1000; kilocam 4M 300 500; kilocam 4M+sub 300"
 )
 TIMES_FFMPEG = 20
-_COMMITS = {"release": LAST_RELEASE, "0.3.0": "7f4599aa"}
+_VERSIONS = {"release": LAST_RELEASE, "0.3.0": "0.3.0"}
 
 
 def read_runs(text: str) -> Iterator[Point]:
@@ -62,8 +62,8 @@ def measure(point: Point, folder: Path) -> Point:
     programme, streams = Programme.compose(films, Pace()), quiet_streams(folder, point.fleet)
     if point.design == "ffmpeg":
         measure_ffmpeg(point, programme, streams)
-    elif point.design in _COMMITS:
-        with compiled_release(_COMMITS[point.design]) as python:
+    elif point.design in _VERSIONS:
+        with compiled_release(_VERSIONS[point.design]) as python:
             measure_kilocam(point, python, programme, streams)
     else:
         measure_kilocam(point, sys.executable, programme, streams)
@@ -79,7 +79,7 @@ def checks_of(points: Sequence[Point]) -> Iterator[Check]:
             yield Check(f"capacity of {design}, {fleet}", capacity(line))
         if design == "kilocam" or not (ours := lines.get(("kilocam", fleet))):
             continue
-        if design in _COMMITS:
+        if design in _VERSIONS:
             now, before = ours[-1], line[-1]
             name = f"among {now.quiet_count}, against {design} among {before.quiet_count}"
             yield at_least(f"visits {name}", now.found, before.found)

@@ -9,8 +9,9 @@ from pathlib import Path
 
 from bench.harness.requirements import CHECKOUT, require
 
-LAST_RELEASE = "7f4599aa"
-"""The commit that benchmarks must not fall behind."""
+COMMITS = {"0.3.0": "7f4599aa", "0.4.0": "08906f49"}
+LAST_RELEASE = list(COMMITS)[-1]
+"""The version that benchmarks must not fall behind."""
 
 
 def released_python(commit: str, folder: Path) -> str:
@@ -27,10 +28,10 @@ def released_python(commit: str, folder: Path) -> str:
 
 
 @contextmanager
-def compiled_release(commit: str = LAST_RELEASE) -> Iterator[str]:
-    """The same with its compiled modules, for comparisons of speed."""
+def compiled_release(version: str = LAST_RELEASE) -> Iterator[str]:
+    """The same for a version, with its compiled modules, for comparisons of speed."""
     with tempfile.TemporaryDirectory(prefix="kilocam-release-") as name:
         Path(name).chmod(0o755)
-        python = released_python(commit, Path(name))
+        python = released_python(COMMITS[version], Path(name))
         subprocess.run([sys.executable, str(Path(name, "hatch_build.py"))], check=True)
         yield python

@@ -40,10 +40,10 @@ def not_behind(
     goal: str = "",
     more_is_better: bool = False,
 ) -> Check:
-    """The median of some rounds must be no worse than that of the last release."""
+    """The median of some rounds must be no worse than that of an earlier release."""
     compare = at_least if more_is_better else at_most
     new, old = round(median(now), 3), round(median(before), 3)
-    return compare(f"{name} (last release: {old:g})", new, old)._replace(goal=goal)
+    return compare(f"{name} (release: {old:g})", new, old)._replace(goal=goal)
 
 
 def within(name: str, seconds: float, limit: float) -> Check:
