@@ -4,8 +4,8 @@ import subprocess
 import sys
 
 
-def loaded_by(role: str) -> set[str]:
-    script = f"import sys, kilocam.roles.{role}.main; print(*sys.modules)"
+def loaded_by(role: str, module: str = "main") -> set[str]:
+    script = f"import sys, kilocam.roles.{role}.{module}; print(*sys.modules)"
     done = subprocess.run(
         [sys.executable, "-c", script], capture_output=True, text=True, timeout=60, check=True
     )
@@ -17,6 +17,12 @@ def test_recorder_imports_neither_api_nor_decoder() -> None:
     assert "kilocam.ingest" in loaded
     unneeded = {"fastapi", "av", "numpy", "onnxruntime", "kilocam.api", "kilocam.playback"}
     assert not loaded & {*unneeded, "aiohttp"}
+
+
+def test_analysis_worker_imports_neither_bus_nor_database() -> None:
+    loaded = loaded_by("analyst", "worker")
+    assert "kilocam.analysis.detection.pipeline" in loaded
+    assert not loaded & {"nats", "prometheus_client", "asyncpg", "pydantic"}
 
 
 def test_bus_loads_aiohttp_when_it_needs_websockets() -> None:

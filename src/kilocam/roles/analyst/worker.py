@@ -12,11 +12,11 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.detection.plugins import make_detector
 from kilocam.analysis.errors import AnalysisError, FootageAwayError, FootageError
-from kilocam.analysis.imports.types import ImportOutcome, ImportTask
 from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.pictures import StoredPieces
@@ -30,6 +30,9 @@ from kilocam.footage_server import UnsealedFileClient
 from kilocam.record import Archive
 from kilocam.record.read.batch_reader import BatchReader
 from kilocam.roles.analyst.imported_pieces import ImportedPieces
+
+if TYPE_CHECKING:  # it would load the bus into each worker
+    from kilocam.analysis.imports.types import ImportOutcome, ImportTask
 
 
 def analysis_worker_command(
@@ -120,7 +123,7 @@ def _read(
 
 
 def _check_not_away(
-    archive: Archive, task: AnalysisTask | ImportTask, times: tuple[int, int]
+    archive: Archive, task: "AnalysisTask | ImportTask", times: tuple[int, int]
 ) -> None:
     for gap in archive.gaps(task.key, *times) if archive.has_sources else ():
         if gap.cause is GapCause.AWAY:
@@ -142,14 +145,14 @@ def _open_installation(file: Path) -> Archive:
 
 def _load_importer(
     archive: Archive, models: Path, detector: str, accelerator: Accelerator
-) -> Callable[[ImportTask], ImportOutcome]:
+) -> Callable[["ImportTask"], "ImportOutcome"]:
     from kilocam.analysis.imports.part_analyser import PartAnalyser
 
     analyser = PartAnalyser(
         partial(ImportedPieces, archive), make_detector(load_model(detector, models), accelerator)
     )
 
-    def analyse(task: ImportTask) -> ImportOutcome:
+    def analyse(task: "ImportTask") -> "ImportOutcome":
         _check_not_away(archive, task, (task.part.span.start_us, task.part.span.end_us))
         outcome = analyser.analyse(task)
         return_freed_memory()  # else the gaps in the heap add up over hours of footage
