@@ -162,16 +162,28 @@ async def test_state_keeps_its_other_time_and_a_sentence_goes_whole():
     assert cut(5, 9, label="speech", text=WORD) is None
 
 
-async def test_write_that_is_under_way_is_erased_too(api):
+async def add_text(writer):
     text = replace(make_contribution(2, 2, label="text"), text=WORD)
+    await add_contributions(writer, "default", ContributionKind.OCR, [(window_at(2), text)])
+
+
+async def add_pictures(writer):
+    values = *GATE, window_at(2).start_us, b""
+    await writer.execute("insert into window_pictures values ($1, $2, $3, $4)", *values)
+
+
+@pytest.mark.parametrize("add", [add_text, add_pictures])
+async def test_write_that_is_under_way_is_erased_too(api, add):
     begun = ok(await erase(api, headers=ASYNC))
     async with api.stores.database.for_tenant("default") as writer, asyncio.timeout(60):
-        await add_contributions(writer, "default", ContributionKind.OCR, [(window_at(2), text)])
+        await add(writer)
         erasing = asyncio.create_task(api.stores.operations.worker.finish("default", begun["id"]))
         while not await writer.fetchval("select count(*) from pg_locks where not granted"):
             await asyncio.sleep(0.01)
     assert (await erasing).state == "succeeded"
     assert await tables_with(api) == set()
+    async with api.stores.database.for_tenant("default") as reader:
+        assert await reader.fetchval("select count(*) from window_pictures") == 0
 
 
 async def test_planted_word_is_in_no_message(api, tmp_path):

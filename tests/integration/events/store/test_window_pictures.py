@@ -133,3 +133,15 @@ async def test_pictures_go_with_their_cameras_retention_and_their_tenant(env: Ev
     assert (await stored(env), await row_count(env)) == ([None], 2)
     await TenantErasure(env.control).delete_rows("other")
     assert (await stored(env, yard), await row_count(env)) == ([busy(0).pictures], 1)
+
+
+async def test_one_write_leaves_out_just_the_pictures_near_erased_times(env: EventsFixture):
+    async with env.database.for_tenant(GATE.tenant) as transaction:
+        for start_us in (T0 + 20 * S, T0 + 60 * S):
+            await transaction.execute(
+                "insert into erasure (tenant, camera, id, start, ends) values ($1, $2, $3, $4, $5)",
+                *GATE, str(start_us), start_us, start_us + 2 * S,
+            )  # fmt: skip
+    await env.windows.write_many([busy(number) for number in range(40)])
+    kept = [n for n, pictures in enumerate(await stored(env)) if pictures == busy(n).pictures]
+    assert kept == [*range(5), *range(16, 25), *range(36, 40)]
