@@ -188,5 +188,5 @@ async def test_schema_has_nothing_that_a_copy_would_break(home):
         )
         assert set(await transaction.fetchval("select array_agg(tgname) from pg_trigger")) == {
             "add_stages", "add_stages_again", "take_stages", "set_plate_key", "publish",
-            "only_old", "not_erased", "wake",
+            "only_old", "not_erased", "note_erased_end", "wake",
         }  # fmt: skip
