@@ -6,6 +6,7 @@ import signal
 import sys
 
 from kilocam.bench.recorder_process import process, wait_until
+from kilocam.core.machine.system_calls import open_process
 
 WAITING_TEST = """
 import pathlib, subprocess
@@ -26,6 +27,6 @@ def test_interrupt_reaches_the_process_of_a_worker_in_another_session(tmp_path, 
         [mark] = wait_until(lambda: [*tmp_path.glob("*.pid")], 120, "the waiting test")
         sleeper = int(mark.stem)
         assert os.getsid(sleeper) != os.getsid(run.pid)
-        with os.fdopen(os.pidfd_open(sleeper), "rb", buffering=0) as end:
+        with os.fdopen(open_process(sleeper), "rb", buffering=0) as end:
             run.send_signal(signal.SIGINT)
             assert select.select([end], [], [], 60)[0] == [end]

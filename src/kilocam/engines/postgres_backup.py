@@ -14,6 +14,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from kilocam.core import KilocamError
+from kilocam.core.machine.process_progress import ProgressDeadline
 from kilocam.database import DatabaseUnavailable
 from kilocam.engines.postgres import EmbeddedPostgres
 
@@ -87,9 +88,9 @@ def running_database(engine: EmbeddedPostgres, log: Path) -> Iterator[None]:
             stderr=output,
         )
     try:
-        deadline = time.monotonic() + _START_S
+        deadline = ProgressDeadline.of_start(server.pid, _START_S)
         while not _is_ready(engine):
-            if server.poll() is not None or time.monotonic() > deadline:
+            if server.poll() is not None or deadline.has_passed():
                 raise KilocamError(f"the database does not start: see {log}")
             time.sleep(0.1)
         yield

@@ -3,10 +3,12 @@
 import os
 import pwd
 import subprocess
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 from kilocam.core import ConfigError
+from kilocam.core.machine.process_progress import ProgressDeadline
 
 ENV = {"PATH": "/usr/bin:/bin", "LC_ALL": "C", "TZ": "UTC"}
 _USERS = ("postgres", "nobody")
@@ -25,22 +27,36 @@ class ServiceUser:
     def run(
         self, argv: list[str], timeout: float, *, stdin: str = ""
     ) -> "subprocess.CompletedProcess[str]":
-        """Run a program with only the rights of this user; `stdin` is its standard input."""
-        return subprocess.run(
+        """Run a program with only the rights of this user; `stdin` is its standard input.
+
+        Raises:
+            TimeoutError: it has made no progress for `timeout` seconds.
+        """
+        with subprocess.Popen(
             argv,
             user=self.uid if self.other else None,
             group=self.gid if self.other else None,
             extra_groups=() if self.other else None,
-            input=stdin,
-            capture_output=True,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
             text=True,
             errors="replace",
-            timeout=timeout,
-            check=False,
             cwd="/",
             env=ENV,
             umask=0o077,
-        )
+        ) as program:
+            deadline = ProgressDeadline.of_start(program.pid, timeout)
+            unsent: str | None = stdin
+            try:
+                while not deadline.has_passed():
+                    with suppress(subprocess.TimeoutExpired):
+                        output, errors = program.communicate(unsent, timeout / 8)
+                        return subprocess.CompletedProcess(argv, program.returncode, output, errors)
+                    unsent = None
+            finally:
+                program.kill()
+        raise TimeoutError(f"{argv[0]} has made no progress for {timeout:g} s; check the disk")
 
 
 def find_service_user(root: Path) -> ServiceUser:

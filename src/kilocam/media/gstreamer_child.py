@@ -587,18 +587,25 @@ class ForkedPipeline:
         self.number = number
         self.why = ""
         self._heartbeat = heartbeat
-        self._last = self._missed = 0
+        self._last = self._missed = self._beats = 0
 
-    def is_stalled(self) -> bool:
+    def is_stalled(self, pid: int) -> bool:
         """Whether the heartbeat has stopped; called every `CHECK_S`.
 
         Counting calls instead of time ignores pauses of the whole machine. Before its first
-        heartbeat, a process may still search a folder, until the parent's start timeout.
+        heartbeat, a process may still search a folder, until the parent's start timeout. After it,
+        the process loads plug-ins, which is slow on a busy machine.
         """
         heartbeat = self._heartbeat[0]
+        self._beats += heartbeat != self._last
         alive, self._last = not heartbeat or heartbeat != self._last, heartbeat
         self._missed = 0 if alive else self._missed + 1
-        return self._missed * CHECK_S >= HEARTBEAT_TIMEOUT_S
+        is_silent = self._missed * CHECK_S >= HEARTBEAT_TIMEOUT_S
+        if is_silent and self._beats * CHECK_S < START_TIMEOUT_S:
+            fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
+            cpu_s = (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+            return fields[0] != b"R" or cpu_s > START_TIMEOUT_S
+        return is_silent
 
 
 class ForkServer:
@@ -640,6 +647,7 @@ class ForkServer:
         pid = os.fork()
         if pid:
             self._children[pid] = ForkedPipeline(command["start"], heartbeat)
+            write_message(run=command["start"], pid=pid)
             return
         signal.set_wakeup_fd(-1)
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
@@ -658,7 +666,7 @@ class ForkServer:
             return
         self._checked_s = time.monotonic()
         for pid, child in self._children.items():
-            if child.is_stalled():
+            if child.is_stalled(pid):
                 child.why = "its GStreamer pipeline hung and was ended"
                 os.kill(pid, signal.SIGKILL)
 

@@ -16,6 +16,7 @@ from typing import Any
 
 from kilocam.core import GStreamerPipeline
 from kilocam.core.child_process import ChildProcess, start_process
+from kilocam.core.machine.process_progress import ProgressDeadline, progress_timeout
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.media.errors import PipelineError
 
@@ -48,6 +49,8 @@ class RunningPipeline:
     def __init__(self, number: int, process: ChildProcess) -> None:
         self._number = number
         self._process = process
+        self.pids = [process.pid]
+        """The fork server, and the pipeline's own process once it runs."""
         self.url = ""
         """Its RTSP URL."""
         self.graph = ""
@@ -112,7 +115,7 @@ class GStreamerPipelines:
             },
         })  # fmt: skip
         try:
-            async with asyncio.timeout(_START_S):
+            async with progress_timeout(ProgressDeadline(lambda: run.pids, _START_S)):
                 await run.served.wait()
         except BaseException as error:
             run.stop()
@@ -176,6 +179,8 @@ class _ForkServer:
         run = self.runs.get(message.get("run", 0))
         if run is None:
             _log.error("GStreamer pipeline failed: %s", message.get("fault", message))
+        elif "pid" in message:
+            run.pids.append(message["pid"])
         elif "url" in message:
             run.url, run.graph = message["url"], message["graph"]
             run.served.set()

@@ -8,7 +8,6 @@ is used if it takes less CPU time, including the time to open a decoder.
 each codec that works.
 """
 
-import asyncio
 import dataclasses
 import json
 import signal
@@ -30,6 +29,7 @@ from blake3 import blake3
 
 from kilocam.bitstream import join_avcc
 from kilocam.core.child_process import start_process
+from kilocam.core.machine.process_progress import ProgressDeadline, progress_timeout
 from kilocam.core.types.accelerators import DecoderDevices
 from kilocam.media.codec_config import h264_format, h265_format
 from kilocam.media.file_transcoder import H265Encoding, VideoEncoding
@@ -48,7 +48,7 @@ _PROFILES: Mapping[Codec, tuple[int, ...]] = {"h264": (66, 77, 100), "hevc": (1,
 """Profiles that are tested, by the second byte of a configuration: Baseline, Main and High; Main of
 both tiers."""
 _TRIAL_S = 10
-_ALL_TRIALS_S = 60.0
+_START_S = 60.0
 _PROBE_FORMATS: Mapping[Codec, PictureFormat] = {
     "hevc": H265Format(config=b""),
     "h264": H264Format(config=b"", width=1280, height=720),
@@ -137,12 +137,8 @@ async def try_devices(command: Sequence[str] = TRIAL_COMMAND) -> list[DeviceTria
     trials: list[DeviceTrial] = []
     remaining = [*hwdevices_available(), _V4L2]
     with suppress(TimeoutError):
-        async with asyncio.timeout(_ALL_TRIALS_S):
-            while remaining:
-                started = await _run_trials([*command, *remaining], trials)
-                if not started:
-                    break
-                remaining = remaining[started:]
+        while remaining and (started := await _run_trials([*command, *remaining], trials)):
+            remaining = remaining[started:]
     return trials
 
 
@@ -151,11 +147,12 @@ async def _run_trials(command: Sequence[str], trials: list[DeviceTrial]) -> int:
     process = await start_process(command, stderr=DEVNULL)
     started = 0
     try:
-        async for line in process.stdout:
-            if found := json.loads(line):
-                trials.append(DeviceTrial(**found))
-            else:
-                started += 1
+        async with progress_timeout(ProgressDeadline.of_start(process.pid, _START_S)):
+            async for line in process.stdout:
+                if found := json.loads(line):
+                    trials.append(DeviceTrial(**found))
+                else:
+                    started += 1
     finally:
         process.kill()
         process.stdin.close()

@@ -27,6 +27,7 @@ from kilocam.analysis.models.manifest import (
     load_model,
 )
 from kilocam.core.files import sync_directory, write_atomic
+from kilocam.core.machine.process_progress import ProgressDeadline
 from kilocam.core.types.model_states import INTERRUPTED
 from kilocam.model_catalogue import preparation
 from kilocam.model_catalogue.built_in import note_removal, undo_removal
@@ -41,8 +42,8 @@ from kilocam.model_catalogue.sources import (
     installed_sources,
 )
 
-MAX_PREPARATION_S = 3600.0
-"""For a conversion or a trial. They take seconds, but get only the CPU time that others leave."""
+MAX_PREPARATION_S = 180.0
+"""Without progress of a conversion or a trial, which get only the CPU time that others leave."""
 MAX_CANCEL_WAIT_S = 45.0
 """Longer than a download waits for its server."""
 _OPTIONAL_PATIENCE_S = 4.0
@@ -217,17 +218,17 @@ class ModelInstaller:
     def _prepare(self, step: str, arguments: Sequence[str | Path], lock: int) -> None:
         """Run `preparation`. It shares the lock, in case it outlives this process."""
         self._report(step)
-        deadline = time.monotonic() + MAX_PREPARATION_S
         with subprocess.Popen(
             [sys.executable, "-P", "-m", preparation.__name__, *arguments],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
             pass_fds=[lock], text=True, errors="replace",
         ) as child:  # fmt: skip
+            deadline = ProgressDeadline.of_start(child.pid, MAX_PREPARATION_S)
             try:
                 while (output := _output_if_ended(child)) is None:
                     self._report(step)
-                    if time.monotonic() > deadline:
-                        raise SetupError(f"{step} it takes too long; try again with less load")
+                    if deadline.has_passed():
+                        raise SetupError(f"{step} it makes no progress; add it again")
             finally:
                 child.kill()
         if child.returncode:

@@ -7,6 +7,7 @@ import os
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
+from kilocam.core.machine.system_calls import create_memory_file
 from kilocam.record.file_names import FileName
 from kilocam.record.format import (
     HeaderTemplate,
@@ -52,7 +53,7 @@ class RecordFollower:
 @contextmanager
 def memory_file() -> Iterator[int]:
     """An empty file that needs no disk, which may be full."""
-    fd = os.memfd_create("kilocam-store", os.MFD_CLOEXEC)
+    fd = create_memory_file("kilocam-store")
     try:
         yield fd
     finally:

@@ -17,6 +17,8 @@ from typing import Any, TypeVar
 from kilocam.core import KilocamError, now_us
 from kilocam.core.background import cancel_tasks, wait_for_event
 from kilocam.core.failures import FailureReport
+from kilocam.core.machine.process_progress import ProgressDeadline, descendants, progress_timeout
+from kilocam.core.machine.system_calls import create_memory_file
 from kilocam.supervisor import exec_wrapper
 from kilocam.supervisor.child_spec import (
     FAILURES_AFTER_SERVING,
@@ -224,7 +226,7 @@ class SupervisedChild:
     def _prepare_standby(self) -> None:
         """Have a standby ready while the child seems to be frozen."""
         spec, liveness = self.spec, self._liveness
-        seems_frozen = liveness.alive and liveness.silent_s >= spec.limits.silence_s / 2
+        seems_frozen = liveness.served and liveness.silent_s >= spec.limits.silence_s / 2
         if not seems_frozen:
             self._discard_standby()
         elif self._standby is None and isinstance(spec, RoleChild):
@@ -268,9 +270,9 @@ class SupervisedChild:
         task = asyncio.ensure_future(work)
         stop = asyncio.create_task(self._stop.wait())
         try:
-            await asyncio.wait(
-                [task, stop], timeout=deadline_s, return_when=asyncio.FIRST_COMPLETED
-            )
+            with suppress(TimeoutError):
+                async with progress_timeout(ProgressDeadline(_helper_processes, deadline_s)):
+                    await asyncio.wait([task, stop], return_when=asyncio.FIRST_COMPLETED)
             if not task.done() and not self._stop.is_set():
                 raise KilocamError(f"its files were not ready after {deadline_s:g} s")
             return task.result() if task.done() else None
@@ -300,9 +302,13 @@ class SupervisedChild:
     async def _monitor(self, process: ProcessGroup, stop_signal: signal.Signals) -> str:
         self._pid = process.pid
         last = time.monotonic()
+        liveness, limits = self._liveness, self.spec.limits
+        deadline = loading = ProgressDeadline.of_start(process.pid, limits.start_s)
+        starting = ProgressDeadline.of_start(process.pid, limits.silence_s)
+        serving = ProgressDeadline(lambda: [process.pid], limits.silence_s, is_start=False)
         try:
             while True:
-                left_s = self.spec.limits.silence_s - self._liveness.silent_s
+                left_s = deadline.due_s - liveness.silent_s
                 await _wait_for_exit(process, self._stop, max(0.01, min(_TICK_S, left_s)))
                 if process.exited.done():
                     self._discard_standby()
@@ -317,19 +323,14 @@ class SupervisedChild:
                     self._enter(ChildState.RUNNING)
                 if reason := self._liveness.needs_restart:
                     return await self._end_for_restart(process, stop_signal, reason)
-                if reason := self._timeout_reason():
-                    self._froze = self._liveness.alive
-                    return await _kill(process, reason)
+                deadline = serving if liveness.served else starting if liveness.alive else loading
+                if deadline.has_passed(liveness.silent_s):
+                    self._froze = liveness.alive
+                    what = "sent no heartbeat for" if liveness.alive else "did not start within"
+                    return await _kill(process, f"{what} {deadline.limit_s:g} s")
                 self._prepare_standby()
         finally:
             process.kill()
-
-    def _timeout_reason(self) -> str:
-        if self._liveness.alive:
-            limit, what = self.spec.limits.silence_s, "sent no heartbeat for"
-        else:
-            limit, what = self.spec.limits.start_s, "did not start within"
-        return f"{what} {limit:g} s" if self._liveness.silent_s >= limit else ""
 
     async def _end_for_restart(
         self, process: ProcessGroup, stop_signal: signal.Signals, reason: str
@@ -371,9 +372,14 @@ async def _kill(process: ProcessGroup, reason: str) -> str:
     )
 
 
+def _helper_processes() -> list[int]:
+    """Programs that prepare a server's files; supervised children have groups of their own."""
+    return descendants(os.getpid(), group=os.getpgrp())
+
+
 def _memory_file(content: bytes) -> int:
     """A file in memory with `content`, at position 0."""
-    fd = os.memfd_create("kilocam-config")
+    fd = create_memory_file("kilocam-config")
     with os.fdopen(os.dup(fd), "wb") as file:
         file.write(content)
     os.lseek(fd, 0, os.SEEK_SET)

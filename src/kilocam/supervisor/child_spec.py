@@ -23,7 +23,7 @@ class ChildTimeouts:
     """Timeouts of a child in seconds.
 
     Attributes:
-        start_s: From its start to its first heartbeat; loading models takes time.
+        start_s: Without progress before its first heartbeat; see `ProgressDeadline`.
         silence_s: Between two heartbeats; after that the process counts as frozen.
         stop_s: From the request to stop until the process is killed.
         boot_wait_s: How long the next stage waits for this child to be ready; 0 for recorders.

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from kilocam.core import RetryDelay
 from kilocam.core.failures import LastingFailure
-from kilocam.supervisor.process_group import descendants
+from kilocam.core.machine.process_progress import descendants
 
 _MIB = 1 << 20
 MIN_ANALYSIS_BYTES = 1024 * _MIB

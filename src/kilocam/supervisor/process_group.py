@@ -11,6 +11,9 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from kilocam.core.machine.process_progress import descendants
+from kilocam.core.machine.system_calls import open_process
+
 _KILL_ROUNDS = 5
 
 
@@ -22,7 +25,7 @@ class ProcessGroup:
         self._popen = popen
         self._loop = asyncio.get_running_loop()
         self.exited: asyncio.Future[int] = self._loop.create_future()
-        self._pidfd = os.pidfd_open(popen.pid)
+        self._pidfd = open_process(popen.pid)
         self._loop.add_reader(self._pidfd, self._on_exit)
 
     @classmethod
@@ -89,25 +92,6 @@ class ProcessGroup:
         status = self._popen.wait()
         if not self.exited.done():
             self.exited.set_result(status)
-
-
-def descendants(root: int) -> list[int]:
-    """Ids of all running descendants of `root`, without zombies."""
-    children: dict[int, list[int]] = {}
-    for entry in Path("/proc").iterdir():
-        if entry.name.isdigit():
-            with suppress(OSError):
-                # "pid (name, which may hold anything) state ppid ...": proc(5)
-                state, parent = (entry / "stat").read_text().rpartition(")")[2].split()[:2]
-                if state not in "ZX":
-                    children.setdefault(int(parent), []).append(int(entry.name))
-    found: list[int] = []
-    todo = [root]
-    while todo:
-        below = children.get(todo.pop(), [])
-        found += below
-        todo += below
-    return found
 
 
 def explain_status(status: int) -> str:

@@ -4,6 +4,7 @@ import asyncio
 import os
 import subprocess
 import sys
+import time
 import warnings
 from pathlib import Path
 
@@ -65,6 +66,15 @@ async def blocks_its_loop(child: RoleProcess) -> None:
     child.report("working", ready=True)
     await asyncio.sleep(0.1)
     os.read(os.pipe()[0], 1)
+
+
+async def starts_slowly(child: RoleProcess) -> None:
+    """Computes after its first heartbeat, without a further one."""
+    child.beat()
+    end_s = time.process_time() + 1.2
+    while time.process_time() < end_s:
+        pass
+    await steady(child)
 
 
 async def never_ready(child: RoleProcess) -> None:

@@ -18,6 +18,7 @@ from kilocam.cli.doctor_health import examine_health
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.files import write_atomic
+from kilocam.core.machine.process_progress import descendants
 from kilocam.supervisor.child_spec import (
     Backoff,
     ChildScaling,
@@ -29,7 +30,6 @@ from kilocam.supervisor.child_spec import (
     EngineChild,
     RoleChild,
 )
-from kilocam.supervisor.process_group import descendants
 from kilocam.supervisor.status import DataLock, read_failures
 from kilocam.supervisor.supervisor import Supervisor
 
@@ -195,6 +195,31 @@ async def test_a_child_whose_loop_is_blocked_counts_as_frozen(run_dir: Path, jou
     async with running(run_dir, [role("a", "blocks_its_loop", journal, limits)]) as supervisor:
         await until(lambda: child(supervisor, "a").restarts == 1)
         assert "2.5 s" in child(supervisor, "a").reason
+
+
+@pytest.mark.asyncio
+async def test_child_that_computes_is_not_killed_for_a_slow_start(
+    run_dir: Path, journal: Path
+) -> None:
+    slow = role("slow", "starts_slowly", journal, ChildTimeouts(start_s=0.2, silence_s=0.4))
+    async with running(run_dir, [slow]) as supervisor:
+        await until(lambda: supervisor.ready or child(supervisor, "slow").reason != "")
+        assert child(supervisor, "slow").reason == ""
+
+
+@pytest.mark.asyncio
+async def test_server_is_given_up_only_when_its_start_makes_no_progress(run_dir: Path) -> None:
+    limits = ChildTimeouts(start_s=0.4)
+    idle = engine("db", run_dir, "/bin/sleep", "600", healthy=lambda: False, limits=limits)
+    busy = "import time\nwhile time.process_time() < 1.2: pass"
+
+    async def prepare() -> Command:
+        await asyncio.to_thread(subprocess.run, [sys.executable, "-c", busy], check=True)
+        return await idle.prepare()
+
+    async with running(run_dir, [replace(idle, prepare=prepare)]) as supervisor:
+        await until(lambda: child(supervisor, "db").reason != "")
+        assert "did not start" in child(supervisor, "db").reason
 
 
 @pytest.mark.asyncio

@@ -38,6 +38,7 @@ from kilocam.core.background import cancel_tasks
 from kilocam.core.child_process import ChildProcess, start_process
 from kilocam.core.machine.demand import ProcessDemand
 from kilocam.core.machine.heap import COMPACT_HEAP
+from kilocam.core.machine.process_progress import ProgressDeadline, progress_timeout
 from kilocam.core.machine.resources import machine_cores
 from kilocam.core.types.accelerators import GRAPHICS_ACCELERATORS, split_accelerator
 
@@ -63,7 +64,7 @@ class PoolOptions:
     idle_s: float | None = None
     """All workers end after so long without a task, which frees their models. None: they stay."""
     start_s: float = 60.0
-    """Deadline for loading the models, which is slow on a busy machine."""
+    """How long a worker that loads its models may go without progress."""
     task_s: float = 20.0
     stop_s: float = 2.0
     max_tasks: int = 100_000
@@ -402,7 +403,7 @@ class _WorkerProcess:
     async def ready(self, deadline_s: float) -> None:
         """Wait until the worker has loaded its models."""
         try:
-            async with asyncio.timeout(deadline_s):
+            async with progress_timeout(ProgressDeadline.of_start(self.pid, deadline_s)):
                 answer = await read_answer(self._answers)
         except TimeoutError:
             raise _DeadlineExceeded(

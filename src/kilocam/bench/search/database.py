@@ -10,6 +10,7 @@ from pathlib import Path
 
 from kilocam.bench.record import BenchError
 from kilocam.core.data_dir import DataDir
+from kilocam.core.machine.process_progress import ProgressDeadline, progress_timeout
 from kilocam.core.settings import DatabaseSettings, SecuritySettings, Settings
 from kilocam.database import ControlDatabase, DatabaseUnavailable, TenantDatabase, bootstrap
 from kilocam.engines.postgres import EmbeddedPostgres
@@ -83,7 +84,7 @@ async def _running(engine: EmbeddedPostgres, log: Path) -> AsyncIterator["subpro
 
 
 async def _serving(engine: EmbeddedPostgres, process: "subprocess.Popen[bytes]", log: Path) -> None:
-    async with asyncio.timeout(_START_S):
+    async with progress_timeout(ProgressDeadline.of_start(process.pid, _START_S)):
         while process.poll() is None:
             try:
                 if await engine.probe():

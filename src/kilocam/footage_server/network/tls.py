@@ -12,6 +12,8 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
+from kilocam.core.machine.system_calls import create_memory_file
+
 _PURPOSE = b"kilocam footage server certificate"
 _NO_EXPIRY = datetime(9999, 12, 31, 23, 59, 59, tzinfo=UTC)
 """RFC 5280, section 4.1.2.5."""
@@ -53,7 +55,7 @@ def _context(side: int, certificate: bytes, key: bytes) -> ssl.SSLContext:
     context.verify_mode = ssl.CERT_REQUIRED
     context.load_verify_locations(cadata=certificate.decode())
     # The library loads keys from files only; this one is in memory.
-    with os.fdopen(os.memfd_create("kilocam-tls"), "wb", buffering=0) as memory:
+    with os.fdopen(create_memory_file("kilocam-tls"), "wb", buffering=0) as memory:
         memory.write(certificate + key)
         context.load_cert_chain(f"/proc/self/fd/{memory.fileno()}")
     return context

@@ -39,6 +39,7 @@ from kilocam.analysis.workers.task_batcher import TaskBatcher
 from kilocam.bus import Bus, BusError, LeaseSet
 from kilocam.core import CameraKey, SystemClock, Window
 from kilocam.core.machine.limits import CoreShares
+from kilocam.core.machine.system_calls import create_memory_file
 from kilocam.core.types.accelerators import with_accelerator
 from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import Contribution, UnwrittenResults, WindowResult
@@ -388,7 +389,7 @@ def _worker_command(installation: Installation) -> Callable[..., tuple[str, ...]
         recorders = recorder_sockets(installation)
         return partial(analysis_worker_command, models, installation.footage, recorders)
     # The settings contain secrets, so workers read them from the memory of this process.
-    memory = os.memfd_create("installation")
+    memory = create_memory_file("installation")
     os.write(memory, json.dumps(installation.to_json()).encode())
     return partial(installation_worker_command, models, Path(f"/proc/{os.getpid()}/fd/{memory}"))
 

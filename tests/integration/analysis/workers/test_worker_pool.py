@@ -137,10 +137,16 @@ async def test_worker_reports_the_error_that_ends_it(tmp_path: Path) -> None:
 
 
 @pytest.mark.asyncio
-async def test_slow_start_raises_worker_start_error(tmp_path: Path) -> None:
+async def test_start_without_progress_raises_worker_start_error() -> None:
     with pytest.raises(WorkerStartError, match="not ready"):
-        async with _pool(tmp_path, PoolOptions(workers=1, start_s=0.001)):
+        async with AnalysisPool(("/bin/sleep", "600"), PoolOptions(workers=1, start_s=0.1)):
             raise AssertionError
+
+
+@pytest.mark.asyncio
+async def test_worker_that_computes_may_start_slowly(tmp_path: Path) -> None:
+    async with _pool(tmp_path, PoolOptions(workers=1, start_s=0.4)) as pool:
+        assert await _pid(pool) > 0
 
 
 @pytest.mark.parametrize("how", ["freeze", "hang"])
