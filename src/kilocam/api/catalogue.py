@@ -247,6 +247,7 @@ class Operation(Generic[In, Out]):
         writes: The tool adds something; a repeated call adds nothing. Other tools only read.
         repeats: Clients call it all the time, so the audit log notes it once in ten minutes.
         audits_itself: It stores its entry of the audit log in the transaction of its change.
+        needs_body: False if REST also takes a request without a body, as it did in a release.
         in_header: Fields of the input that REST takes as headers, by their alias.
         accepts: Media types of the request body if it is not JSON. The input's field `body` reads
             it; all other fields are in the query.
@@ -276,6 +277,7 @@ class Operation(Generic[In, Out]):
     writes: bool = False
     repeats: bool = False
     audits_itself: bool = False
+    needs_body: bool = True
     in_header: tuple[str, ...] = ()
     accepts: tuple[str, ...] = ()
     body_bytes: int = MAX_BODY_BYTES
@@ -374,6 +376,7 @@ class _Declaration(TypedDict, total=False):
     tool: bool
     writes: bool
     repeats: bool
+    needs_body: bool
     in_header: tuple[str, ...]
     accepts: tuple[str, ...]
     body_bytes: int

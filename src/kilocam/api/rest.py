@@ -164,7 +164,8 @@ def _endpoint(
         parameters += [_parameter(n, f, Header) for n, f in LongHeaders.model_fields.items()]
     if has_body and others:
         body = _body_model(operation, others) if beside else operation.takes
-        parameters.append(_keyword("body", Annotated[body, Body()]))
+        default = inspect.Parameter.empty if operation.needs_body else None
+        parameters.append(_keyword("body", Annotated[body, Body()], default))
     caller_parameter = _keyword("caller", Annotated[Caller, Depends(identity.caller)])
     endpoint.__signature__ = inspect.Signature(  # type: ignore[attr-defined]  # read by FastAPI
         [*parameters, caller_parameter, _keyword("request", Request)]

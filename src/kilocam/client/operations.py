@@ -294,7 +294,7 @@ class ClientOperations:
         """List the cameras whose notifications are off."""
 
     @operation("PUT", "/v1/muted-cameras/{id}")
-    def mute_camera(self, *, id: str) -> None:
+    def mute_camera(self, *, id: str, until: str | None = ...) -> None:
         """Switch a camera's notifications off, for all users."""
 
     @operation("DELETE", "/v1/muted-cameras/{id}")

@@ -352,6 +352,7 @@ class ReviewedOut(TypedDict):
 
 class MutedCameraList(TypedDict):
     items: list[str]
+    until: dict[str, str]
     next_cursor: NotRequired[None]
 
 

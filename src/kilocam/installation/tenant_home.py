@@ -157,10 +157,11 @@ class TenantHome:
         await self._fleet.documents.put(self._tenant, presence)
         self._audit("set_mode", f'mode="{presence.mode}"')
 
-    async def set_muted(self, camera: str, *, muted: bool) -> None:
+    async def set_muted(self, camera: str, *, muted: bool, until_us: int | None = None) -> None:
         """Switch a camera's notifications; raises `FleetNotFound`."""
         found = await self._fleet.camera(self._tenant, camera)
-        await set_muted(self._fleet.documents, self._tenant, found.id, muted=muted)
+        documents = self._fleet.documents
+        await set_muted(documents, self._tenant, found.id, muted=muted, until_us=until_us)
         self._audit("mute_camera" if muted else "unmute_camera", f'id="{found.id}"')
 
     def _audit(self, action: str, detail: str) -> None:

@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
+from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.database import Row, TenantDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet import Principal, tenant_transaction
@@ -90,7 +91,8 @@ class Inbox:
                     tenant, rule.owner, rule.id, title, each.kind, each.camera,
                     "" if region else label, each.event.id if each.event else "", each.at_us,
                     each.not_checked, region, {**each.detail}, quiet_us, MAX_GROUP_US,
-                    rule.per_camera and not is_flood, rule.topic_of(each),
+                    rule.per_camera and not is_flood, rule.topics_of(each),
+                    None if each.match_key else rule.hash_topic(UNKNOWN),
                 ))  # fmt: skip
             await transaction.execute_many(_SQL["add"], values)
 

@@ -91,13 +91,21 @@ class RuleTrial:
 def count_messages(rule: NotificationRule, found: Sequence[Occurrence]) -> int:
     """Group occurrences as `Inbox.add` does."""
     groups: dict[tuple[object, ...], tuple[int, int]] = {}
+
+    def is_open(key: tuple[object, ...], at_us: int) -> bool:
+        first_us, last_us = groups.get(key, (0, 0))
+        return at_us < min(last_us + rule.quiet_s * 1_000_000, first_us + MAX_GROUP_US)
+
     count = 0
     for each in sorted(found, key=lambda each: each.at_us):
         camera = each.camera if rule.per_camera else ""
-        key = camera, each.not_checked, rule.topic_of(each), *sorted(each.detail.items())
-        first_us, last_us = groups.get(key, (0, 0))
-        if each.at_us >= min(last_us + rule.quiet_s * 1_000_000, first_us + MAX_GROUP_US):
-            first_us = each.at_us
+        own, *others = (
+            (camera, each.not_checked, topic, *sorted(each.detail.items()))
+            for topic in rule.topics_of(each)
+        )
+        if is_open(own, each.at_us):
+            groups[own] = groups[own][0], each.at_us
+        elif not any(is_open(key, each.at_us) for key in others):
+            groups[own] = each.at_us, each.at_us
             count += 1
-        groups[key] = first_us, each.at_us
     return count

@@ -26,23 +26,30 @@ on conflict do nothing returning rule, key;
 -- name: add
 -- Count an occurrence in the newest notification that it follows within $13 microseconds, or begin a
 -- group, which lasts $14 at most. With $15, only one of its camera. A real visit must not vanish in the
--- notification of a false event.
+-- notification of a false event. $16 has its own topic, and then those of other groups that it may join;
+-- it keeps these open no longer. A thing that had a message under the topic $17 gets no second one.
 with times as (
   select $13::bigint * interval '1 microsecond' as quiet, $14::bigint * interval '1 microsecond' as longest
 ), joined as (
-  update notification set count = count + 1, last = greatest(last, $9)
+  update notification set count = count + 1,
+    last = case when topic = ($16::text[])[1] then greatest(last, $9) else last end
   where tenant = $1 and $13 > 0 and id = (
-    select max(id) from notification n
+    select id from notification n
     where tenant = $1 and rule = $3 and kind = $5 and (not $15::boolean or camera = $6)
       and last > $9::timestamptz - (select quiet from times) and at > $9 - (select longest from times)
-      and at < $9 + (select quiet from times) and not_checked = $10 and detail = $12 and topic = $16
+      and at < $9 + (select quiet from times) and not_checked = $10 and detail = $12
+      and topic = any($16)
       and not exists (select from correction c
-        where c.tenant = $1 and c.camera = n.camera and c.event::text = n.event))
+        where c.tenant = $1 and c.camera = n.camera and c.event::text = n.event)
+    order by topic = $16[1] desc, id desc limit 1)
   returning id
 )
 insert into notification (tenant, owner, rule, rule_name, kind, camera, label, event, at, last,
   not_checked, region, detail, topic)
-select $1, $2, $3, $4, $5, $6, $7, $8, $9, $9, $10, $11, $12, $16 where not exists (select from joined);
+select $1, $2, $3, $4, $5, $6, $7, $8, $9, $9, $10, $11, $12, $16[1]
+where not exists (select from joined) and not exists (
+  select from notification where tenant = $1 and rule = $3 and at > $9 - (select longest from times)
+    and event = $8 and topic = $17);
 
 -- name: cancel
 -- The messages of a removed rule are not sent any more, also if a new rule gets its id.

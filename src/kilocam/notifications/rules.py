@@ -12,9 +12,11 @@ from kilocam.alerts.types import Alert
 from kilocam.core import now_us
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.problem_kinds import PROBLEM_KINDS
+from kilocam.core.types.analysis_results import SPEECH, TEXT
 from kilocam.core.types.api_model import ApiModel, Ids
 from kilocam.core.types.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.object_classes import KINDS, UNKNOWN, kind_of_label
 from kilocam.core.types.reported_events import FAULT_LABELS, FaultLabel
 from kilocam.core.units import MINUTE_US
 from kilocam.events import Event
@@ -22,6 +24,11 @@ from kilocam.fleet import DisplayName, Document, InvalidField, OptionalName, has
 
 FaultKind = Literal["offline", "disk", "no_analysis"]
 _FIELDS_OF_ALL_TRIGGERS = ("cameras", "groups", "zones", "classes", "hours", "timezone")
+_VAGUE_LABELS = (UNKNOWN, TEXT, "motion", "line")
+"""Any object may have caused them, so its message covers them."""
+_WITH_A_PERSON = (*KINDS, SPEECH)
+"""They come with a visitor, whose message covers them."""
+_DANGEROUS_ANIMALS = ("bear",)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,7 +62,8 @@ class Occurrence:
     def key(self) -> str:
         """Stays the same while the event or the fault lasts."""
         own = self.event.id if self.event else f"{self.kind}/{self.camera or self.machine}"
-        return self.match_key or own
+        is_unnamed = self.event and self.event.label == UNKNOWN  # it may turn out to be a person
+        return self.match_key or (f"{own}/{UNKNOWN}" if is_unnamed else own)
 
 
 def match_occurrence(match: Match) -> Occurrence:
@@ -192,14 +200,25 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
         who = {"faces": search.faces, "names": search.names}
         return self.model_copy(update=who) if search.asks_who else self
 
-    def topic_of(self, occurrence: Occurrence) -> str:
-        """Only equal ones form a group: glass is no more barking, and each change is news."""
-        if (event := occurrence.event) is None:
-            return ""
+    def topics_of(self, occurrence: Occurrence) -> list[str]:
+        """The topic of its own group, and then those of the groups that cover it, too.
+
+        A person is no more traffic, glass is no more barking, and each change is news.
+        """
+        if (event := occurrence.event) is None or occurrence.is_fault:
+            return [""]
         topic = event.id if event.state else event.sound
         if self.asks_who:
             topic = event.person_id or event.face or event.plate
-        return topic and hash_secret(f"{self.id}/{topic}")[:8]
+        if topic:
+            return [self.hash_topic(topic)]
+        kind = event.label if event.label in _DANGEROUS_ANIMALS else kind_of_label(event.label)
+        covering = KINDS if kind in _VAGUE_LABELS else ["person"] * (kind in _WITH_A_PERSON)
+        return [self.hash_topic(each) for each in dict.fromkeys((kind, *covering))]
+
+    def hash_topic(self, topic: str) -> str:
+        """A topic as it is stored. That of people is empty, like that of an absence."""
+        return "" if topic == "person" else hash_secret(f"{self.id}/{topic}")[:8]
 
     def is_active(self, at_us: int, presence: Presence, *, is_state: bool = False) -> bool:
         """Whether pause and mode allow a notification."""

@@ -228,12 +228,12 @@ class NotificationService:
         oldest_us = self.clock.wall_us() - MAX_AGE_US
         if not (recent := [(rule, each) for rule, each in matches if each.at_us > oldest_us]):
             return
-        muted = await load_muted_cameras(self.documents, tenant)
+        muted = await load_muted_cameras(self.documents, tenant, oldest_us)
         presence = await self.documents.get_or(tenant, Presence())
         by_user = defaultdict[str, list[RuleMatch]](list)
         for rule, each in recent:
             is_active = rule.is_active(each.at_us, presence, is_state=each.is_state)
-            if is_active and each.camera not in muted:
+            if is_active and each.at_us >= muted.get(each.camera, 0):
                 by_user[rule.user].append((rule, each))
         allowed: list[RuleMatch] = []
         for user_id, own in by_user.items():

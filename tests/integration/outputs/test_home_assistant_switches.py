@@ -36,7 +36,7 @@ async def test_only_live_commands_to_an_output_with_switches_count(api, broker):
             await user.publish(f"{AWAY}/set", b"\xff maybe", qos=1)
             await user.publish("kilocam/default/vault/notifications/set", "OFF", qos=1)
             await user.publish("kilocam/other/away/set", "ON", qos=1)
-            await user.publish(f"{GATE}/set", "OFF", qos=1)
+            await user.publish(f"{GATE}/set", "OFF 2h", qos=1)
             await run_until(output, lambda: (GATE, b"OFF") in heard)
             assert (AWAY, b"ON") not in heard
             await user.publish(f"{AWAY}/set", "ON", qos=1)
@@ -49,7 +49,8 @@ async def test_only_live_commands_to_an_output_with_switches_count(api, broker):
             removed = {(AWAY, b""), (GATE, b""), ("kilocam/default/gate/picture", b"")}
             await run_until(plain, lambda: removed <= set(heard))
     assert ok(await api.admin().get("/v1/notification-rules"))["mode"] == "away"
-    assert ok(await api.admin().get("/v1/muted-cameras"))["items"] == ["gate"]
+    muted = ok(await api.admin().get("/v1/muted-cameras"))
+    assert muted["items"] == [*muted["until"]] == ["gate"]
     assert [each["action"] for each in await api.audit("MQTT")] == ["set_mode", "mute_camera"]
 
 

@@ -9,7 +9,9 @@ from kilocam.api.catalogue import Caller
 from kilocam.api.regions.condition_plans import RELEASED_FIELDS, Json, any_list, condition_json
 from kilocam.api.regions.released_alert_calls import ReleasedRule
 from kilocam.api.sites.regions import Regions
+from kilocam.core.types.object_classes import CAMERA_GROUPS
 from kilocam.core.units import find_timezone
+from kilocam.events import Event
 from kilocam.notifications import NotificationRule, NotificationService, Occurrence
 from kilocam.notifications.preview import RuleTrial, count_messages
 
@@ -94,9 +96,11 @@ class RulePreviews:
         )  # fmt: skip
         found, since_us = await trial.run(rule.replace(**any_list(rule)))
         visible = await self._cameras.redact_events(caller, [e.event for e in found if e.event])
-        events = {
-            e.id: e if e.plate_match or e.face or e.sound or e.state else None for e in visible
-        }
+        is_mixed = len(rule.classes) != 1 or rule.classes[0] in CAMERA_GROUPS
+        events: dict[str, Event | None] = {}
+        for e in visible:
+            has_topic = e.face or e.sound or e.state or (is_mixed and e.label != "person")
+            events[e.id] = e if e.plate_match or has_topic else None
         shown = [
             replace(e, event=events[e.event.id]) for e in found if e.event and e.event.id in events
         ]

@@ -1,10 +1,12 @@
 """Keeps the entities of Home Assistant current, and carries out the commands of its switches."""
 
 import logging
+import re
 from collections.abc import Awaitable, Callable, Sequence
 
 from kilocam.core import Clock, KilocamError
 from kilocam.core.settings import StreamSettings
+from kilocam.core.units import parse_duration
 from kilocam.outputs.home_assistant.devices import HomeDevices
 from kilocam.outputs.home_assistant.entities import (
     AWAY,
@@ -23,6 +25,7 @@ from kilocam.outputs.interfaces import OutgoingEvent
 
 RELOAD_US = 3_000_000
 """Interval in which cameras, zones, states, faults and switches are read."""
+_TIMED_OFF = re.compile(rb"OFF ((?:\d{1,4}[smhd]){1,4})")
 _log = logging.getLogger(__name__)
 
 
@@ -86,13 +89,16 @@ class HomeBridge:
                 _log.warning("output %s: %.200r is ignored: %s", self._stream.name, topic, error)
 
     async def _switch(self, topic: str, payload: bytes) -> None:
-        is_on = payload == ON.encode()
+        is_on, until_us = payload == ON.encode(), None
+        if topic != self._away_topic and (timed := _TIMED_OFF.fullmatch(payload)):
+            payload = OFF.encode()
+            until_us = self._clock.wall_us() + parse_duration(timed[1].decode())
         if not is_on and payload != OFF.encode():
             raise KilocamError(f"send {ON} or {OFF}")
         if topic == self._away_topic:
             await self._home.set_away(away=is_on)
         else:
-            await self._home.set_muted(topic.split("/")[2], muted=not is_on)
+            await self._home.set_muted(topic.split("/")[2], muted=not is_on, until_us=until_us)
         self._reload_us = 0
 
     async def _reload(self) -> None:

@@ -81,6 +81,6 @@ class Home(Protocol):
         """Switch the mode, and note it in the audit log."""
         ...
 
-    async def set_muted(self, camera: str, *, muted: bool) -> None:
+    async def set_muted(self, camera: str, *, muted: bool, until_us: int | None = None) -> None:
         """Switch a camera's notifications, and note it in the audit log."""
         ...

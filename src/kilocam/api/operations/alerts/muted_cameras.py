@@ -12,15 +12,24 @@ from kilocam.api.catalogue import (
     operation,
 )
 from kilocam.api.operations.cameras.cameras import OneCamera
+from kilocam.api.operations.footage.footage import Moment
+from kilocam.core import format_time, now_us
 from kilocam.core.types.api_model import ApiModel
-from kilocam.fleet import Fleet, Role
-from kilocam.notifications.muted_cameras import load_muted_cameras, set_muted
+from kilocam.fleet import Fleet, InvalidField, Role
+from kilocam.notifications.muted_cameras import NO_END_US, load_muted_cameras, set_muted
+
+
+class MuteCamera(OneCamera):
+    """A camera, and the end of its mute."""
+
+    until: Annotated[Moment | None, Field(description="Null: until it is switched on.")] = None
 
 
 class MutedCameraList(ApiModel):
     """The cameras whose events notify nobody. Their faults still do."""
 
     items: Annotated[list[str], Field(description="Ids of cameras.")]
+    until: Annotated[dict[str, str], Field(description="By id: the ends of mutes that have one.")]
     next_cursor: None = None
 
 
@@ -38,17 +47,20 @@ class MutedCameraOperations(OperationSet):
         """Those that exist, and that the caller sees."""
         muted = await load_muted_cameras(self._fleet.documents, caller.tenant)
         cameras = await self._fleet.camera_names(caller.tenant) if muted else ()
-        return MutedCameraList(
-            items=[e.id for e in cameras if e.id in muted and caller.principal.sees(e.id)]
-        )
+        ids = [e.id for e in cameras if e.id in muted and caller.principal.sees(e.id)]
+        ends = {id_: format_time(muted[id_]) for id_ in ids if muted[id_] != NO_END_US}
+        return MutedCameraList(items=ids, until=ends)
 
     @operation(
         name="mute_camera", summary="Switch a camera's notifications off, for all users.",
         method="PUT", path="/v1/muted-cameras/{id}", needs=Role.OPERATOR, status=204,
+        needs_body=False,
     )  # fmt: skip
-    async def mute(self, caller: Caller, given: OneCamera) -> Nothing:
+    async def mute(self, caller: Caller, given: MuteCamera) -> Nothing:
         """Switch notifications off."""
-        return await self._switch(caller.tenant, given.id, muted=True)
+        if given.until is not None and given.until <= now_us():
+            raise InvalidField("until", "this time has passed: name a later one")
+        return await self._switch(caller.tenant, given.id, muted=True, until_us=given.until)
 
     @operation(
         name="unmute_camera", summary="Switch a camera's notifications on again.",
@@ -58,7 +70,9 @@ class MutedCameraOperations(OperationSet):
         """Switch notifications on."""
         return await self._switch(caller.tenant, given.id, muted=False)
 
-    async def _switch(self, tenant: str, id_: str, *, muted: bool) -> Nothing:
+    async def _switch(
+        self, tenant: str, id_: str, *, muted: bool, until_us: int | None = None
+    ) -> Nothing:
         camera = await self._fleet.camera(tenant, id_)
-        await set_muted(self._fleet.documents, tenant, camera.id, muted=muted)
+        await set_muted(self._fleet.documents, tenant, camera.id, muted=muted, until_us=until_us)
         return Nothing()

@@ -31,7 +31,7 @@ export type NotificationOut = { id: number; rule_name: string; kind: string; cam
 export type NotificationList = { silent_regions?: Array<string>; items: Array<NotificationOut>; next_cursor: string | null; };
 export type PushKeyOut = { key: string; };
 export type ReviewedOut = { events: Array<string>; };
-export type MutedCameraList = { items: Array<string>; next_cursor?: null; };
+export type MutedCameraList = { items: Array<string>; until: Record<string, string>; next_cursor?: null; };
 export type PresetTurn = { camera: string; preset: string; name?: string; };
 export type NotificationRuleOut = { id: string; cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; sounds?: Array<string>; state_box?: string; states?: Array<string>; faces?: Array<string>; names?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; other_language?: string; user: string; paused_until: string | null; service_names: Array<string>; webhook_host?: string; turn?: PresetTurn | null; last_fired: string | null; obstacle: "no_camera" | "no_zone" | "other_objects" | "no_search" | null; outdated_regions?: Array<string>; warning?: string; };
 export type NotificationRuleList = { mode: "home" | "away"; items: Array<NotificationRuleOut>; next_cursor?: null; };
@@ -277,7 +277,7 @@ export type Operations = {
   mark_reviewed: [{ events: Array<string>; reviewed?: boolean; }, null];
   list_reviewed: [{ events: string; }, ReviewedOut];
   list_muted_cameras: [{ }, MutedCameraList];
-  mute_camera: [{ id: string; }, null];
+  mute_camera: [{ id: string; until?: string | null; }, null];
   unmute_camera: [{ id: string; }, null];
   list_notification_rules: [{ }, NotificationRuleList];
   put_notification_rule: [{ id: string; cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; sounds?: Array<string>; state_box?: string; states?: Array<string>; faces?: Array<string>; names?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; webhook?: string | null; turn?: PresetTurn | null; user?: string; paused_until?: string | null; services?: Array<string> | null; language?: string; other_language?: string; }, NotificationRuleOut];
