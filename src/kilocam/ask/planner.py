@@ -67,8 +67,10 @@ _OWN_ANSWERS = {
 }  # fmt: skip
 
 
-async def run_plan(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -> Reply:
-    """Answer a plan; models may look at pictures for `pictures_s` seconds.
+async def run_plan(
+    finder: EventFinder, plan: QuestionPlan, pictures_s: float, sentence: str = ""
+) -> Reply:
+    """Answer the plan of a typed sentence; models may look at pictures for `pictures_s` seconds.
 
     Raises:
         UnsupportedQuestion: it cannot be answered after all.
@@ -81,7 +83,7 @@ async def run_plan(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -
         return await _answer_coverage(finder, plan)
     if plan.event and plan.route and plan.intent in (Intent.FIRST, Intent.LAST):
         plan = await with_neighbour(finder, plan)
-    run = partial(_choose_answer, finder, pictures_s=pictures_s)
+    run = partial(_choose_answer, finder, pictures_s=pictures_s, sentence=sentence)
     if plan.intent is Intent.ALERT or not (plan.is_recognised or plan.is_about_sounds):
         return await run(plan)
     if plan.event:
@@ -89,12 +91,14 @@ async def run_plan(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -
     return await answer_recognised(finder, plan, run)
 
 
-async def _choose_answer(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -> Reply:
+async def _choose_answer(
+    finder: EventFinder, plan: QuestionPlan, pictures_s: float, sentence: str
+) -> Reply:
     answer = _OWN_ANSWERS.get(plan.intent, answer_about_event if plan.event else _answer_events)
     if plan.action and plan.intent in (Intent.EVENT, Intent.SUMMARY):
         answer = _answer_action
     reply = await (choose_condition_answer(plan) or answer)(finder, plan, pictures_s)
-    reply = await add_misheard_speech(finder, plan, reply)
+    reply = await add_misheard_speech(finder, plan, reply, sentence)
     return await add_who(finder, plan, reply) if plan.asks_who else reply
 
 

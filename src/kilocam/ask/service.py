@@ -177,7 +177,7 @@ class AskService:
             return replace(
                 _refusal(text), suggestions=tuple(suggestions), missing_model=reader.missing_model
             )
-        reply = await self._run(plan, finder)
+        reply = await self._run(plan, finder, question.text)
         return replace(
             reply,
             answer=join_parts(reply.answer, mark_doubt(Doubt.GUESS, reader.note)),
@@ -186,14 +186,14 @@ class AskService:
             by=reader.model_name if reader.model_name and reply.by == BUILT_IN else reply.by,
         )
 
-    async def _run(self, plan: QuestionPlan, finder: EventFinder) -> Reply:
+    async def _run(self, plan: QuestionPlan, finder: EventFinder, sentence: str) -> Reply:
         given = to_public(plan).model_dump(mode="json", by_alias=True, exclude_defaults=True)
         finder.report_step(Step(did="read", given=given, came=f"wanted: {plan.intent}"))
         sides = [side.cameras or finder.names for side in (plan, plan.versus) if side]
         # The event that a plan names, and those like it, may be of any camera.
         finder.data.focus(finder.names if plan.event else list(dict.fromkeys(chain(*sides))))
         try:
-            reply = await run_plan(finder, plan, self._model_s)
+            reply = await run_plan(finder, plan, self._model_s, sentence)
         except MissingModel as error:
             reply = replace(_refusal(str(error)), missing_model=error.model)
         except InvalidEventRequest as error:

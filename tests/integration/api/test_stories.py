@@ -103,6 +103,39 @@ async def test_speech_is_found_despite_a_misheard_word(api):
     assert "near match" not in (await post(admin, "ask", question='"leave the pencil"'))["answer"]
 
 
+async def test_misheard_speech_is_found_by_classes_colours_and_cameras(api):
+    case = "the blue food case is standing near the fountain"
+    pencil, truck, tar = "put the pencil by the yard", "a wide truck", "the silver tar is outside"
+    cooker = "der Kocher steht neben dem Brunnen"
+    writer = WindowWriter(api.stores.database, VERSION)
+    for number, text in enumerate((case, pencil, truck, tar, cooker, "we sit in the yard")):
+        await writer.write(make_result(number, text_event(number, "speech", text, GATE)))
+
+    async def check(words, heard):
+        found = (await post(api.admin(), "search", query=words))["items"]
+        answer = (await post(api.admin(), "ask", question=words))["answer"]
+        if heard is None:
+            assert not any(each["text"] for each in found), words
+            assert "near match" not in answer, words
+        else:
+            assert (found[0]["text"], found[0]["near_match"]) == ([heard], True), words
+            assert heard in answer, words
+            assert "near match" in answer or heard == cooker, words
+
+    for words, heard in {
+        "suitcase near the fountain": case, "blue suitcase near the fountain": case,
+        "suitcase near the fountain at gate": case, "suitcase near the fountain at yard": None,
+        "was there a suitcase near the fountain?": case, "a white truck": truck,
+        "did anybody say put the parcel by the yard?": pencil, "the silver car is outside": tar,
+        "der Koffer steht neben dem Brunnen": cooker, "car in the yard": None,
+    }.items():  # fmt: skip
+        await check(words, heard)
+    for number, label in enumerate(("suitcase", "dog"), 10):
+        await writer.write(make_result(number, make_contribution(number, number, label=label)))
+    await check("suitcase near the fountain", case)
+    await check("dog near the fountain", None)
+
+
 async def test_word_of_a_transcript_is_not_called_unknown(api):
     await walk_in(api)
     for words in ("person with a pencil", "pencil zebra trombone"):

@@ -13,10 +13,12 @@ from kilocam.ask.types import Reply
 from kilocam.ask.wording.event_text import at_camera, quote
 from kilocam.core.languages import current_language, translate
 from kilocam.core.types.analysis_results import SPEECH
-from kilocam.events.search.lexicon import LINKS
+from kilocam.events.search.lexicon import LINKS, labels_of
 from kilocam.events.search.near_speech import (
     MIN_WORDS,
+    SpeechMatch,
     SpokenWords,
+    describe_near_match,
     find_near_speech,
     find_said_words,
 )
@@ -31,28 +33,39 @@ _INTENTS = frozenset({
 _NOT_SPOKEN = re.compile(r'".*|(?:some|any)(?:one|body)|says?|said|(?:mention|shout)\w*')
 
 
-async def add_misheard_speech(finder: EventFinder, plan: QuestionPlan, reply: Reply) -> Reply:
-    """A near match takes the place of an answer that has found nothing, or else follows it."""
-    is_about_speech = SPEECH in plan.labels or not (plan.labels or plan.description)
+async def add_misheard_speech(
+    finder: EventFinder, plan: QuestionPlan, reply: Reply, sentence: str
+) -> Reply:
+    """A near match comes before an answer that has found nothing, or else follows it."""
+    has_words = bool(plan.text or plan.unseen or plan.description)
+    is_about_speech = has_words and (SPEECH in plan.labels or not (plan.labels or plan.description))
     is_search = plan.intent is Intent.FIND and not plan.searches_text
-    if not (_may_be_spoken(plan) and (is_about_speech or is_search)) or finder.awaits_audio:
-        return reply
-    words = [e for e in plan.remainder if not (e in LINKS | STOP_WORDS or _NOT_SPOKEN.fullmatch(e))]
-    spoken = SpokenWords(words, plan.phrases)
-    near = await find_near_speech(partial(_list, finder, plan), _filter(finder, plan), spoken)
-    exact = [each for each in near if not spoken.count_mistakes(each.text)]
     cited = {each.event_id for each in reply.citations}
+    is_main = is_about_speech or is_search
+    is_aside = bool(plan.text) and not plan.searches_text and plan.intent is not Intent.COUNT
+    if not (_may_be_spoken(plan) and (is_main or is_aside)) or finder.awaits_audio:
+        return reply
+    if cited and not (has_words and is_main):
+        return reply
+    spoken = _read_spoken_words(plan, sentence)
+    is_about_objects = not is_about_speech and not (plan.text or plan.unseen)
+    if is_about_objects or (cited and not is_about_speech and len(spoken.all) < MIN_WORDS):
+        spoken = replace(spoken, needed=spoken.all)
+    near = await find_near_speech(partial(_list, finder, plan), _filter(finder, plan), spoken)
+    exact = [each.event for each in near if each.is_exact]
     if not near or any(each.id in cited for each in exact) or (exact and cited and is_about_speech):
         return reply
-    shown, note = _choose(spoken, near)
+    shown, note = _choose(near)
     text = describe_speech(shown)
-    if cited - {each.id for each in near} and not (reply.refused or SPEECH in plan.labels):
+    has_others = bool(cited - {each.event.id for each in near})
+    if not is_main or (has_others and not (reply.refused or SPEECH in plan.labels)):
         more = finder.data.cite([each for each in shown if each.id not in cited])
         answer = join_parts(reply.answer, text, note)
         return replace(reply, answer=answer, citations=(*reply.citations, *more))
     text = translate("Perhaps. {answer}", answer=text) if plan.intent is Intent.ANY else text
+    answer = join_parts(text, note, reply.answer if is_about_objects and not cited else "")
     return Reply(
-        answer=join_parts(text, note), headline=text, doubt=note, citations=finder.data.cite(shown),
+        answer=answer, headline=text, doubt=note, citations=finder.data.cite(shown),
         coverage=reply.coverage, cameras=reply.cameras,
     )  # fmt: skip
 
@@ -70,7 +83,7 @@ async def find_as_speech(finder: EventFinder, sentence: str) -> Reply | None:
     near = await find_near_speech(partial(_list, finder, plan), _filter(finder, plan), spoken)
     if not near:
         return None
-    shown, note = _choose(spoken, near)
+    shown, note = _choose(near)
     text = describe_speech(shown)
     return Reply(
         answer=join_parts(text, note), headline=text, doubt=note, citations=finder.data.cite(shown),
@@ -78,11 +91,20 @@ async def find_as_speech(finder: EventFinder, sentence: str) -> Reply | None:
     )  # fmt: skip
 
 
-def _choose(spoken: SpokenWords, near: Sequence[Event]) -> tuple[Sequence[Event], str]:
+def _read_spoken_words(plan: QuestionPlan, sentence: str) -> SpokenWords:
+    """The grammar has taken the subject out of the remainder, but it may have been said too."""
+    words = [e for e in plan.remainder if not (e in LINKS | STOP_WORDS or _NOT_SPOKEN.fullmatch(e))]
+    if not plan.searches_text:
+        typed = [e for e in SpokenWords([sentence]).all if {*labels_of(e)} & {*plan.labels}]
+        words += [e for e in typed or plan.class_words if not _NOT_SPOKEN.fullmatch(e)]
+    return SpokenWords([*dict.fromkeys(words)], plan.phrases, sentence)
+
+
+def _choose(near: Sequence[SpeechMatch]) -> tuple[Sequence[Event], str]:
     """The transcripts to show, and a note unless they have all words."""
-    if exact := [each for each in near if not spoken.count_mistakes(each.text)]:
+    if exact := [each.event for each in near if each.is_exact]:
         return exact[:_SHOWN], ""
-    return near[:_SHOWN], translate("A near match: one word differs, and may have been misheard.")
+    return [each.event for each in near[:_SHOWN]], describe_near_match()
 
 
 async def find_spoken_words(finder: EventFinder, plan: QuestionPlan) -> dict[str, Event]:
@@ -98,8 +120,7 @@ def describe_speech(events: Sequence[Event]) -> str:
 
 def _may_be_spoken(plan: QuestionPlan) -> bool:
     is_narrowed = plan.event or plan.neighbour or plan.plates or plan.per or plan.min_seconds
-    has_words = bool(plan.text or plan.unseen or plan.description)
-    return has_words and plan.intent in _INTENTS and not (is_narrowed or has_conditions(plan))
+    return plan.intent in _INTENTS and not (is_narrowed or has_conditions(plan))
 
 
 def _filter(finder: EventFinder, plan: QuestionPlan) -> EventFilter:

@@ -17,3 +17,16 @@ HEARD = "Please leave the par sell with our neighbours, they don't mind."
 ])  # fmt: skip
 def test_one_word_may_differ(words, phrase, is_near):
     assert SpokenWords(words.split(), [phrase] if phrase else []).is_near(HEARD) is is_near
+
+
+@pytest.mark.parametrize(("sentence", "words", "needed", "is_near"), [
+    ("suitcase with our neighbours", "suitcase neighbours", "", True),
+    ("suitcase neighbours", "suitcase neighbours", "", False),
+    ("neighbours with a suitcase", "suitcase neighbours", "", False),
+    ("suitcase with our neighbours", "suitcase neighbours", "suitcase", False),
+    ("parcel with our neighbours", "parcel neighbours", "parcel", True),
+    ("leave the parcel", "leave parcel", "leave parcel", True),
+    ("leave neighbours at gate", "leave neighbours gate", "gate", False),
+])  # fmt: skip
+def test_small_words_of_the_sentence_count(sentence, words, needed, is_near):
+    assert SpokenWords(words.split(), (), sentence, needed.split()).is_near(HEARD) is is_near

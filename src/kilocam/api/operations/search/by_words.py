@@ -66,7 +66,9 @@ from kilocam.events.public_event import (
 from kilocam.events.search.event_search import MAX_PAGE_SIZE, EventSearch
 from kilocam.events.search.facets import facets_of_events
 from kilocam.events.search.near_speech import (
+    SpeechMatch,
     SpokenWords,
+    describe_near_match,
     describe_said_words,
     find_near_speech,
     find_said_words,
@@ -153,7 +155,7 @@ class _SearchRun:
         in_texts = known and answer.unmatched_words and not answer.phrases
         if in_texts and (by_plate := await plates.search_texts(given.query, wanted, context)):
             return _plate_results(by_plate, given, names, zone or UTC, self._inquiry)
-        if near := await self._find_near_speech(answer, english, wanted, context):
+        if near := await self._find_near_speech(answer, given.query, english, wanted, context):
             with use_language(language):
                 return _near_results(answer, near, given, context, self._inquiry)
         by_pictures = answer.pictures is not None and answer.pictures.decides
@@ -196,27 +198,32 @@ class _SearchRun:
         )
 
     async def _find_near_speech(
-        self, answer: SearchResult, text: str, only: EventFilter, context: QueryContext
-    ) -> list[Event]:
-        """Transcripts with all words but one, unless something else matches as well."""
+        self,
+        answer: SearchResult,
+        typed: str,
+        english: str,
+        only: EventFilter,
+        context: QueryContext,
+    ) -> list[SpeechMatch]:
+        """Transcripts with all words but one, unless something else has all."""
         missing_count = len(set(answer.words) - answer.matched_words)
-        has_objects = any(each.event.label != SPEECH for each in answer.found[:1])
         if (
             answer.wanted is None
-            or (answer.found and missing_count <= has_objects)
+            or (answer.found and not missing_count)
             or (answer.pictures and answer.pictures.good and answer.pictures.judges)
             or (only.labels and SPEECH not in only.labels)
-            or not (answer.phrases or set(answer.words) - COLOURS)
         ):
             return []
         tenant = self._inquiry.caller.tenant
-        query = await self._events.parse_query(tenant, text, context, only.cameras)
-        if TEXT_AND_AUDIO_CLASSES.isdisjoint(query.labels):
-            query = replace(query, words=(*query.class_words, *query.words))
-        elif SPEECH not in query.labels:
+        query = await self._events.parse_query(tenant, english, context, only.cameras)
+        if SPEECH not in query.labels and not TEXT_AND_AUDIO_CLASSES.isdisjoint(query.labels):
             return []
-        spoken = SpokenWords(query.words, [" ".join(each.runs) for each in query.phrases])
-        return await find_near_speech(self._list_events, answer.wanted, spoken)
+        spoken = SpokenWords.of_query(query, typed)
+        has_objects = any(each.event.label != SPEECH for each in answer.found[:1])
+        is_about_objects = not (query.phrases or set(query.words) - COLOURS)
+        if is_about_objects or (has_objects and missing_count == 1):
+            spoken = replace(spoken, needed=spoken.all)
+        return await find_near_speech(self._list_events, answer.wanted, spoken, only.cameras)
 
     async def _list_events(self, wanted: EventFilter) -> Sequence[Event]:
         caller = self._inquiry.caller
@@ -357,25 +364,26 @@ def _result(
 
 
 def _near_results(
-    answer: SearchResult, near: Sequence[Event], given: Search, context: QueryContext,
+    answer: SearchResult, near: Sequence[SpeechMatch], given: Search, context: QueryContext,
     inquiry: Inquiry,
 ) -> ResultList:  # fmt: skip
     """One page: the near matches, and then the results that have fewer of the words."""
     assert answer.wanted is not None
-    names, ids = {each.id: each.name for each in context.cameras}, {each.id for each in near}
+    names, ids = {each.id: each.name for each in context.cameras}, {each.event.id for each in near}
+    inexact = {each.event.id for each in near if not each.is_exact}
     score = max((each.score for each in answer.found), default=_NEAR_SCORE)
-    found = [SearchMatch(event=each, score=score, matched=frozenset()) for each in near]
+    found = [SearchMatch(event=each.event, score=score, matched=frozenset()) for each in near]
     found = [*found, *(each for each in answer.found if each.event.id not in ids)][: given.limit]
     events = [each.event for each in found]
     facets = facets_of_events(events, context.zone or UTC, whole=len(found) < given.limit)
-    heard = " ".join(each.text for each in near)
+    heard = " ".join(each.event.text for each in near)
     return ResultList(
         pictures=_pictures(replace(answer, found=tuple(found)), names),
-        items=[_result(e.event, e.score, names, near_match=e.event.id in ids) for e in found],
+        items=[_result(e.event, e.score, names, near_match=e.event.id in inexact) for e in found],
         unmatched=[e for e in answer.unmatched_words if SpokenWords([e]).count_mistakes(heard)],
         note=join_parts(
             _describe_missing(inquiry, answer.wanted.cameras),
-            translate("A near match: one word differs, and may have been misheard."),
+            describe_near_match() if inexact else "",
         ),
         start=_time(answer.wanted.from_us),
         end=_time(answer.wanted.to_us),
