@@ -140,6 +140,15 @@ def test_description_has_only_the_tags_with_times(sample, tmp_path):
     assert describe_video_file(sample("h264.dav"), "a").metadata == {"date": "2024-05-21 13:05:09"}
 
 
+@pytest.mark.parametrize("name", ["a.mkv", "a.mov"])
+def test_tags_in_another_encoding_are_read(sample, tmp_path, name):
+    tags = "-metadata date=2024-QQQQ -metadata timeQQQQ=1 -metadata:s:v handler_name=QQQQ"
+    made = ffmpeg(f"-i {sample('plain.mp4')} -c copy {tags}", tmp_path / name).read_bytes()
+    found = describe_video_file(io.BytesIO(made.replace(b"QQQQ", b"M\xe4rz")), name).metadata
+    assert "2024-M\ufffdrz" in found.values()
+    assert "".join(found).isprintable()
+
+
 def test_raw_stream_takes_a_frame_rate(sample):
     assert describe_video_file(sample("raw.h265"), "a", fps=5).duration_us == 25 * S
     with pytest.raises(VideoFileError, match="0 fps"):

@@ -5,12 +5,13 @@ a reference in the file leads nowhere.
 """
 
 import stat
+import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from fractions import Fraction
 from heapq import merge
 from pathlib import Path
-from typing import BinaryIO, TypeAlias
+from typing import Any, BinaryIO, TypeAlias
 
 import av
 from av.audio.stream import AudioStream
@@ -38,6 +39,11 @@ _OPTIONS = {
     "enable_drefs": "0",
     "max_streams": "64",
 }
+# `Any`: the arguments of `av.open` differ between its versions.
+_TAG_DECODING: dict[str, Any] = (
+    {"metadata_errors": "surrogateescape"} if av.__version__.startswith("18.") else {}
+)
+"""Tags may have any bytes. PyAV 19 always reads them like this, and refuses the argument."""
 _WRAP = 1 << 33
 _MAX_SAMPLE_BYTES = 64 << 20
 _TS_PACKET_BYTES = (188, 192, 204)
@@ -150,10 +156,12 @@ def _open_file(path: Path, name: str) -> BinaryIO:
 
 def _open_container(file: NamelessFile, name: str) -> InputContainer:
     try:
-        return av.open(
-            file, "r", container_options=dict(_OPTIONS), metadata_errors="replace",
-            options={"max_pixels": str(MAX_PIXELS)}, buffer_size=BUFFER_BYTES,
-        )  # fmt: skip
+        with warnings.catch_warnings():  # PyAV 19 warns of options that only other demuxers have
+            warnings.filterwarnings("ignore", ".*did not use these options")
+            return av.open(
+                file, "r", container_options=dict(_OPTIONS), buffer_size=BUFFER_BYTES,
+                options={"max_pixels": str(MAX_PIXELS)}, **_TAG_DECODING,
+            )  # fmt: skip
     except (av.FFmpegError, ValueError):
         problem = "is no video in MP4, MOV, MKV, AVI, TS or DAV; choose another file, or convert it"
         if file.peek(4, 4) == b"ftyp":

@@ -99,8 +99,13 @@ def _time_tags(file: FileDemuxer) -> dict[str, str]:
     if file.dav_clock is not None:
         return {"date": file.dav_clock.date}
     tags = (
-        (key[:_MAX_TAG_LENGTH], value[:_MAX_TAG_LENGTH])
+        (_as_text(key), _as_text(value))
         for key, value in (file.video.metadata | file.container.metadata).items()
         if any(word in key.lower() for word in _TAG_WORDS)
     )
     return dict(islice(tags, _MAX_TAGS))
+
+
+def _as_text(tag: str) -> str:
+    """Bytes that are no UTF-8 come as lone surrogates, which JSON cannot hold."""
+    return tag[:_MAX_TAG_LENGTH].encode(errors="surrogateescape").decode(errors="replace")
