@@ -120,7 +120,7 @@ from made order by id;
 -- Deletes events that are about to be rebuilt; they began since a time, or at any time.
 delete from event
 where tenant = $1 and id = any($2::text[]::uuid[]) and start >= coalesce($3, '-infinity'::timestamptz)
-returning {{event_content}}, arrived, former_classes;
+returning {{event_content}}, still, arrived, former_classes;
 
 -- name: rebuild_events
 -- Rebuilds events from their contributions: attributes and stillness from the last one, the picture
@@ -152,7 +152,7 @@ from contribution
 where tenant = $1 and event = any($2::text[]::uuid[])
   and start >= coalesce($6, '-infinity'::timestamptz)
 group by tenant, event, camera, said, by, arrived
-returning {{event_content}}, arrived, former_classes;
+returning {{event_content}}, still, arrived, former_classes;
 
 -- name: add_to_outbox
 -- Adds messages to the outbox, which the control process publishes.

@@ -1,12 +1,14 @@
 """Transactions on the event tables, with database errors converted for their callers."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
 
 from kilocam.core import CameraKey
-from kilocam.database import TenantDatabase, Transaction
+from kilocam.core.types.analysis_results import ResultRejected
+from kilocam.database import NoPartition, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import map_event_errors, map_storage_errors
+from kilocam.events.partitions import request_partitions, valid_day
 
 _SQL = load_event_queries()
 
@@ -51,8 +53,22 @@ async def locked_transaction(
 
 
 @asynccontextmanager
-async def storage_transaction(database: TenantDatabase, tenant: str) -> AsyncIterator[Transaction]:
-    """A transaction for analysis results: permanent database errors become `ResultRejected`."""
-    with map_storage_errors():
-        async with database.for_tenant(tenant) as transaction:
-            yield transaction
+async def storage_transaction(
+    database: TenantDatabase, tenant: str, times_us: Iterable[int] = ()
+) -> AsyncIterator[Transaction]:
+    """A transaction for analysis results: permanent database errors become `ResultRejected`.
+
+    Raises:
+        NoPartition: a day of `times_us` has none. It is requested, so try again in some seconds.
+    """
+    try:
+        with map_storage_errors():
+            async with database.for_tenant(tenant) as transaction:
+                yield transaction
+    except ResultRejected as error:
+        days = {day for day in map(valid_day, times_us) if day}
+        if not (days and isinstance(error.__cause__, NoPartition)):
+            raise
+        for day in sorted(days):
+            await request_partitions(database, day)
+        raise error.__cause__ from None

@@ -1,7 +1,7 @@
 """The zones that rules and saved searches can name. Those of a region are stored there."""
 
 import asyncio
-from collections.abc import Collection, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 
 from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.problems import Problem
@@ -37,6 +37,27 @@ class AllZones:
         sites = await self._regions.concerned(caller, cameras)
         answers = await self._call.gather(caller, Nothing(), cameras) if sites else {}
         return [e for site in sites for e in answers.get(site.name, ()) if e.camera in site.cameras]
+
+    async def refuse_unknown(
+        self,
+        caller: Caller,
+        names: Collection[str],
+        cameras: Collection[str],
+        has_events: Callable[[str], Awaitable[bool]],
+    ) -> None:
+        """Raise 404 for a zone that does not exist: an empty answer would say that nobody came.
+
+        A removed zone is known while it has events. A silent region may have any zone.
+        """
+        unknown = set(names)
+        if unknown:
+            unknown -= {each.name for each in await self._visible(caller, Nothing())}
+        if unknown:
+            unknown -= {each.name for each in await self.of_regions(caller, cameras)}
+        for name in sorted(unknown):
+            if not await has_events(name) and not caller.silent_regions:
+                remedy = "GET /v1/cameras/ID/rules lists the zones of a camera"
+                raise Problem(404, "not-found", f"zone {name[:80]!r} does not exist: {remedy}")
 
     async def drawn_rules(self, caller: Caller) -> list[CameraZone]:
         """The rules with hits, of the cameras that the caller sees."""
