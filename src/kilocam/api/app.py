@@ -26,6 +26,7 @@ from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Catalogue, NarrowToRegion
 from kilocam.api.draining import Drain, DrainMiddleware
 from kilocam.api.forwarding.site_calls import SiteCalls
+from kilocam.api.lazy_route import LazyRoute
 from kilocam.api.long_calls import OPERATION_PROBLEMS
 from kilocam.api.mcp_endpoint import McpEndpoint
 from kilocam.api.media_links import MediaLinks
@@ -198,6 +199,7 @@ def make_app(services: ApiServices, sites: SiteCalls | None = None) -> FastAPI:
         redirect_slashes=False,
         responses={"default": PROBLEM_RESPONSE},
     )
+    app.router.route_class = LazyRoute
     document = OpenApiDocument(app)
     app.router.dependencies.append(Depends(RequestTextLimits(document.get)))
     translator = ProblemTranslator(PROBLEMS)

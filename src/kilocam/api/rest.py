@@ -31,6 +31,7 @@ from kilocam.api.catalogue import (
 )
 from kilocam.api.catalogue import Body as ReadBody
 from kilocam.api.input_checks import REPEATABLE, check_storable_text, read_query
+from kilocam.api.lazy_route import EndpointFactory, LazyRoute
 from kilocam.api.long_calls import OperationStatus
 from kilocam.api.long_requests import (
     LongHeaders,
@@ -76,9 +77,10 @@ def mount_operations(
     for operation in catalogue:
         binary = operation.gives is BinaryAnswer
         as_json = StatusResponse if operation.gives is OperationStatus else JSONResponse
-        app.add_api_route(
+        to_region = narrow if operation.name in REGION_OPERATIONS else None
+        app.router.add_api_route(
             operation.path,
-            _endpoint(operation, identity, narrow if operation.name in REGION_OPERATIONS else None),
+            EndpointFactory(_endpoint, operation, identity, to_region),
             methods=[operation.method],
             operation_id=operation.name,
             summary=operation.summary,
@@ -87,6 +89,7 @@ def mount_operations(
             response_class=Response if binary else as_json,
             responses=_other_responses(operation),
             openapi_extra=_other_body(operation),
+            route_class_override=LazyRoute,
         )
 
 
