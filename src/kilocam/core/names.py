@@ -36,6 +36,8 @@ def fold_name(text: str) -> str:
 
     Numbers stay apart, so that "1-12" is not "11-2".
     """
+    if text.isascii() and text.isalnum():
+        return text.lower()
     decomposed = unicodedata.normalize("NFKD", text.casefold().translate(_PLAIN_LETTERS))
     plain = "".join(each for each in decomposed if not unicodedata.combining(each))
     return _SEPARATORS.sub("", _BETWEEN_DIGITS.sub("\0", plain)).replace("\0", "-")

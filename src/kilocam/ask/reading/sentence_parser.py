@@ -5,7 +5,7 @@ import re
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 
 from kilocam.ask.caller_data import CallerData
 from kilocam.ask.grammar.alerts import is_alert_request
@@ -152,7 +152,8 @@ class SentenceParser:
             previous=context.previous, zone_names=context.zone_names, rules=context.rules,
             is_alert=self._is_alert, setup=context.setup,
         )  # fmt: skip
-        plan = await plan_for_plates(text, self._data, parse) or parse(text)
+        parse_once = cache(parse)
+        plan = await plan_for_plates(text, self._data, parse_once) or parse_once(text)
         if not self._is_alert:
             await self._check_words(plan, sentence)
         if sentence.language == ENGLISH and not self._is_alert:

@@ -5,14 +5,16 @@ and whatever was said or written.
 """
 
 import re
+from collections import ChainMap
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, reduce
 from itertools import pairwise
+from operator import or_
 
 from kilocam.ask.reading.word_lists import CORE_WORDS, KNOWN_WORDS, RARE, USUAL, is_known, is_word
 from kilocam.core.languages import ENGLISH
-from kilocam.core.languages.dictionary import load_dictionary
+from kilocam.core.languages.dictionary import QuestionDictionary, load_dictionary
 from kilocam.core.languages.language_file import language_paths
 from kilocam.core.names import fold_name
 from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES, class_of
@@ -93,7 +95,7 @@ class _Speller:
         self._language, self._name_words = language, name_words
         path = language_paths().get(language)
         self._dictionary = load_dictionary(path) if path else None
-        self._words = self._dictionary.spellings if self._dictionary else _english_spellings()
+        self._words = _spellings(self._dictionary)
 
     def correct(self, word: str, *, may_be_name: bool, is_topic: bool) -> str | None:
         """The word that is meant; None if it is no word of questions."""
@@ -127,10 +129,17 @@ class _Speller:
         return self._dictionary.meaning(word) if self._dictionary else word
 
     def _nearest(self, key: str) -> str | None:
-        words = {**self._words, **{fold_name(each): each for each in self._name_words}}
+        names = {fold_name(each): each for each in self._name_words}
+        words, letters = ChainMap(names, self._words), _letter_bits(key)
+        candidates = {
+            each
+            for length in range(len(key) - 2, len(key) + 3)
+            for each, bits in _words_by_length(self._dictionary).get(length, ())
+            if (bits ^ letters).bit_count() <= 4  # two errors change four letters at most
+        }
         found = sorted(
             (cost - 2 * self._is_core(words[each]), words[each])
-            for each in words
+            for each in candidates.union(names)
             if (cost := _typo_cost(key, each))
             and (cost <= _likely_cost(key) or self._is_core(words[each]))
         )
@@ -204,6 +213,21 @@ def _edit_cost(typed: str, right: str, error_count: int) -> int:
     return min(cost + _edit_cost(typed[a:], right[b:], error_count - 1) for cost, a, b in ways)
 
 
+def _letter_bits(word: str) -> int:
+    """The set of a word's letters; different letters may share a bit."""
+    return reduce(or_, (1 << ord(each) % 32 for each in word), 0)
+
+
 @cache
-def _english_spellings() -> dict[str, str]:
+def _spellings(dictionary: QuestionDictionary | None) -> dict[str, str]:
+    if dictionary:
+        return dict(dictionary.spellings)
     return {each: each for each in KNOWN_WORDS if each.isalpha()}
+
+
+@cache
+def _words_by_length(dictionary: QuestionDictionary | None) -> dict[int, list[tuple[str, int]]]:
+    words: dict[int, list[tuple[str, int]]] = {}
+    for each in _spellings(dictionary):
+        words.setdefault(len(each), []).append((each, _letter_bits(each)))
+    return words

@@ -225,6 +225,7 @@ ALL_WORDS = _KNOWN.union(
 )  # fmt: skip
 
 
+@lru_cache(maxsize=4096)
 def singular(word: str) -> str:
     """Return the singular of a noun of these lists, and other words as they are."""
     forms = (
@@ -257,6 +258,7 @@ def class_of(word: str) -> str | None:
     return _SYNONYMS.get(near[0], near[0]) if near else None
 
 
+@lru_cache(maxsize=4096)
 def kind_of(word: str) -> str | None:
     """Return the class or group to which a noun belongs."""
     one = singular(word)

@@ -12,6 +12,7 @@ import unicodedata
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, tzinfo
+from functools import lru_cache
 
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.object_classes import CAMERA_GROUPS, OBJECT_GROUPS, UNKNOWN
@@ -331,6 +332,7 @@ def _description(words: Sequence[str]) -> str:
     return " ".join(words[first : telling[-1] + 1])
 
 
+@lru_cache(maxsize=4096)  # one question asks for the same words many times
 def has_meaning(name: str, common_words: frozenset[str] = COLOURS) -> bool:
     """Whether a name consists only of classes, a time, stop words and `common_words`."""
     try:
@@ -422,15 +424,14 @@ def split_name(name: str) -> list[str]:
 
 def correct_spelling(text: str) -> str:
     """Correct a question in lower case."""
+    return _CORRECTED_WORD.sub(lambda found: _correct_word(found[0]), text)
 
-    def correct(found: re.Match[str]) -> str:
-        word = found[0]
-        if word.removesuffix("s") in _TIME_WORDS:
-            return word  # "mornings" does not mean one morning
-        if word in ABBREVIATIONS or len(word) < _MIN_CORRECTED_LENGTH:
-            return ABBREVIATIONS.get(word, word)
-        return next(
-            iter(difflib.get_close_matches(word, _TIME_WORDS, n=1, cutoff=_MIN_SIMILARITY)), word
-        )
 
-    return _CORRECTED_WORD.sub(correct, text)
+@lru_cache(maxsize=4096)
+def _correct_word(word: str) -> str:
+    if word.removesuffix("s") in _TIME_WORDS:
+        return word  # "mornings" does not mean one morning
+    if word in ABBREVIATIONS or len(word) < _MIN_CORRECTED_LENGTH:
+        return ABBREVIATIONS.get(word, word)
+    near = difflib.get_close_matches(word, _TIME_WORDS, n=1, cutoff=_MIN_SIMILARITY)
+    return next(iter(near), word)
