@@ -36,6 +36,7 @@ class PtzCamera:
         self.speaker_path = "/main"
         self.refuses_require: tuple[bytes, ...] = ()
         self.is_busy = False
+        self.wanted_tracks = [1]
         self.played = self.torn_down = self.connection_count = 0
         self.writers: set[asyncio.StreamWriter] = set()
 
@@ -79,7 +80,9 @@ class PtzCamera:
                 while isinstance(event := server.next_event(), PlayRequested | TornDown):
                     if isinstance(event, TornDown):
                         self.torn_down += 1
-                    elif self.is_busy or [each.index for each in event.tracks] != [1]:
+                    elif (
+                        self.is_busy or [each.index for each in event.tracks] != self.wanted_tracks
+                    ):
                         server.refuse(503)
                     else:
                         self.played += 1

@@ -167,6 +167,11 @@ class DataDir:
         return self.root / "parcels"
 
     @property
+    def waiting_detections(self) -> Path:
+        """Exists while detections of cameras wait for the database."""
+        return self.root / "detections.jsonl"
+
+    @property
     def played_films(self) -> Path:
         """The film played last, for each folder of films that is recorded like a camera."""
         return self.root / "films"

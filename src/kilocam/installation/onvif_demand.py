@@ -4,6 +4,8 @@ import json
 from contextlib import suppress
 from pathlib import Path
 
+from kilocam.core.data_dir import DataDir
+
 
 def assignment_versions(folder: Path) -> list[tuple[Path, int, int]]:
     """A value that changes whenever an assignment file does; it blocks."""
@@ -23,8 +25,10 @@ class OnvifDemand:
         self._seen: list[tuple[Path, int, int]] = []
 
     def has_appeared(self) -> bool:
-        """Whether changed files give this machine a camera with `onvif_url`; it blocks."""
+        """Whether this machine has got a camera with `onvif_url`, or detections wait; it blocks."""
         try:
+            if DataDir(self._folder.parent).waiting_detections.exists():
+                return True
             versions = assignment_versions(self._folder)
             found = versions != self._seen and any(_has_onvif(file) for file, _, _ in versions)
         except (OSError, ValueError, KeyError, TypeError, AttributeError):

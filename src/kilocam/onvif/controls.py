@@ -5,18 +5,21 @@ What is known of a device is kept: its login, clock, services and profile. So a 
 
 import asyncio
 import logging
+import secrets
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from urllib.parse import parse_qsl, urlsplit
 
 from kilocam.core import CameraKey, KilocamError
+from kilocam.core.background import cancel_tasks
 from kilocam.core.types.camera_options import Transport
 from kilocam.fleet import Assignment
 from kilocam.fleet.camera_logins import split_login, with_login
+from kilocam.fleet.control_leases import ControlLeases
 from kilocam.ingest import CameraConnection, CertificatePins, TcpDialler, connect
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.onvif.device import OnvifDevice
@@ -32,6 +35,7 @@ _REQUEST_S = 5.0
 _KEEP_S = 600.0
 """A device is read again after this time; `describe` does so sooner, so that no move waits."""
 _NOTE_EVERY_S = 3.0
+_SPEAKER_LEASE_S = 10.0
 _log = logging.getLogger(__name__)
 
 
@@ -58,6 +62,7 @@ class CameraControls:
         note_turn: tells camera health that a new picture is intended.
         pin_folder: has the pinned certificates of cameras.
         networks: has the rules for restricted cameras.
+        leases: keeps two callers apart, also on different servers without the queue.
 
     Attributes:
         share: passes a command on to `follow` of the other API servers.
@@ -69,7 +74,9 @@ class CameraControls:
         note_turn: Callable[[CameraKey], Awaitable[None]],
         pin_folder: Path | None = None,
         networks: TenantNetworks | None = None,
+        leases: ControlLeases | None = None,
     ) -> None:
+        self._leases = leases
         self.share: Callable[[tuple[CameraKey, float | None]], Awaitable[None]] | None = None
         self._find_camera = find_camera
         self._note_turn = note_turn
@@ -92,10 +99,12 @@ class CameraControls:
                 _log.info("camera %s cannot be asked for its speaker: %s", key, error)
         return camera.driver.head.abilities, bool(camera.has_speaker)
 
-    async def move(self, key: CameraKey, velocity: Velocity, seconds: float) -> None:
+    async def move(
+        self, key: CameraKey, velocity: Velocity, seconds: float, actor: str = ""
+    ) -> None:
         """Move for some seconds, unless another command follows."""
         camera = await self._camera(key)
-        await camera.driver.move(velocity, seconds)
+        await camera.driver.move(velocity, seconds, actor)
         await self._report_turn(camera, seconds)
 
     async def stop(self, key: CameraKey) -> None:
@@ -103,12 +112,13 @@ class CameraControls:
         camera = self._known.get(key)
         if camera is None or not camera.driver.is_moving:
             camera = await self._camera(key)
-        await camera.driver.end_move(camera.driver.head.stop)
+        await camera.driver.stop()
 
-    async def go_home(self, key: CameraKey) -> None:
+    async def go_home(self, key: CameraKey, actor: str = "") -> None:
         """Start the way to the home position."""
         camera = await self._camera(key)
-        await camera.driver.end_move(camera.driver.head.go_home)
+        camera.driver.head.check_home()
+        await camera.driver.go_to(camera.driver.head.go_home, actor)
         await self._report_turn(camera, None)
 
     async def list_presets(self, key: CameraKey) -> list[Preset]:
@@ -119,11 +129,11 @@ class CameraControls:
         """Store the present position in the camera."""
         return await (await self._camera(key)).driver.head.save_preset(name)
 
-    async def go_to_preset(self, key: CameraKey, token: str) -> Preset:
+    async def go_to_preset(self, key: CameraKey, token: str, actor: str = "") -> Preset:
         """Start the way to a preset."""
         camera = await self._camera(key)
         preset = await camera.driver.head.find_preset(token)
-        await camera.driver.end_move(partial(camera.driver.head.go_to_preset, preset))
+        await camera.driver.go_to(partial(camera.driver.head.go_to_preset, preset), actor)
         await self._report_turn(camera, None)
         return preset
 
@@ -137,7 +147,8 @@ class CameraControls:
     @asynccontextmanager
     async def open_speaker(self, key: CameraKey) -> AsyncIterator[CameraSpeaker]:
         """The speaker of a camera."""
-        async with open_speaker(key.camera, (await self._camera(key)).addresses) as speaker:
+        addresses = (await self._camera(key)).addresses
+        async with self._lease_speaker(key), open_speaker(key.camera, addresses) as speaker:
             yield speaker
 
     async def follow(self, command: tuple[CameraKey, float | None]) -> None:
@@ -153,6 +164,30 @@ class CameraControls:
             task.cancel()
         stops = [camera.driver.close() for camera in self._known.values()]
         await asyncio.gather(*stops, *tasks, return_exceptions=True)
+
+    @asynccontextmanager
+    async def _lease_speaker(self, key: CameraKey) -> AsyncIterator[None]:
+        if (leases := self._leases) is None:
+            yield
+            return
+        holder = secrets.token_hex(8)
+        take = partial(leases.take, key, "talking through", holder, _SPEAKER_LEASE_S)
+
+        async def renew() -> None:
+            while True:
+                await asyncio.sleep(_SPEAKER_LEASE_S / 3)
+                with suppress(KilocamError):  # without the database nobody else can begin
+                    await take()
+
+        await take()
+        renewing = asyncio.create_task(renew())
+        try:
+            yield
+        finally:
+            await cancel_tasks([renewing])
+            with suppress(KilocamError, TimeoutError):
+                async with asyncio.timeout(_REQUEST_S):
+                    await leases.release(key, "talking through", holder)
 
     async def _camera(self, key: CameraKey) -> _KnownCamera:
         settings = await self._find_camera(*key)
@@ -180,7 +215,7 @@ class CameraControls:
         device = OnvifDevice.for_camera(url, settings.url, timeout_s=_REQUEST_S, pins=pins)
         await device.open()
         profiles = own_profiles(settings, await read_profiles(device))
-        driver = PtzDriver(settings.key, await open_head(device, profiles))
+        driver = PtzDriver(settings.key, await open_head(device, profiles), self._leases)
         addresses = [
             partial(self._connect, each, TcpDialler.with_present_rule(), settings.transport, pins)
             for each in _speaker_urls(settings, profiles)

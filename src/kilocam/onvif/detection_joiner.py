@@ -16,7 +16,7 @@ from dataclasses import dataclass, field, replace
 
 from kilocam.core import CameraKey
 from kilocam.core.types.reported_events import EventSource, ReportedEvent
-from kilocam.onvif.detections import DOORBELL, INPUT, CameraDetection
+from kilocam.onvif.detections import CONTACTS, INPUT, CameraDetection
 
 JOIN_US = 5_000_000
 EXTEND_EVERY_US = 10_000_000
@@ -35,8 +35,6 @@ MAX_OPEN_COUNT = 32
 """Limit for the events of a camera at one time, and for the detectors of each."""
 _SPAN_COUNT = 8
 _MAX_DETECTOR_COUNT = 256
-_CONTACTS = (INPUT, DOORBELL)
-"""They do not watch the picture."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,9 +81,19 @@ class DetectionJoiner:
     def is_active(self) -> bool:
         """Whether the camera detects something in its picture now."""
         return any(
-            label not in _CONTACTS and (label, name, detector) not in self._fresh_ends
+            label not in CONTACTS and (label, name, detector) not in self._fresh_ends
             for (label, name), each in self._open.items()
             for detector in each.detectors
+        )
+
+    @property
+    def awaits_end(self) -> bool:
+        """Whether an event grows because its detector has not reported the end."""
+        return any(
+            self._is_trusted(each, detector, self._now_us)
+            for each in self._open.values()
+            for detector, report in each.detectors.items()
+            if self._now_us - report.at_us > REPEAT_US
         )
 
     @property
@@ -97,7 +105,7 @@ class DetectionJoiner:
         """Take an answer of the camera; an empty one shows that active detectors still are."""
         self._now_us = now_us
         for detection in detections:
-            self._has_detector |= detection.label not in _CONTACTS
+            self._has_detector |= detection.label not in CONTACTS
             self._confirm_ends(now_us - detection.age_us - PAIR_US)
             self._add(detection, now_us - detection.age_us)
         self._confirm_ends(now_us - PAIR_US)
@@ -106,7 +114,7 @@ class DetectionJoiner:
             if any(self._is_trusted(each, detector, now_us) for detector in each.detectors):
                 self._extend(each, now_us)
             elif each.detectors:
-                if each.event.label not in _CONTACTS:  # the visit may last, so analysis goes on
+                if each.event.label not in CONTACTS:  # the visit may last, so analysis goes on
                     self._note_span(each.event.end_us, now_us)
             elif now_us - each.event.end_us > JOIN_US:
                 self._close(name)
@@ -179,7 +187,7 @@ class DetectionJoiner:
         self._note_span(at_us, at_us)
 
     def _add_end(self, detection: CameraDetection, found: _OpenEvent | None, at_us: int) -> None:
-        if detection.label in _CONTACTS and len(self._idle_contacts) < MAX_OPEN_COUNT:
+        if detection.label in CONTACTS and len(self._idle_contacts) < MAX_OPEN_COUNT:
             self._idle_contacts.add((detection.label, detection.name))
         last = found.detectors.get(detection.detector) if found else None
         is_known = (detection.label, detection.detector) in self._reports_ends
@@ -244,7 +252,7 @@ class DetectionJoiner:
         if initial.is_active is None:
             return False
         was_idle = (initial.label, initial.name) in self._idle_contacts
-        return initial.label not in _CONTACTS or is_open or was_idle
+        return initial.label not in CONTACTS or is_open or was_idle
 
     def _begin(self, detection: CameraDetection, at_us: int) -> _OpenEvent | None:
         if len(self._open) >= MAX_OPEN_COUNT:
@@ -257,13 +265,14 @@ class DetectionJoiner:
             end_us=at_us,
             text=detection.name,
             channel=detection.name,
+            is_resumed=detection.is_initial and detection.label not in CONTACTS,
         )
         opened = self._open[detection.label, detection.name] = _OpenEvent(event, at_us)
         return opened
 
     def _extend(self, opened: _OpenEvent, to_us: int) -> None:
         if to_us > opened.event.end_us:
-            if opened.event.label not in _CONTACTS:
+            if opened.event.label not in CONTACTS:
                 self._note_span(opened.event.end_us, to_us)
             opened.event = replace(opened.event, end_us=to_us)
 

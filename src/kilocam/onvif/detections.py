@@ -12,6 +12,8 @@ from kilocam.core.types.object_classes import ANIMAL, VEHICLE
 from kilocam.onvif.xml_values import clean_text, find_all, find_one, local_name, read_text
 
 DOORBELL, INPUT, LINE, MOTION = "doorbell", "input", "line", "motion"
+CONTACTS = (INPUT, DOORBELL)
+"""They do not watch the picture."""
 _MAX_ITEM_COUNT = 32
 _MAX_NAME_LENGTH = 64
 _OBJECT_WORDS = {
@@ -59,6 +61,7 @@ class CameraDetection:
     """`motion`, `person`, `vehicle`, `animal`, `package`, `line`, `input` or `doorbell`."""
     is_active: bool | None
     """None for a moment without a state, such as a line crossing."""
+    topic: str = ""
     detector: str = ""
     """Topic and source; a camera can have several detectors for one label."""
     name: str = ""
@@ -96,6 +99,7 @@ def parse_notification(notification: Element, age_us: int = 0) -> list[CameraDet
         CameraDetection(
             label=label,
             is_active=False if operation == "Deleted" else state,
+            topic=topic,
             detector=" ".join((topic, *source.values())),
             scene=scene,
             name=name if label in (LINE, INPUT) else "",

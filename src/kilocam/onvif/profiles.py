@@ -82,17 +82,22 @@ def choose_streams(profiles: Sequence[MediaProfile]) -> tuple[MediaProfile, Medi
     return main, max(smaller, key=_pixels, default=None)
 
 
+def find_own_sources(profiles: Sequence[MediaProfile], camera_url: str) -> set[str]:
+    """The video sources of the profiles that a camera's address matches."""
+    path, parameters = _split_stream(camera_url)
+    return {
+        each.video_source
+        for each in profiles
+        if (theirs := _split_stream(each.url))[0] == path and theirs[1] >= parameters
+    }
+
+
 def find_other_sources(profiles: Sequence[MediaProfile], camera_url: str) -> frozenset[str]:
     """The names of the video sources that a camera does not show, such as a recorder's channels.
 
     Empty if the camera's address does not tell which source it is.
     """
-    path, parameters = _split_stream(camera_url)
-    own = {
-        each.video_source
-        for each in profiles
-        if (theirs := _split_stream(each.url))[0] == path and theirs[1] >= parameters
-    }
+    own = find_own_sources(profiles, camera_url)
     names: dict[bool, set[str]] = {True: set(), False: set()}
     for each in profiles:
         names[each.video_source in own] |= {each.video_source, each.source_configuration}

@@ -1,7 +1,7 @@
 """Pan, tilt, zoom and presets of one camera (ONVIF PTZ Service Specification)."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
@@ -10,7 +10,7 @@ from xml.etree.ElementTree import Element
 from kilocam.onvif.device import OnvifDevice
 from kilocam.onvif.errors import OnvifAnswerError, OnvifFaultError, OnvifUnsupportedError
 from kilocam.onvif.profiles import MediaProfile
-from kilocam.onvif.xml_values import clean_text, find_all, find_one, read_number, read_text
+from kilocam.onvif.xml_values import clean_text, find_all, read_number, read_text
 
 MAX_NAME_CHARS = 64
 """The length of `tt:Name` and `tt:ReferenceToken`."""
@@ -48,23 +48,54 @@ class Preset:
     name: str
 
 
+@dataclass(frozen=True, slots=True)
+class _SpeedSpace:
+    """The units in which a camera takes speeds, such as degrees a second (section 5.7)."""
+
+    uri: str | None
+    """None if the camera has only the generic space, which then needs no name."""
+    ranges: Mapping[str, tuple[float, float]]
+
+    def write(self, **shares: float) -> dict[str, object]:
+        """Speeds are rounded, because cameras do not read exponents such as `1e-05`."""
+        speeds = {
+            axis: round(abs(share) * self.ranges[axis][share >= 0], 3)
+            for axis, share in shares.items()
+        }
+        return {**speeds, "space": self.uri}
+
+
 class PtzHead:
     """The commands for one profile of a device. Methods raise only `OnvifError`."""
 
-    def __init__(self, device: OnvifDevice, profile: str, abilities: PtzAbilities) -> None:
-        self.abilities = abilities
+    def __init__(self, device: OnvifDevice, profile: str, node: Element | None) -> None:
+        self._pan_tilt = _read_space(node, "ContinuousPanTiltVelocitySpace")
+        self._zoom = _read_space(node, "ContinuousZoomVelocitySpace")
+        self.abilities = PtzAbilities(
+            pan_tilt=self._pan_tilt is not None,
+            zoom=self._zoom is not None,
+            home=read_text(node, "HomeSupported") in ("true", "1"),
+            presets=read_number(node, "MaximumNumberOfPresets") > 0,
+        )
+        self.profile = profile
         self._device = device
-        self._profile = profile
         self._presets: dict[str, Preset] = {}
         self._takes_timeout = True
 
-    async def move(self, velocity: Velocity, seconds: float) -> None:
-        """Start a continuous move. Many cameras ignore `seconds`, so the caller must stop it."""
+    def check_move(self, velocity: Velocity) -> None:
+        """Raise unless the camera has the axes of a move."""
         if velocity.pan or velocity.tilt:
             self._need(self.abilities.pan_tilt, "cannot pan or tilt")
         if velocity.zoom:
             self._need(self.abilities.zoom, "cannot zoom")
         self._need(self.abilities.pan_tilt or self.abilities.zoom, "cannot be turned")
+
+    def check_home(self) -> None:
+        """Raise unless the camera has a home position."""
+        self._need(self.abilities.home, "has no home position")
+
+    async def move(self, velocity: Velocity, seconds: float) -> None:
+        """Start a continuous move. Many cameras ignore `seconds`, so the caller must stop it."""
         speeds = self._speeds(velocity)
         if self._takes_timeout:
             with suppress(OnvifFaultError):  # each camera has its own range of timeouts
@@ -84,7 +115,6 @@ class PtzHead:
 
     async def go_home(self) -> None:
         """Start the way to the home position."""
-        self._need(self.abilities.home, "has no home position")
         await self._call("GotoHomePosition")
 
     async def list_presets(self) -> list[Preset]:
@@ -127,15 +157,12 @@ class PtzHead:
         self._presets.pop(preset.token, None)
 
     def _speeds(self, velocity: Velocity) -> dict[str, object]:
-        """All axes that the camera has: one that is left out would keep its speed.
-
-        Speeds are rounded, because cameras do not read exponents such as `1e-05`.
-        """
+        """All axes that the camera has: one that is left out would keep its speed."""
         speeds: dict[str, object] = {}
-        if self.abilities.pan_tilt:
-            speeds["PanTilt"] = {"x": round(velocity.pan, 3), "y": round(velocity.tilt, 3)}
-        if self.abilities.zoom:
-            speeds["Zoom"] = {"x": round(velocity.zoom, 3)}
+        if self._pan_tilt:
+            speeds["PanTilt"] = self._pan_tilt.write(x=velocity.pan, y=velocity.tilt)
+        if self._zoom:
+            speeds["Zoom"] = self._zoom.write(x=velocity.zoom)
         return speeds
 
     def _need(self, ability: bool, lack: str) -> None:
@@ -155,7 +182,7 @@ class PtzHead:
 
     async def _call(self, operation: str, **arguments: object) -> Element:
         return await self._device.call_xml(
-            "ptz", operation, {"ProfileToken": self._profile, **arguments}
+            "ptz", operation, {"ProfileToken": self.profile, **arguments}
         )
 
 
@@ -163,14 +190,20 @@ async def open_head(device: OnvifDevice, profiles: Sequence[MediaProfile]) -> Pt
     """The head behind these profiles; that of a fixed camera has no abilities."""
     profile = next((each.token for each in profiles if each.has_ptz), "")
     node = await _read_node(device, profile) if profile and "ptz" in device.features else None
-    spaces = find_one(node, "SupportedPTZSpaces")
-    abilities = PtzAbilities(
-        pan_tilt=bool(find_all(spaces, "ContinuousPanTiltVelocitySpace")),
-        zoom=bool(find_all(spaces, "ContinuousZoomVelocitySpace")),
-        home=read_text(node, "HomeSupported") in ("true", "1"),
-        presets=read_number(node, "MaximumNumberOfPresets") > 0,
-    )
-    return PtzHead(device, profile, abilities)
+    return PtzHead(device, profile, node)
+
+
+def _read_space(node: Element | None, name: str) -> _SpeedSpace | None:
+    """The generic space, or else the first one. A range without both directions is not believed."""
+    spaces = find_all(node, f"SupportedPTZSpaces/{name}")
+    if not spaces:
+        return None
+    generic = [each for each in spaces if read_text(each, "URI").endswith("GenericSpace")]
+    space, ranges = (generic or spaces)[0], {}
+    for axis in "xy":
+        low, high = (read_number(space, f"{axis.upper()}Range/{e}", -1e6) for e in ("Min", "Max"))
+        ranges[axis] = (low, high) if low < 0 < high else (-1, 1)
+    return _SpeedSpace(None if generic == spaces else read_text(space, "URI") or None, ranges)
 
 
 async def _read_node(device: OnvifDevice, profile: str) -> Element | None:

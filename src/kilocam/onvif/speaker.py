@@ -43,7 +43,7 @@ class CameraSpeaker:
         clock: Clock | None = None,
         sleep: Callable[[float], Awaitable[None]] = asyncio.sleep,
     ) -> None:
-        self._connection, self._track = connection, connection.tracks[0]
+        self._connection, self._track = connection, connection.tracks[-1]
         self._clock, self._sleep = clock or SystemClock(), sleep
         track = self._track
         self._encoder = SpeechEncoder(track.codec, track.clock_rate, track.channels)
@@ -69,7 +69,8 @@ class CameraSpeaker:
 
     async def listen(self) -> None:
         """Read what the camera sends until the connection ends."""
-        stream = Demultiplexer(frozenset({self._track.rtp_channel, self._track.rtcp_channel}))
+        pairs = ((each.rtp_channel, each.rtcp_channel) for each in self._connection.tracks)
+        stream = Demultiplexer(frozenset(channel for pair in pairs for channel in pair))
         stream.feed(self._connection.rest)
         with suppress(OSError):
             while data := await self._connection.receive():
@@ -143,9 +144,21 @@ class _SpeakerSearch:
         self.offered: set[str] = set()
         self.failure: ConnectFailed | None = None
         self._sets_up = sets_up
-        self._is_usable = False
+        self._is_usable = self._adds_video = False
 
     async def run(self, addresses: Sequence[SessionOpener]) -> CameraConnection | None:
+        """Some cameras play only a session with video. That comes last, as it loads their link."""
+        connection = await self._try_all(addresses)
+        is_locked_out = self.failure is not None and self.failure.cause is GapCause.UNAUTHORIZED
+        if connection is None and self._is_usable and not is_locked_out:
+            self._adds_video = True
+            connection = await self._try_all(addresses)
+        if connection is not None and connection.tracks[-1].media != "audio":
+            connection.close()  # only the video was accepted
+            return None
+        return connection
+
+    async def _try_all(self, addresses: Sequence[SessionOpener]) -> CameraConnection | None:
         for start_session in addresses:
             for require in _REQUIREMENTS:
                 try:
@@ -168,7 +181,8 @@ class _SpeakerSearch:
         chosen = choose_back_channel(sdp) if self._sets_up else ()
         if chosen and not self._is_usable:
             self._is_usable, self.failure = True, None
-        return chosen
+        videos = [each for each in sdp.media if each.media == "video"]
+        return (*videos[:1], *chosen) if chosen and self._adds_video else chosen
 
     def explain(self, name: str) -> OnvifError:
         """Why there is no connection."""

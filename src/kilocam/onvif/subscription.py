@@ -37,6 +37,8 @@ _HELD_S = 5.0
 """A camera that hangs up after holding a request for this long had nothing to report."""
 _QUICK_TRY_COUNT = 2
 _MAX_LIFETIME_S = 600
+STATES_EVERY_S = 15.0
+_MAX_DETECTOR_COUNT = 1024
 
 
 class SubscriptionBackoff:
@@ -75,7 +77,8 @@ class PullPoint:
         self._device = device
         self._endpoint: ServiceEndpoint | None = None
         self._has_answered = False
-        self._renew_at_s = self._pull_at_s = 0.0
+        self._renew_at_s = self._pull_at_s = self._states_at_s = 0.0
+        self._active: set[tuple[str, str]] = set()
 
     async def __aenter__(self) -> Self:
         """Subscribe to all topics; filters are what cameras get wrong most often."""
@@ -94,8 +97,7 @@ class PullPoint:
         self._plan_renewal(response)
         try:
             # The standard sends the present states by itself, but some cameras wait to be asked.
-            with contextlib.suppress(OnvifError):
-                await self._call("pullpoint", "SetSynchronizationPoint")
+            await self.ask_for_states()
         except asyncio.CancelledError:
             await self.__aexit__()
             raise
@@ -107,6 +109,13 @@ class PullPoint:
             async with asyncio.timeout(_UNSUBSCRIBE_S):
                 await self._call("subscription", "Unsubscribe")
             self.held_until_s = 0.0
+
+    async def ask_for_states(self) -> None:
+        """Let the camera send its present states again, which replaces an end that was lost."""
+        if time.monotonic() >= self._states_at_s:
+            self._states_at_s = time.monotonic() + STATES_EVERY_S
+            with contextlib.suppress(OnvifError):
+                await self._call("pullpoint", "SetSynchronizationPoint")
 
     async def pull(self) -> list[CameraDetection]:
         """Wait for the next detections; after some seconds without any, the list is empty."""
@@ -123,9 +132,19 @@ class PullPoint:
         messages = find_all(response, "NotificationMessage")[: 10 * MAX_MESSAGE_COUNT]
         self._pull_at_s = started_s + (_PAUSE_S if messages else _EMPTY_PAUSE_S)
         now = read_text(response, "CurrentTime")
-        return [
-            found for each in messages for found in parse_notification(each, _age_us(each, now))
-        ]
+        parsed = (parse_notification(each, _age_us(each, now)) for each in messages)
+        return [each for found in parsed for each in found if self._note_state(each)]
+
+    def _note_state(self, detection: CameraDetection) -> bool:
+        """False for an active state that was only sent again: some detectors stay so for ever."""
+        key = detection.label, detection.detector
+        if not detection.is_active:
+            self._active.discard(key)
+        elif key in self._active:
+            return not detection.is_initial
+        elif len(self._active) < _MAX_DETECTOR_COUNT:
+            self._active.add(key)
+        return True
 
     async def _pull_patiently(self) -> Element | None:
         """One broken connection does not end the subscription."""

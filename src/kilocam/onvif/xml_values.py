@@ -30,13 +30,13 @@ def read_text(parent: Element | None, path: str, limit: int = MAX_TEXT_LENGTH) -
     return "" if element is None else clean_text(element.text, limit)
 
 
-def read_number(parent: Element | None, path: str) -> float:
-    """The number at a path; 0 if it is missing, negative or absurd."""
+def read_number(parent: Element | None, path: str, lowest: float = 0) -> float:
+    """The number at a path; 0 if it is missing, below `lowest` or absurd."""
     try:
         number = float(read_text(parent, path))
     except ValueError:
         return 0
-    return number if math.isfinite(number) and 0 <= number < 2**31 else 0
+    return number if math.isfinite(number) and lowest <= number < 2**31 else 0
 
 
 def local_name(name: object) -> str:

@@ -3,6 +3,8 @@
 import asyncio
 import json
 from contextlib import AsyncExitStack
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 import pytest_asyncio
@@ -12,9 +14,17 @@ from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
 
 from kilocam.api.routes import talk_websocket
+from kilocam.core import CameraKey
+from kilocam.core.background import cancel_tasks
+from kilocam.fleet import FleetConflict
+from kilocam.fleet.control_leases import ControlLeases
+from kilocam.onvif import OnvifDevice, ptz_driver
+from kilocam.onvif.controls import CameraControls
+from kilocam.onvif.ptz import Velocity
+from kilocam.roles.onvif import move_guard
 
 pytestmark = pytest.mark.asyncio
-GATE = "/v1/cameras/gate"
+GATE, KEY = "/v1/cameras/gate", CameraKey("default", "gate")
 OPERATOR = {"grants": [{"cameras": ["gate"], "role": "operator"}]}
 
 
@@ -78,6 +88,54 @@ async def test_operator_turns_a_masked_camera_and_a_viewer_does_not(api, camera)
     assert "Door" in entries[-2]["detail"]
     controls = [e for e in api.application.catalogue if "/ptz/" in e.path or "/presets" in e.path]
     assert [each.tool for each in controls] == [False] * 7
+
+
+async def test_servers_without_a_queue_share_a_camera_and_a_dead_ones_move_ends(
+    api, camera, monkeypatch
+):
+    monkeypatch.setattr(ptz_driver, "LEASE_WAIT_S", 60)
+    monkeypatch.setattr(move_guard, "GRACE_S", 0)
+    camera.head.obeys_timeout, leases = False, ControlLeases(api.stores.database)
+    find, right = api.stores.fleet.enabled_assignment, Velocity(pan=1)
+    first, second = (CameraControls(find, AsyncMock(), leases=leases) for _ in "12")
+    async with first.open_speaker(KEY):
+        with pytest.raises(FleetConflict, match="talking"):
+            await second.open_speaker(KEY).__aenter__()
+    async with second.open_speaker(KEY):
+        assert camera.played == 2
+
+    await first.move(KEY, right, 600, "ann")
+    admin = api.admin()
+    for path in ("move", "home"):
+        answer = await admin.post(f"{GATE}/ptz/{path}", json={})
+        assert (answer.status_code, "somebody else" in answer.text) == (409, True)
+    ok(await admin.post(f"{GATE}/ptz/stop"))
+    assert not any(camera.head.velocity)
+
+    await first.move(KEY, right, 600, "ben")
+    await second.move(KEY, right, 600, "ben")
+    camera.device.calls.clear()
+    driver = first._known[KEY].driver
+    assert await driver._find_time_left(600) > 0
+    await second.go_home(KEY, "ben")
+    assert await driver._find_time_left(600) is None
+    assert await driver._find_time_left(0) < 0  # a position before the move
+
+    await second.move(KEY, right, 600, "ann")
+    for server in (first, second):  # both die
+        await server.follow((KEY, None))
+    await leases.take(KEY, "turning", "ann", 0, "main")
+    device = OnvifDevice.for_camera(camera.device.url, camera.url)
+    await device.open()
+    guard = move_guard.MoveGuard(leases)
+    watched = SimpleNamespace(
+        assigned=SimpleNamespace(key=KEY), device=AsyncMock(return_value=device)
+    )
+    assert (await leases.moves("default"))["gate"].profile
+    assert any(camera.head.velocity)
+    tasks = [asyncio.create_task(each) for each in (guard.watch(watched), guard.run())]
+    await until(lambda: not any(camera.head.velocity))
+    await cancel_tasks(tasks)
 
 
 async def test_bad_input_and_a_dead_camera_are_explained(api, camera):

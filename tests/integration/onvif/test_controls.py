@@ -77,6 +77,29 @@ async def test_move_is_one_request_with_a_timeout_and_is_noted(camera, controls)
     await until(lambda: KEY in camera.turns)
 
 
+@pytest.mark.parametrize(
+    ("low", "high", "space", "expected"),
+    [
+        (-100, 60, "Generic", (30, -100)),
+        (-90, 90, "Degrees", (45, -90)),
+        (0, 0, "Generic", (0.5, -1)),
+    ],
+)
+async def test_speeds_are_shares_of_the_cameras_range(camera, controls, low, high, space, expected):
+    nodes = camera.device.services["ptz"]["GetNodes"](None).replace("Generic", space)
+    nodes = nodes.replace("Min>-1<", f"Min>{low}<").replace("Max>1<", f"Max>{high}<")
+    sent = []
+
+    def move(request):
+        sent.append(request.find("PanTilt").attrib)
+        return ""
+
+    camera.device.add_service("ptz", {"GetNodes": lambda _: nodes, "ContinuousMove": move})
+    await controls.move(KEY, Velocity(pan=0.5, tilt=-1), 10)
+    assert (float(sent[0]["x"]), float(sent[0]["y"])) == expected
+    assert ("Degrees" in sent[0].get("space", "")) == (space == "Degrees")
+
+
 async def test_camera_that_ignores_the_timeout_is_stopped(camera, controls, monkeypatch):
     monkeypatch.setattr(ptz_driver, "STOP_RETRY_S", 0.01)
     await controls.describe(KEY)

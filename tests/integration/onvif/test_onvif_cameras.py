@@ -18,8 +18,9 @@ from kilocam.installation.device_report_exchange import DeviceReportSender
 from kilocam.installation.installation import Installation
 from kilocam.installation.local_assignments import recorded_elsewhere
 from kilocam.installation.onvif_demand import OnvifDemand
+from kilocam.onvif import detection_joiner, subscription
 from kilocam.roles.onvif.cameras import OnvifCameras, OnvifServices
-from kilocam.roles.onvif.event_writer import CameraEventWriter
+from kilocam.roles.onvif.event_writer import CameraEventWriter, EventJournal
 from kilocam.simulate.onvif import DeviceProfile, SimulatedDevice
 
 KEY = CameraKey("default", "gate")
@@ -114,6 +115,62 @@ async def test_detections_of_another_channel_are_dropped():
         process.device.fire("input")
         await until(lambda: process.events)
         assert set(process.events) == {"input"}
+
+
+@pytest.mark.asyncio
+async def test_unmatched_channel_gets_no_detections_and_says_so():
+    channels = [DeviceProfile(e, f"rtsp://recorder.invalid/{e}", video_source=e) for e in "bc"]
+    async with running(profiles=channels) as process:
+        await process.serve(camera_events="replace")
+        await until(lambda: "several channels" in process.report.problem)
+        process.device.fire("person")
+        process.device.fire("input")
+        await until(lambda: process.events)
+        assert (set(process.events), process.report.is_relied_on) == ({"input"}, False)
+
+
+@pytest.mark.asyncio
+async def test_lost_end_is_found_by_asking_for_the_states(monkeypatch):
+    monkeypatch.setattr(detection_joiner, "REPEAT_US", 0)
+    monkeypatch.setattr(detection_joiner, "UNPROVEN_US", 600_000_000)
+    monkeypatch.setattr(subscription, "STATES_EVERY_S", 0)
+    monkeypatch.setattr(subscription, "PULL_S", 1)
+    async with running() as process:
+        process.device.fire("person")
+        await process.serve()
+        await until(lambda: process.device.calls.count("SetSynchronizationPoint") > 2)
+        assert process.report.is_active
+        first = process.events["person"]
+        with monkeypatch.context() as patch:
+            patch.setattr(process.device.events, "send", lambda *_: None)
+            process.device.fire("person", False)
+        await until(lambda: not process.report.is_active)
+        assert (process.events["person"].id, first.is_resumed) == (first.id, True)
+
+
+@pytest.mark.asyncio
+async def test_waiting_events_survive_a_crash(tmp_path):
+    data, stored = DataDir(tmp_path), []
+    event = ReportedEvent(key=KEY, source=EventSource.CAMERA, label="line", start_us=1, end_us=1)
+    newest = [replace(event, end_us=2), replace(event, label="person", is_resumed=True)]
+
+    async def save(events):
+        stored.extend(events)
+
+    for states in ([[event], newest[:1]], [newest[1:]], []):
+        writer = CameraEventWriter(save)
+        journal = EventJournal(data.waiting_detections, writer)
+        await journal.load()
+        for added in states:
+            writer.add(added)
+            await journal.save()
+        with data.waiting_detections.open("ab") as file:
+            file.write(b'{"key": ["def')
+    assert OnvifDemand(data.assignments).has_appeared()
+    await writer.flush()
+    await journal.save()
+    assert (stored, [each.id for each in stored]) == (newest, [each.id for each in newest])
+    assert not OnvifDemand(data.assignments).has_appeared()
 
 
 @pytest.mark.asyncio

@@ -113,6 +113,16 @@ async def test_refusal_names_its_cause(camera, name, value, cause):
             pass
 
 
+async def test_camera_that_plays_only_beside_its_video_hears_the_tone(camera):
+    camera.wanted_tracks = [0, 1]
+    async with open_speaker("gate", at(camera.url)) as speaker:
+        for writer in camera.writers:
+            writer.write(b"$\0\0\x0c\x80\x60" + bytes(10))
+        await speaker.play(tone(400, 0.1))
+        await until(lambda: len(camera.speaker.heard) == 4)
+    assert pitch_of(decode(each.payload for each in camera.speaker.heard)) == 400
+
+
 async def test_wrong_password_is_tried_once_and_not_shown(camera):
     with pytest.raises(OnvifUnreachableError, match="password") as raised:
         await has_speaker(at(camera.url.replace("p%40ss", "mistyped")))

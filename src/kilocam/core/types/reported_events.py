@@ -47,6 +47,8 @@ class ReportedEvent:
     """Tells events of one label apart that begin at the same time; it is not stored."""
     ongoing: bool = False
     """For faults: it has not ended."""
+    is_resumed: bool = False
+    """It was under way at `start_us`, so it may continue an event that another process stored."""
 
     @property
     def id(self) -> str:

@@ -17,6 +17,7 @@ from kilocam.core.types.analysis_results import (
 )
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.types.reported_events import EventSource, ReportedEvent
+from kilocam.core.units import DAY_US
 from kilocam.database import (
     NoPartition,
     RowRejected,
@@ -35,6 +36,9 @@ _SQL = load_event_queries()
 _OWN_SQL = load_queries("kilocam.events.store", "reported_events.sql")
 
 MAX_TEXT_LENGTH = 200
+RESUME_US = 60_000_000
+"""An event that was stored up to this long before a resumed one is the same: a restart takes some
+seconds, and the stored end of a growing event is up to 20 s behind."""
 _PART_US = 60_000_000
 """Retention finds a contribution only within 90 s of its start, so a long event needs several."""
 _MAX_PARTS = 60
@@ -72,7 +76,13 @@ class ReportedEventStore:
             async with self._database.for_tenant(tenant) as transaction:
                 partitions = sorted({event.key.partition for event in events})
                 await transaction.execute(_SQL["hold"], tenant, partitions)
-                await save_reported_events(transaction, tenant, events)
+                await save_reported_events(
+                    transaction, tenant, [each for each in events if not each.is_resumed]
+                )
+                for event in (each for each in events if each.is_resumed):
+                    await save_reported_events(
+                        transaction, tenant, [await _continued(transaction, event)]
+                    )
         except UnknownTenant as error:
             self._unstorable.tenant_missing(tenant)
             raise ResultRejected(str(error)) from error
@@ -108,6 +118,18 @@ async def stored_event_ids(transaction: Transaction, tenant: str, ids: Sequence[
         return set()
     rows = await transaction.fetch(_OWN_SQL["states"], tenant, ids, earliest_row_us(ids))
     return {row["id"] for row in rows}
+
+
+async def _continued(transaction: Transaction, event: ReportedEvent) -> ReportedEvent:
+    """A resumed event as a state of the event that it continues, if there is one."""
+    at_us = event.start_us
+    rows = await transaction.fetch(
+        _OWN_SQL["recent_events"],
+        *(*event.key, event.label, at_us - DAY_US, at_us, at_us - RESUME_US),
+    )
+    # The id also covers source and channel.
+    states = ((row["id"], replace(event, start_us=row["start_us"])) for row in rows)
+    return next((state for id_, state in states if state.id == id_), event)
 
 
 async def _news(

@@ -5,6 +5,7 @@ from contextlib import AsyncExitStack
 from kilocam.api.peers import ApiPeers
 from kilocam.core import CameraKey
 from kilocam.events import CameraFaultStore
+from kilocam.fleet.control_leases import ControlLeases
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.installation import Installation
 from kilocam.onvif.controls import CameraControls
@@ -24,6 +25,7 @@ def open_camera_controls(
         CameraFaultStore(stores.database).note_turn,
         installation.data.certificate_pins,
         networks,
+        ControlLeases(stores.database),
     )
     controls.share = peers.topic("moves", tuple[CameraKey, float | None], controls.follow).send
     stack.push_async_callback(controls.close)

@@ -19,14 +19,16 @@ from kilocam.installation.assignment_file import AssignedCamera, share_places
 from kilocam.installation.device_report_exchange import DeviceReportSender
 from kilocam.installation.installation import Installation
 from kilocam.onvif import (
+    MediaProfile,
     OnvifAnswerError,
     OnvifDevice,
     OnvifFaultError,
     OnvifLoginError,
     OnvifUnsupportedError,
 )
+from kilocam.onvif.channel_filter import ChannelFilter
 from kilocam.onvif.detection_joiner import DetectionJoiner
-from kilocam.onvif.profiles import find_other_sources, read_profiles
+from kilocam.onvif.profiles import read_profiles
 from kilocam.onvif.subscription import PullPoint, SubscriptionBackoff
 from kilocam.roles.onvif.event_writer import CameraEventWriter
 from kilocam.supervisor.role_process import RoleProcess
@@ -35,6 +37,10 @@ CLOCK_EVERY_S = 60.0
 LOGIN_RETRY_S = 600.0
 """Cameras lock a user out after a few wrong logins, and then refuse RTSP too."""
 _CLOCK_REPORT_S = 10.0
+_UNCLEAR_CHANNEL = (
+    "its device has several channels, and it is unclear which detections are this camera's, so "
+    'none is used; set url to the address that ONVIF names for it, or set camera_events = "off"'
+)
 
 _log = logging.getLogger(__name__)
 
@@ -153,12 +159,13 @@ class OnvifCamera:
 
     async def _follow_detections(self, device: OnvifDevice) -> None:
         """Raises if the device is lost; a device that only refuses subscriptions stays usable."""
-        other_sources = frozenset[str]()
+        profiles: list[MediaProfile] = []
         with suppress(OnvifFaultError, OnvifAnswerError):
-            other_sources = find_other_sources(await read_profiles(device), self.assigned.url)
+            profiles = await read_profiles(device)
+        channels = ChannelFilter(profiles, self.assigned.url)
         while True:
             try:
-                await self._subscribe(device, other_sources)
+                await self._subscribe(device, channels)
             except OnvifUnsupportedError:
                 self._failure.clear()  # many devices have no detections
                 advice = 'set camera_events = "off", or switch its events on'
@@ -169,34 +176,38 @@ class OnvifCamera:
                 self._failure.report(str(error))
                 await self._retry.wait(error)
 
-    async def _subscribe(self, device: OnvifDevice, other_sources: frozenset[str]) -> None:
+    async def _subscribe(self, device: OnvifDevice, channels: ChannelFilter) -> None:
         await asyncio.sleep(max(0, self._backoff.next_s - time.monotonic()))
         subscription, began_s = PullPoint(device), time.monotonic()
         try:
             async with subscription:
                 try:
-                    await self._pull(subscription, other_sources)
+                    await self._pull(subscription, channels)
                 finally:  # before the wait for the end of the subscription
                     self._lose_subscription()
         finally:
             self._backoff.note_end(began_s, subscription.held_until_s)
 
-    async def _pull(self, subscription: PullPoint, other_sources: frozenset[str]) -> None:
+    async def _pull(self, subscription: PullPoint, channels: ChannelFilter) -> None:
         joiner, answer_count = self._joiner, 0
         if not self._backoff.failures:  # after a failure, only an answer shows that it works
             self._update(is_subscribed=True, problem="")
         while True:
-            own = [e for e in await subscription.pull() if not e.video_sources & other_sources]
-            joiner.add(own, self.services.clock.wall_us())
-            self._publish_detections(is_subscribed=True, problem="")
+            joiner.add(channels.select(await subscription.pull()), self.services.clock.wall_us())
+            problem = _UNCLEAR_CHANNEL if channels.is_unclear else ""
+            if problem:  # Kilocam's own analysis takes over
+                joiner.known_since_us = None
+            self._publish_detections(is_subscribed=not problem, problem=problem)
             answer_count += 1
             if answer_count > 1:  # a camera that fails after its initial states is not well
                 self._backoff.succeeded()
-                self._note_success()
+                self._note_success(problem)
+            if joiner.awaits_end:
+                await subscription.ask_for_states()
 
-    def _note_success(self) -> None:
+    def _note_success(self, remaining_problem: str = "") -> None:
         self._retry.succeeded()
-        self._failure.clear()
+        self._failure.update(remaining_problem)
 
     def _lose_subscription(self) -> None:
         self._joiner.interrupt()

@@ -2,9 +2,15 @@
 
 import asyncio
 import logging
+import os
 from collections.abc import Awaitable, Callable, Iterable, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from pydantic import TypeAdapter, ValidationError
 
 from kilocam.core import KilocamError, RetryDelay
+from kilocam.core.files import write_atomic
 from kilocam.core.types.analysis_results import ResultRejected
 from kilocam.core.types.reported_events import ReportedEvent
 
@@ -14,6 +20,8 @@ _MAX_BATCH_COUNT = 200
 _PAUSE_S = 0.1
 """Events that arrive in this time share a transaction."""
 _SAVE_S = 15.0
+_JOURNAL_EVERY_S = 0.5
+_SPARE_LINE_COUNT = 1000
 
 _log = logging.getLogger(__name__)
 
@@ -41,6 +49,11 @@ class CameraEventWriter:
     def problem(self) -> str:
         """Why events wait; empty if they do not."""
         return self._retry.problem
+
+    @property
+    def waiting(self) -> list[ReportedEvent]:
+        """Their newest states."""
+        return list(self._waiting.values())
 
     def add(self, events: Iterable[ReportedEvent]) -> None:
         """Store these states soon."""
@@ -91,3 +104,52 @@ class CameraEventWriter:
         for event in events:
             if self._waiting.get(event.id) is event:
                 del self._waiting[event.id]
+
+
+class EventJournal:
+    """A file with the events that wait in a writer, one state a line, for the next process.
+
+    Events that are stored at once do not touch the disk. A state may be stored twice.
+    """
+
+    def __init__(self, file: Path, writer: CameraEventWriter) -> None:
+        self._file = file
+        self._writer = writer
+        self._codec = TypeAdapter(ReportedEvent)
+        self._written: set[ReportedEvent] | None = None
+        """The states in the file; None if its content is unknown."""
+
+    async def load(self) -> None:
+        """Give the writer what an earlier process has left."""
+        with suppress(FileNotFoundError):
+            for line in (await asyncio.to_thread(self._file.read_bytes)).splitlines():
+                with suppress(ValidationError):  # a crash has cut it off
+                    self._writer.add([self._codec.validate_json(line)])
+
+    async def run(self) -> None:
+        """Keep the file current until cancelled."""
+        retry = RetryDelay(_log, "saving detections that wait", first_s=1, longest_s=5)
+        await retry.repeat(self.save, every_s=_JOURNAL_EVERY_S)
+
+    async def save(self) -> None:
+        """Make the file current; raises `OSError`."""
+        waiting = self._writer.waiting
+        if waiting or self._written != set():
+            await asyncio.to_thread(self._write, waiting)
+
+    def _write(self, waiting: Sequence[ReportedEvent]) -> None:
+        written, self._written = self._written or set(), None
+        if not waiting or len(written) > 2 * len(waiting) + _SPARE_LINE_COUNT:
+            written = set()
+        new = [each for each in waiting if each not in written]
+        lines = b"".join(self._codec.dump_json(each) + b"\n" for each in new)
+        if not waiting:
+            self._file.unlink(missing_ok=True)
+        elif not written:
+            write_atomic(self._file, lines)
+        elif lines:
+            with self._file.open("ab") as out:
+                out.write(lines)
+                out.flush()
+                os.fsync(out.fileno())
+        self._written = written.union(new)

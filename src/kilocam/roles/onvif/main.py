@@ -10,6 +10,7 @@ from contextlib import AsyncExitStack, suppress
 from kilocam.core import Clock, KilocamError, SystemClock
 from kilocam.database import TenantDatabase
 from kilocam.events import CameraFaultStore, ReportedEventStore
+from kilocam.fleet.control_leases import ControlLeases
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.assignment_file import POLL_S
 from kilocam.installation.corrected_clock import ClockCorrection, CorrectedClock
@@ -20,7 +21,8 @@ from kilocam.installation.message_schemas import create_bus
 from kilocam.installation.onvif_demand import assignment_versions
 from kilocam.roles.onvif.cameras import OnvifCameras, OnvifServices
 from kilocam.roles.onvif.card_filling import CardFilling
-from kilocam.roles.onvif.event_writer import CameraEventWriter
+from kilocam.roles.onvif.event_writer import CameraEventWriter, EventJournal
+from kilocam.roles.onvif.move_guard import MoveGuard
 from kilocam.supervisor.role_process import RoleProcess
 
 _LAST_EVENTS_S = 3.0
@@ -51,10 +53,15 @@ async def main(child: RoleProcess) -> None:
             report_clock_offset=CameraFaultStore(database).report_clock_offset,
         )
         networks = TenantNetworks(installation.settings.security.tenant_networks)
-        cameras = OnvifCameras(services, [CardFilling(services).fill_gaps], networks)
+        guard = MoveGuard(ControlLeases(database))
+        cameras = OnvifCameras(services, [CardFilling(services).fill_gaps, guard.watch], networks)
+        journal = EventJournal(installation.data.waiting_detections, services.events)
+        await journal.load()
         _show_metrics(child, services)
         work += [
             services.events.run(),
+            journal.run(),
+            guard.run(),
             _follow_assignments(installation, cameras),
             _report(services),
         ]
@@ -67,6 +74,8 @@ async def main(child: RoleProcess) -> None:
         with suppress(KilocamError, TimeoutError):
             async with asyncio.timeout(_LAST_EVENTS_S):
                 await services.events.flush()
+        with suppress(OSError):
+            await journal.save()
 
 
 async def _follow_assignments(installation: Installation, cameras: OnvifCameras) -> None:

@@ -64,3 +64,18 @@ async def test_detection_keeps_its_footage_and_fault_only_its_start(env: EventsF
     assert await event_footage(190, 220) == [210]
     await store.save([replace(VEHICLE, end_us=T0 + 500 * S)])
     assert await event_footage(400, 500) == [500]
+
+
+async def test_resumed_event_continues_the_one_before_a_restart(env: EventsFixture) -> None:
+    store = ReportedEventStore(env.database)
+    resumed = replace(VEHICLE, start_us=T0 + 40 * S, end_us=T0 + 40 * S, is_resumed=True)
+    later = replace(resumed, start_us=T0 + 300 * S, end_us=T0 + 300 * S)
+    await store.save([resumed, replace(VEHICLE, end_us=T0 + 10 * S)])
+    await store.save([replace(resumed, end_us=T0 + 200 * S), replace(resumed, label="person")])
+    await store.save([later, resumed])
+    found = (await env.queries.events("default", EventFilter())).items
+    assert [(e.label, (e.start_us - T0) // S, (e.end_us - T0) // S) for e in found] == [
+        ("vehicle", 300, 300),
+        ("person", 40, 40),
+        ("vehicle", 0, 200),
+    ]

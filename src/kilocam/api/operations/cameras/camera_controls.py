@@ -110,7 +110,7 @@ class CameraControlOperations(OperationSet):
     async def move(self, caller: Caller, given: MoveCamera) -> Nothing:
         """Start a move."""
         velocity = Velocity(pan=given.pan, tilt=given.tilt, zoom=given.zoom)
-        await self._controls.move(_key(caller, given), velocity, given.seconds)
+        await self._controls.move(_key(caller, given), velocity, given.seconds, caller.actor)
         return Nothing()
 
     @operation(
@@ -130,7 +130,7 @@ class CameraControlOperations(OperationSet):
     )  # fmt: skip
     async def go_home(self, caller: Caller, given: ControlledCamera) -> Nothing:
         """Start the way to the home position."""
-        await self._controls.go_home(_key(caller, given))
+        await self._controls.go_home(_key(caller, given), caller.actor)
         return Nothing()
 
     @operation(
@@ -156,7 +156,8 @@ class CameraControlOperations(OperationSet):
     )  # fmt: skip
     async def go_to_preset(self, caller: Caller, given: OnePreset) -> PresetOut:
         """Start the way to a preset."""
-        return _shown(await self._controls.go_to_preset(_key(caller, given), given.preset))
+        key = _key(caller, given)
+        return _shown(await self._controls.go_to_preset(key, given.preset, caller.actor))
 
     @operation(
         name="remove_preset", summary="Remove a stored position from a camera.",

@@ -1,5 +1,5 @@
 // Keeps a camera turning while a control is held. The server stops it if the commands cease.
-import { api } from "../api";
+import { api, ApiError } from "../api";
 
 export type Velocity = { pan: number; tilt: number; zoom: number };
 
@@ -46,6 +46,8 @@ export class Steering {
       } catch (error) {
         this.onTrouble((error as Error).message);
         this.stop();
+        // Somebody else turns the camera, and a stop would end their move.
+        if (error instanceof ApiError && error.status === 409) this.isSent = true;
       }
     }
     this.isSending = false;

@@ -121,6 +121,8 @@ function CameraForm({ cameras }: { cameras: CameraOut[] }) {
   const isFixed = declared || !!closed;
   const hasAddress = !cameras.some(isImported);
   const hasStreams = single && hasAddress && !cameras[0]!.url.startsWith("site:");
+  // Only its site knows whether a camera has an ONVIF address.
+  const hasDevice = single && (!!cameras[0]!.onvif_url || cameras[0]!.site_allows === "operate");
   const forAll = async (action: (camera: CameraOut) => Promise<unknown>) => {
     try {
       for (const camera of cameras) await action(camera);
@@ -157,7 +159,7 @@ function CameraForm({ cameras }: { cameras: CameraOut[] }) {
         )
       }
     >
-      {single && cameras[0]!.onvif_url && <DeviceStatus camera={cameras[0]!.id} />}
+      {hasDevice && <DeviceStatus camera={cameras[0]!.id} />}
       {single ? (
         <Field name="name" label={t("Name")} initial={initial.name} required />
       ) : (
@@ -211,7 +213,7 @@ function CameraForm({ cameras }: { cameras: CameraOut[] }) {
         </details>
       )}
       {hasStreams && <RestreamAddresses camera={cameras[0]!.id} />}
-      {single && cameras[0]!.onvif_url && <CardFills camera={cameras[0]!.id} />}
+      {hasDevice && <CardFills camera={cameras[0]!.id} />}
     </Form>
   );
 }
