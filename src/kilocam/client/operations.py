@@ -434,13 +434,23 @@ class ClientOperations:
 
     @operation("POST", "/v1/cameras.csv", {"idempotency_key": "Idempotency-Key"})
     def import_cameras(
-        self, *, dry_run: bool = ..., idempotency_key: str | None = ..., body: bytes
+        self,
+        *,
+        dry_run: bool = ...,
+        site: str = ...,
+        idempotency_key: str | None = ...,
+        body: bytes,
     ) -> ImportOut:
         """Add and change cameras from a CSV file."""
 
     @operation("POST", "/v1/cameras.csv", {"idempotency_key": "Idempotency-Key"}, is_async=True)
     def start_import_cameras(
-        self, *, dry_run: bool = ..., idempotency_key: str | None = ..., body: bytes
+        self,
+        *,
+        dry_run: bool = ...,
+        site: str = ...,
+        idempotency_key: str | None = ...,
+        body: bytes,
     ) -> OperationStatus:
         """Begin `import_cameras` as an operation."""
 

@@ -1091,6 +1091,7 @@ class EventList(TypedDict):
     silent_regions: NotRequired[list[str]]
     items: list[EventOut]
     next_cursor: str | None
+    regions_without_plates: NotRequired[list[str]]
 
 
 EvaluatedOut = TypedDict(

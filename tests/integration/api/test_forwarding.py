@@ -155,8 +155,27 @@ async def test_camera_is_set_up_turned_and_talked_through(linked, caplog):
     ok(await admin.post(f"{door}/restore", json={"site": "north", "version": 1}))
     ok(await local.get("/v1/cameras/door"))
 
+    async def send_list(**query):
+        rows = "name,url,password,user\nShed,rtsp://127.0.0.1:9/shed,hunter2,ann\nDoor,rtsp://127.0.0.1:9/\n"
+        answer = await admin.post(
+            "/v1/cameras.csv",
+            params={"site": "north", **query},
+            content=rows,
+            headers={"Content-Type": "text/csv"},
+        )
+        return [(row["id"], row["result"]) for row in ok(answer)["rows"]]
+
+    for query in ({"dry_run": True}, {}):
+        assert (await local.get("/v1/cameras/shed")).status_code == 404
+        assert await send_list(**query) == [("north-shed", "added"), ("north-door", "refused")]
+    assert await site.api.stores.fleet.has_secret("default", "shed")
+    assert ok(await admin.get("/v1/cameras/north-shed"))["name"] == "Shed"
+    assert {result for _, result in await send_list(site="west")} == {"refused"}
+
     async with PtzCamera() as camera:
         ok(await admin.patch(HERE, json={"url": camera.url, "onvif_url": camera.device.url}))
+        assert ok(await admin.get(f"{HERE}/device"))["state"] == "connecting"
+        assert ok(await admin.get(f"{HERE}/card"))["state"] == "on"
         ok(await admin.post(f"{HERE}/ptz/move", json={"pan": 1}))
         ok(await admin.post(f"{HERE}/ptz/stop"))
         assert camera.head.position.pan > 0

@@ -5,11 +5,12 @@ from dataclasses import dataclass
 
 import pytest
 from tests.fakes.linked_sites import linked_sites
-from tests.fakes.whole_api import ok, refused_field
+from tests.fakes.whole_api import T0, ok, refused_field
 
 from kilocam.api.catalogue import Caller
 from kilocam.api.problems import Problem
 from kilocam.api.sites.regions import CENTRAL, SILENT_S
+from kilocam.core import format_time
 from kilocam.core.units import DAY_US
 from kilocam.fleet import Principal, Role
 
@@ -83,9 +84,19 @@ async def test_regions_answer_or_are_named(postgres, tmp_path, ten_seconds, monk
         assert ok(await admin.get("/v1/cameras/north-gate"))["groups"] == ["north"]
 
         ok(await north.api.admin().put("/v1/privacy", json={"plates": False}))
-        assert ok(await admin.get("/v1/events?plate=MAB1234"))["silent_regions"] == ["north"]
+        listed = ok(await admin.get("/v1/events?plate=MAB1234"))
+        assert (listed["silent_regions"], listed["regions_without_plates"]) == ([], ["north"])
 
+        async def counted():
+            day = {"day": format_time(T0)[:10], "timezone": "UTC"}
+            hours = ok(await admin.get("/v1/charts/hours", params=day))["hours"]
+            cards = ok(await admin.get("/v1/incidents", params=day))["items"]
+            return sum(each["count"] or 0 for each in hours), len(cards)
+
+        assert await counted() == (2, 2)
         ok(await admin.delete("/v1/cameras/north-gate"))
+        ok(await admin.delete("/v1/cameras/gate"))
+        assert await counted() == (2, 2)
         assert there in (await admin.get("/v1/events")).text
         picture = ok(await admin.get(f"/v1/events/{there}"))["snapshot_url"]
         assert (await admin.get(picture)).status_code == 200

@@ -3,12 +3,14 @@
 import asyncio
 import json
 from dataclasses import replace
+from unittest.mock import AsyncMock
 
 import pytest
 from bench.harness.clock import FakeClock
 from tests.fakes.memory_home import MemoryHome
 from tests.fakes.memory_output import outgoing
 
+from kilocam.core import KilocamError
 from kilocam.core.background import in_background
 from kilocam.core.settings import StreamSettings
 from kilocam.outputs.home_assistant import pictures
@@ -132,3 +134,15 @@ async def test_picture_goes_if_a_new_mask_cannot_be_applied(monkeypatch):
         assert await published.get() == b"gate at 7"
     await last.remove_all()
     assert published.get_nowait() == b""
+
+
+async def test_picture_comes_although_its_footage_is_very_late(monkeypatch):
+    monkeypatch.setattr(pictures, "PAUSE_S", 0)
+    monkeypatch.setattr(pictures, "_POLL_S", 0)
+    home, published = MemoryHome("gate"), asyncio.Queue()
+    home.picture = AsyncMock(side_effect=[*[KilocamError("no footage")] * 100, b"late"])
+    last = pictures.LastPictures(home, lambda _, jpeg: published.put(jpeg))
+    last.follow(home.cameras)
+    last.update(outgoing(7))
+    async with asyncio.timeout(60), in_background(last.run()):
+        assert [await published.get(), await published.get()] == [b"", b"late"]

@@ -27,6 +27,9 @@ class Log:
     def keys(self) -> list[CameraKey]:
         return [CameraKey("default", "gate")]
 
+    def gaps(self, *_: object) -> list[Gap]:
+        return []
+
     def coverage(self, _: CameraKey, from_us: int, to_us: int) -> tuple[list[Span], list[Gap]]:
         self.asked += 1
         return [Span(start_us=from_us, end_us=to_us)], []

@@ -71,8 +71,6 @@ class RegionalEventList:
             # A region of release 0.3 does not know this filter.
             shown = tuple(filter(wanted.accepts_attributes, shown))
             pages[region] = ResultPage(items=shown, next_cursor=page.next_cursor)
-        # A list has no other way to say that it is not complete.
-        caller.silent_regions.update(caller.regions_without_plates)
         order = PageOrder(_positions, _sort_key)
         return merge_pages(pages, split.sites.keys() - pages, order, cursor, limit)
 

@@ -41,11 +41,12 @@ _PLATE_LISTS, _LIST_ID, _LIST_NAME = "/v1/plate-lists", "frigate", "Frigate"
     is_flag=True,
     help="Let the file delete footage of existing cameras by a shorter retention.",
 )
+@click.option("--site", default="", help="Add the cameras of a CSV list at this site.")
 @tenant_option
 @client_options
 def import_(
     file: Path, *, dry_run: bool, env_file: Path | None, shorten_retention: bool,
-    tenant: str | None, client: ApiClient,
+    site: str, tenant: str | None, client: ApiClient,
 ) -> None:  # fmt: skip
     """Add the cameras of FILE: Frigate's settings file (YAML or JSON), or a CSV list.
 
@@ -55,13 +56,15 @@ def import_(
     data = _read(file)
     importer = _Importer(client, tenant, dry_run=dry_run, may_shorten=shorten_retention)
     if file.suffix.lower() in (".yml", ".yaml", ".json") or _CAMERAS_KEY.search(data):
+        if site:
+            raise ConfigError("--site needs a CSV list: import Frigate's settings at the site")
         lines = _read(env_file).decode("utf-8-sig", "replace").replace("\r", "") if env_file else ""
         variables = {name: value for name, _, value in _VARIABLE.findall(lines)}
         # As in Frigate. A file from elsewhere must not send other secrets to its addresses.
         exported = {name: e for name, e in os.environ.items() if name.startswith("FRIGATE_")}
         importer.import_frigate(data, exported | variables)
     else:
-        importer.import_csv(data)
+        importer.import_csv(data, site)
     counts = ", ".join(f"{count} {result}" for result, count in sorted(importer.results.items()))
     click.echo(f"\n{counts or 'no cameras'}{'; dry run, nothing was stored' if dry_run else ''}")
     if importer.results["refused"]:
@@ -96,7 +99,8 @@ class _Importer:
         self._may_shorten = may_shorten
         self.results = Counter[str]()
 
-    def import_csv(self, data: bytes) -> None:
+    def import_csv(self, data: bytes, site: str) -> None:
+        query = {"tenant": self._tenant, "site": site or None}
         send = partial(
             self._call,
             "POST",
@@ -105,11 +109,11 @@ class _Importer:
             headers={"Content-Type": "text/csv"},
             wait_s=_CSV_S,
         )
-        report = send(query={"tenant": self._tenant, "dry_run": "true"})
+        report = send(query={**query, "dry_run": "true"})
         if not self._dry_run:
             if (loss := report["loss"]["text"]) and not self._may_shorten:
                 raise ConfigError(f"{loss} To import it all the same, add --shorten-retention")
-            report = send()
+            report = send(query=query)
         for row in report["rows"]:
             self._report(
                 row["id"] or f"line {row['line']}", row["result"], row["problem"], row["loss"]

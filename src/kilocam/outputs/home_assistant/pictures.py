@@ -14,8 +14,9 @@ from kilocam.outputs.interfaces import OutgoingEvent
 
 PAUSE_S = 2.0
 """Between two pictures of a camera."""
-MAX_TRIES = 10
-"""Footage may come after its event, such as that of a site."""
+QUICK_TRIES = 10
+MAX_PAUSE_S = 600.0
+"""Footage of a site may come hours after its event. So later tries go on, ever more rarely."""
 _POLL_S = 0.2
 _FAILURE_VALID_S = 600.0
 _log = logging.getLogger(__name__)
@@ -27,9 +28,16 @@ class _CameraPicture:
     delivered: EventMoments | None = None
     """The newest event; a read replica may not have it yet."""
     shown: EventMoments | None = None
-    tries: int = MAX_TRIES
-    """That are left; 0: there is nothing to do."""
-    next_s: float = 0.0
+    is_wanted: bool = True
+    failures: int = 0
+    """Since the last change of an event."""
+    tried_s: float = 0.0
+
+    @property
+    def next_s(self) -> float:
+        """The earliest time for the next try."""
+        doublings = min(max(0, self.failures - QUICK_TRIES), 20)
+        return self.tried_s and self.tried_s + min(MAX_PAUSE_S, PAUSE_S * 2.0**doublings)
 
 
 class LastPictures:
@@ -50,7 +58,7 @@ class LastPictures:
     def update(self, item: OutgoingEvent) -> None:
         """Apply a new version of an event."""
         if picture := self._cameras.get(item.camera):
-            picture.tries = MAX_TRIES
+            picture.is_wanted, picture.failures = True, 0
             if item.withdrawn:
                 picture.delivered = None
             elif picture.delivered is None or item.start_us >= picture.delivered.start_us:
@@ -60,9 +68,9 @@ class LastPictures:
         """Work until cancelled, for half of the time at most."""
         while True:
             for id_, picture in self._cameras.items():
-                if picture.tries and picture.next_s <= (begun_s := time.monotonic()):
+                if picture.is_wanted and picture.next_s <= (begun_s := time.monotonic()):
                     await self._renew(id_, picture)
-                    picture.next_s = begun_s + PAUSE_S
+                    picture.tried_s = begun_s
                     await asyncio.sleep(time.monotonic() - begun_s)
             await asyncio.sleep(_POLL_S)
 
@@ -72,7 +80,7 @@ class LastPictures:
         await asyncio.gather(*(self._publish(id_, b"") for id_ in shown))
 
     async def _renew(self, id_: str, picture: _CameraPicture) -> None:
-        tries, picture.tries = picture.tries, 0
+        picture.is_wanted = False
         try:
             known = filter(None, (await self._home.last_event(id_), picture.delivered))
             event = max(known, key=lambda each: each.start_us, default=None)
@@ -85,10 +93,10 @@ class LastPictures:
             if level == logging.WARNING:
                 failure = LastingFailure("task_failing", "outputs", "pictures for Home Assistant")
                 failure.report(f"{type(error).__name__}; see the log", valid_s=_FAILURE_VALID_S)
-            picture.tries = picture.tries or tries - 1
+            picture.is_wanted, picture.failures = True, picture.failures + 1
             # The broker's picture is of another event, or lacks a new mask.
             event, jpeg = None, b""
-        is_first = not picture.next_s
+        is_first = not picture.tried_s
         if self._cameras.get(id_) is picture and (jpeg or picture.shown or is_first):
             picture.shown = event
             await self._publish(id_, jpeg)

@@ -139,7 +139,13 @@ def _without_overlap(gaps: Iterable[Gap]) -> Iterator[Gap]:
     """Stored gaps without overlap: the one that began first counts.
 
     So footage is compared once, however many recorders stored the same outage.
+    `AT_SITE` counts before all others, because a site may fill a gap that it has reported.
     """
+    gaps = list(gaps)
+    at_site = [gap for gap in gaps if gap.cause is GapCause.AT_SITE]
+    if 0 < len(at_site) < len(gaps):
+        others = (gap for gap in gaps if gap.cause is not GapCause.AT_SITE)
+        gaps = [*at_site, *_remaining(others, _times(at_site))]
     end: int | None = None
     for gap in sorted(gaps, key=lambda gap: (gap.start_us, gap.end_us)):
         if end is None or gap.start_us >= end:

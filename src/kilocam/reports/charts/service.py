@@ -17,6 +17,7 @@ from kilocam.core.types.object_classes import CAMERA_GROUPS, SEEN_LABELS
 from kilocam.core.units import HOUR_US, MINUTE_US
 from kilocam.database import Row, TenantDatabase
 from kilocam.database.named_queries import load_queries
+from kilocam.events import EventQueries
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.store.erased_times import load_erasure_version
@@ -118,6 +119,10 @@ class ChartService:
             recorded_since=_times_of(scope.cameras, expected),
             counted_since=await self._counted_since(scope, rule_changed_us),
         )  # fmt: skip
+
+    async def offered_cameras(self, tenant: str) -> list[str]:
+        """The cameras that may have events, also removed ones."""
+        return await EventQueries(self._database).cameras(tenant)
 
     async def heat_map(
         self, scope: ChartScope, day: date, zone: tzinfo, hidden: Redactions

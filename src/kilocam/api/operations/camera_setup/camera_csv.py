@@ -13,10 +13,23 @@ from typing import Annotated, Literal, get_origin
 from pydantic import BaseModel, Field
 
 from kilocam.accounts import UserDirectory
-from kilocam.api.catalogue import BinaryAnswer, Body, Caller, Nothing, OperationSet, operation
+from kilocam.api.catalogue import (
+    BinaryAnswer,
+    Body,
+    Caller,
+    Catalogue,
+    Nothing,
+    OperationSet,
+    operation,
+)
 from kilocam.api.input_checks import parse_input
 from kilocam.api.long_calls import LongCalls
-from kilocam.api.operations.cameras.cameras import AddCamera, CameraOperations, ChangeCamera
+from kilocam.api.operations.cameras.cameras import (
+    AddCamera,
+    CameraOperations,
+    ChangeCamera,
+    SetupSite,
+)
 from kilocam.api.operations.storage.retention_preview import (
     FootageLossOut,
     PlannedChange,
@@ -56,9 +69,13 @@ _TEXTS = frozenset({"id", "name", "url", "user", "password", "groups", "labels"}
 
 
 class ImportCameras(ApiModel):
-    """A CSV file with a header. Rows of existing cameras change only the columns in the file."""
+    """A CSV file with a header. Rows of existing cameras change only the columns in the file.
+
+    At a site, cameras are only added.
+    """
 
     dry_run: Annotated[bool, Field(description="Only check the file.")] = False
+    site: SetupSite = ""
     body: Body
 
 
@@ -128,6 +145,11 @@ class CameraCsvOperations(OperationSet):
         self._cameras = cameras
         self._users = users
 
+    def register(self, catalogue: Catalogue) -> None:
+        """Its operation `add_camera` later knows the way to sites."""
+        super().register(catalogue)
+        self._catalogue = catalogue
+
     @operation(
         name="export_cameras", summary="Get all cameras as CSV, without passwords.",
         method="GET", path="/v1/cameras.csv", needs=Role.OPERATOR, media_type="text/csv",
@@ -150,7 +172,7 @@ class CameraCsvOperations(OperationSet):
         if not given.dry_run or caller.key:
             return ImportOut(**(await self._long.run(caller, given, self._prepare)).result)
         file = _read_file(await given.body())
-        plan = await self._plan(caller.tenant, file.rows)
+        plan = await self._plan(caller.tenant, file.rows, given.site)
         while plan.pending:
             await self._apply(caller, plan, dry_run=True)
         return plan.report(file)
@@ -158,7 +180,8 @@ class CameraCsvOperations(OperationSet):
     async def _prepare(self, caller: Caller, given: ImportCameras) -> NewOperation:
         text = json.dumps(_read_file(await given.body()))
         sealed = self._cipher.seal(text, f"import {caller.tenant}")
-        return NewOperation(_KIND, {"file": sealed, "dry_run": given.dry_run}, role=Role.OPERATOR)
+        order = {"file": sealed, "dry_run": given.dry_run, "site": given.site}
+        return NewOperation(_KIND, order, role=Role.OPERATOR)
 
     async def _step(self, run: OperationRun) -> NextStep | Finished:
         caller, context = await self._long.caller(run), f"import {run.tenant}"
@@ -168,7 +191,7 @@ class CameraCsvOperations(OperationSet):
             plan, added = await self._resume(run)
             await self._apply(caller, plan, added, dry_run=run.input["dry_run"])
         else:
-            plan = await self._plan(run.tenant, file.rows)
+            plan = await self._plan(run.tenant, file.rows, run.input.get("site", ""))
         if plan.pending:
             sealed = self._cipher.seal(plan.model_dump_json(), context)
             checkpoint = {"plan": sealed, "attempt": run.attempt}
@@ -191,15 +214,19 @@ class CameraCsvOperations(OperationSet):
             return plan, added
         urls = {each.id: each.url for each in await self._fleet.all_cameras(run.tenant)}
         for new in plan.next_requests().values():
-            if isinstance(new, AddCamera) and urls.get(new.id) == redact_camera_url(new.full_url()):
+            if isinstance(new, AddCamera) and new.site:
+                added |= {new.id} if _id_here(new.site, new.id) in urls else set()
+            elif isinstance(new, AddCamera) and urls.get(new.id) == redact_camera_url(
+                new.full_url()
+            ):
                 details = new.model_dump(include=set(CameraDetails.model_fields))
                 await self._fleet.documents.put(run.tenant, CameraDetails(**details))
                 added.add(new.id)
         return plan, added
 
-    async def _plan(self, tenant: str, rows: Mapping[int, _Cells]) -> _ImportPlan:
+    async def _plan(self, tenant: str, rows: Mapping[int, _Cells], site: str) -> _ImportPlan:
         await self._users.refresh(tenant)  # a process that has just started lacks the names
-        results, requests = await self._check_rows(tenant, rows)
+        results, requests = await self._check_rows(tenant, rows, site)
         changes = [_planned(each) for each in requests.values() if isinstance(each, ChangeCamera)]
         pending = {line: e.model_dump_json(exclude_unset=True) for line, e in requests.items()}
         losses = await self._preview.losses(tenant, changes)
@@ -211,9 +238,9 @@ class CameraCsvOperations(OperationSet):
         """Apply the next requests, and note their results in the plan."""
         for line, request in plan.next_requests().items():
             try:
-                if dry_run:
+                if dry_run and not _site(request):  # a site checks its own network
                     await self._cameras.check_reach(caller, request)
-                elif request.id not in added:
+                elif not dry_run and request.id not in added:
                     await self._store(caller, request)
                 loss = plan.losses[request.id].text if request.id in plan.losses else ""
                 update = {"keep": request.keep or "", "loss": loss}
@@ -224,10 +251,11 @@ class CameraCsvOperations(OperationSet):
             del plan.pending[line]
 
     async def _check_rows(
-        self, tenant: str, rows: Mapping[int, _Cells]
+        self, tenant: str, rows: Mapping[int, _Cells], site: str
     ) -> tuple[dict[int, ImportedRow], dict[int, AddCamera | ChangeCamera]]:
         """The expected result of each line, and the requests of those that change something."""
-        existing = await self._rows(tenant)
+        here = await self._rows(tenant)
+        existing = {} if site else here
         ids_by_name = defaultdict(list)
         for id_, stored in existing.items():
             ids_by_name[(stored["name"] or id_).casefold()].append(id_)
@@ -243,6 +271,10 @@ class CameraCsvOperations(OperationSet):
                         f"line {first_lines[id_]} has the same camera: rename or remove one"
                     )
                 request = _request(id_, cells, existing.get(id_))
+                if site:
+                    request = request.model_copy(update={"site": site})
+                    if _id_here(site, id_) in here:
+                        raise InvalidFleetRequest("the site has this camera: change its settings")
                 result, problem = await self._expected_result(tenant, request), ""
                 if (
                     request.url
@@ -256,7 +288,7 @@ class CameraCsvOperations(OperationSet):
             except _ROW_ERRORS as error:
                 result, problem = "refused", str(error)
             results[line] = ImportedRow(
-                line=line, id=id_, result=result, problem=problem, name=name[:100]
+                line=line, id=_id_here(site, id_), result=result, problem=problem, name=name[:100]
             )
         return results, requests
 
@@ -271,8 +303,9 @@ class CameraCsvOperations(OperationSet):
 
     async def _store(self, caller: Caller, request: AddCamera | ChangeCamera) -> None:
         if isinstance(request, AddCamera):
-            await self._cameras.store_new(caller, request)
-            caller.audit("add_camera", request.id, "from a CSV file")
+            store = self._catalogue["add_camera"].call if request.site else self._cameras.store_new
+            await store(caller, request)
+            caller.audit("add_camera", _id_here(request.site, request.id), "from a CSV file")
         else:
             await self._cameras.store_change(caller, request)
             changed = request.model_fields_set - {"id"}
@@ -284,6 +317,14 @@ class CameraCsvOperations(OperationSet):
             each.id: _cells(each, details.get(each.id) or CameraDetails())
             for each in await self._fleet.all_cameras(tenant)
         }
+
+
+def _site(request: AddCamera | ChangeCamera) -> str:
+    return request.site if isinstance(request, AddCamera) else ""
+
+
+def _id_here(site: str, id_: str) -> str:
+    return f"{site}-{id_}" if site and id_ else id_
 
 
 def _read_file(data: bytes) -> CsvCameras:

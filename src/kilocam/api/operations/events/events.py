@@ -83,6 +83,10 @@ class EventList(RegionalAnswer):
 
     items: list[EventOut]
     next_cursor: str | None
+    regions_without_plates: Annotated[
+        tuple[str, ...],
+        Field(description="Regions that read no plates. Whether a plate was there is unknown."),
+    ] = ()
 
 
 class Changes(RegionalAnswer):
@@ -210,7 +214,11 @@ class EventOperations(OperationSet):
         if name := given.name.strip():
             wanted = narrow_to_name(wanted, name, await self._cameras.known_names(caller), caller)
         page = await self._list.page(caller, wanted, given.cursor, given.limit)
-        return EventList(items=[event_out(e) for e in page.items], next_cursor=page.next_cursor)
+        return EventList(
+            items=[event_out(each) for each in page.items],
+            next_cursor=page.next_cursor,
+            regions_without_plates=tuple(sorted(caller.regions_without_plates)),
+        )
 
     async def _plate_filter(self, caller: Caller, given: ListEvents) -> PlateFilter:
         known = await self._cameras.plates.load(caller.tenant)

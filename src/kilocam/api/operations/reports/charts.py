@@ -130,8 +130,12 @@ class ChartOperations(OperationSet):
         if given.line and not given.camera:
             raise InvalidField("camera", "a line belongs to a camera: name that too")
         cameras = await self._choose_cameras(caller, given)
+        present, is_whole = cameras, not (given.camera or given.group or given.zone_name)
+        if is_whole and (sites := await self._regions.concerned(caller)):
+            offered = await self._charts.offered_cameras(caller.tenant)
+            every = {*cameras, *offered}.union(*(site.removed for site in sites))
+            cameras, is_whole = tuple(sorted(filter(caller.principal.sees, every))), False
         split = await split_cameras(self._regions, caller, cameras or [NO_CAMERA])
-        is_whole = not (given.camera or given.group or given.zone_name or split.sites)
         scope = await _scope(self._cameras, caller, given, cameras, is_whole_tenant=is_whole)
 
         def request_for(region: str) -> _HoursRequest:
@@ -151,7 +155,7 @@ class ChartOperations(OperationSet):
             return here
         days = {region: e.hours for region, e in answers.items() if len(e.hours) == len(here)}
         caller.silent_regions.update(answers.keys() - days)
-        unknown = sum(split.region_of(each) not in days for each in cameras)
+        unknown = sum(split.region_of(each) not in days for each in present)
         return [add_hours(hours, unknown) for hours in zip(*days.values(), strict=True)]
 
     async def _hours_here(self, caller: Caller, request: _HoursRequest) -> _Hours:

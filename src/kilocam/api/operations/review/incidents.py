@@ -282,9 +282,10 @@ class IncidentOperations(OperationSet):
         await permitted_cameras(self._cameras, caller, wanted.cameras)
         present, offered = await self._review.present_state(tenant, from_us)
         named = (await self._cameras.query_context(caller)).cameras
-        cameras = frozenset(
-            wanted.cameras or filter(caller.principal.sees, [*offered, *(e.id for e in named)])
-        )
+        every = [*offered, *(e.id for e in named)]
+        if not (wanted.cameras or given.group):
+            every += [id_ for site in await self._regions.concerned(caller) for id_ in site.removed]
+        cameras = frozenset(wanted.cameras or filter(caller.principal.sees, every))
         if given.group:
             cameras &= _members(given.group, named)
         whole = ReviewScope(

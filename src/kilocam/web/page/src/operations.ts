@@ -101,7 +101,7 @@ export type SpanOut = { start: string; end: string; };
 export type GapOut = { start: string; end: string; cause: string; detail: string; };
 export type AwayOut = { start: string; end: string; detail: string; };
 export type FootageOut = { ranges: Array<SpanOut>; gaps: Array<GapOut>; coverage: number; at_site: Array<SpanOut>; away: Array<AwayOut>; key_frames_only: Array<SpanOut>; };
-export type EventList = { silent_regions?: Array<string>; items: Array<EventOut>; next_cursor: string | null; };
+export type EventList = { silent_regions?: Array<string>; items: Array<EventOut>; next_cursor: string | null; regions_without_plates?: Array<string>; };
 export type OperationStatus = { id: string; kind: "look_again" | "keep_footage" | "export" | "fetch_footage" | "apply_rule" | "import_cameras" | "add_model" | "resend_dead_letters" | "analyse_windows" | "erase_tenant" | "move_tenant"; title: string; state: string; progress: number; cancellable: boolean; cameras: Array<string>; actor: string; result: Record<string, unknown>; problem: Record<string, unknown> | null; created: string; updated: string; exact_kind?: string; };
 export type EvaluatedOut = { rule: string; from: string; to: string; events: number; hits: number; };
 export type PlanOut = { stretches: number; windows: number; looks: number; core_seconds: number; wall_seconds: number; basis: string; };
@@ -294,7 +294,7 @@ export type Operations = {
   list_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; merged?: boolean; cursor?: string | null; limit?: number; }, AuditList];
   export_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; }, Blob];
   export_cameras: [{ }, Blob];
-  import_cameras: [{ dry_run?: boolean; idempotency_key?: string | null; body: Blob; }, ImportOut];
+  import_cameras: [{ dry_run?: boolean; site?: string; idempotency_key?: string | null; body: Blob; }, ImportOut];
   discover_cameras: [{ network?: string; site?: string; }, DiscoveryOut];
   list_brands: [{ }, BrandList];
   probe_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; site?: string; }, ProbeOut];

@@ -7,26 +7,33 @@ import { ImportOut } from "../../operations";
 import { describeLoss } from "../footageLoss";
 import { useOperation } from "../../operations/useOperation";
 import { useShared } from "../../session";
+import { SiteField } from "./SiteField";
 import { t } from "../../i18n";
 
 export function ImportCameras() {
   const { reloadCameras } = useShared();
   const { run, bar } = useOperation(t("Import"));
   const [checked, setChecked] = useState<ImportOut>();
+  const [site, setSite] = useState("");
+  const chooseSite = (name: string) => {
+    setSite(name);
+    setChecked(undefined);
+  };
   const { rows, ignored_columns: ignored = [], notes = [] } = checked ?? {};
   const loss = checked?.loss ? describeLoss(checked.loss) : "";
   const count = (result: string) => rows?.filter((row) => row.result === result).length;
   const send = async (values: Values) => {
     if (loss && !confirm(`${loss}\n\n${t("Delete this footage?")}`)) return;
     const body = values.get("file") as File;
-    if (!rows) return setChecked(await api("import_cameras", { body, dry_run: true }));
-    const answer = (await run("import_cameras", { body }).finally(reloadCameras)) as ImportOut;
+    if (!rows) return setChecked(await api("import_cameras", { body, site, dry_run: true }));
+    const answer = (await run("import_cameras", { body, site }).finally(reloadCameras)) as ImportOut;
     setChecked(answer);
     const refused = answer.rows.filter((row) => row.problem).length;
     if (refused <= count("refused")!) announce(t("The list was imported"));
   };
   return (
     <Form submit={rows ? t("Import") : t("Check the file")} onSubmit={send}>
+      <SiteField site={site} onSite={chooseSite} />
       <Field
         name="file"
         label={t("CSV file")}
