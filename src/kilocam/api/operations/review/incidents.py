@@ -4,6 +4,7 @@ import math
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, datetime, timedelta, tzinfo
+from functools import partial
 from uuid import uuid4
 from zoneinfo import ZoneInfo
 
@@ -55,6 +56,7 @@ from kilocam.api.problems import Problem
 from kilocam.api.regions.camera_split import CameraSplit, refuse_if_silent, split_cameras
 from kilocam.api.regions.pages import PageOrder, SortKey, merge_pages, page_start
 from kilocam.api.regions.positions import format_positions, parse_positions
+from kilocam.api.regions.zones import AllZones
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import current_language, use_language
@@ -124,6 +126,7 @@ class IncidentOperations(OperationSet):
         self._cameras = cameras
         self._users = users
         self._regions = regions or Regions()
+        self._zones = AllZones(fleet.rules, self._regions)
         self._calls = RegionalReview(review, fleet, cameras, ReviewDigests(digests), self._regions)
 
     @operation(
@@ -301,7 +304,15 @@ class IncidentOperations(OperationSet):
             caller.silent_regions.update(split.sites.keys() - as_of)
         as_of[CENTRAL] = min(present, as_of.get(CENTRAL, present))
         language = (isinstance(given, IncidentStories) and given.language) or current_language()
-        return _Scope(whole, split, as_of, {each.id: each.name for each in named}, language)
+        scope = _Scope(whole, split, as_of, {each.id: each.name for each in named}, language)
+        has_zone = partial(self._has_zone, caller, scope)
+        await self._zones.refuse_unknown(caller, whole.zones, cameras, has_zone)
+        return scope
+
+    async def _has_zone(self, caller: Caller, scope: _Scope, zone: str) -> bool:
+        whole = replace(scope.whole, zones=frozenset({zone}), labels=frozenset(), only_unseen=False)
+        days = await self._calls.days.gather(caller, replace(scope, whole=whole).of, scope.cameras)
+        return any(days.values())
 
     async def _card_out(
         self, caller: Caller, scope: _Scope, card: IncidentCard, unusual: str = ""
