@@ -225,8 +225,9 @@ insert into document (tenant, kind, id, data) values ($1, $2, $3, $4)
 on conflict (tenant, kind, id) do update set data = excluded.data where $5;
 
 -- name: drop_chosen_camera
--- Take a camera from the list `cameras` in the documents of a kind.
-update document set data = jsonb_set(data, '{cameras}', (data->'cameras') - $3::text)
+-- Move a camera from the list `cameras` to `removed_cameras` in the documents of a kind.
+update document set data = data || jsonb_build_object('cameras', (data->'cameras') - $3::text,
+  'removed_cameras', (coalesce(data->'removed_cameras', '[]') - $3::text) || to_jsonb($3::text))
 where tenant = $1 and kind = $2 and data->'cameras' ? $3::text;
 
 -- name: drop_document

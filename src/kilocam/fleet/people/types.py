@@ -26,6 +26,8 @@ class FaceSettings(Document):
     accepted_us: int | None = None
     sites: frozenset[str] = frozenset()
     """Those that have ever had a chosen camera, and so must learn of each removal."""
+    removed_cameras: frozenset[str] = frozenset()
+    """Chosen ones that were removed. At a site they stay off until its central server knows."""
 
 
 class KnownPerson(Document):

@@ -5,15 +5,18 @@ from contextlib import AsyncExitStack
 
 from kilocam.analysis import models_directory
 from kilocam.api.catalogue import OperationSet
+from kilocam.api.operations.people.central_link import CentralLinkWatch
 from kilocam.api.operations.people.event_faces import EventFaces
 from kilocam.api.operations.people.face_settings import FaceSettingOperations
 from kilocam.api.operations.people.people import NameCopies, PeopleOperations
 from kilocam.api.operations.people.site_copies import PeopleStores, SitePeople
 from kilocam.api.regions.event_lookup import EventLookup
+from kilocam.core import SystemClock
 from kilocam.core.settings import EdgeSettings
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import Keyring
 from kilocam.fleet.people.store import PeopleStore
+from kilocam.installation.installation import Installation
 from kilocam.roles.api.face_worker import face_worker
 from kilocam.roles.api.stores import ApiStores
 
@@ -37,6 +40,20 @@ async def people_operations(
         FaceSettingOperations(stores.fleet, cameras, sites, sampler.is_installed),
         PeopleOperations(kept, sampler, lookup=lookup, faces=faces, sites=sites, copies=copies),
     ), sites
+
+
+async def watch_central_link(
+    installation: Installation, stores: ApiStores, people: SitePeople
+) -> None:
+    """Drop the people of a central server when its link has ended, until cancelled."""
+    await CentralLinkWatch(
+        people=people,
+        documents=stores.fleet.documents,
+        clock=SystemClock(),
+        edge=installation.settings.edge,
+        machine=installation.machine_name,
+        is_shared=installation.is_shared,
+    ).run()
 
 
 def forbids_copies(edge: EdgeSettings, *, is_shared: bool) -> bool:

@@ -1,6 +1,7 @@
 """People are enrolled at the central server; sites get ids and vectors, and lose them again."""
 
 import pytest
+from bench.harness.clock import FakeClock
 from tests.fakes.known_people import (
     SAMPLE,
     enrol,
@@ -14,11 +15,13 @@ from tests.fakes.known_people import (
 from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import GATE, YARD, ok
 
+from kilocam.api.operations.people import site_copies
+from kilocam.api.operations.people.central_link import GONE_US, CentralLinkWatch
 from kilocam.api.sites import links, regions
 from kilocam.core.settings import EdgeSettings
+from kilocam.fleet import CameraInput
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.outputs.interfaces import BEGINNING
-from kilocam.roles.api.known_people import forbids_copies
 from kilocam.roles.edge import SiteEventSource
 
 pytestmark = pytest.mark.asyncio
@@ -112,14 +115,65 @@ async def test_site_sends_faces_only_as_far_as_both_allow(postgres, tmp_path, te
         ok(await sender.post("/v1/site/tagged-events", json={"events": events}))
         assert await tables_with(linked.centre, anna) == {"audit_log"}
 
-        await shop.api.application.site_people.drop_copies("default", 0)
+        await shop.api.application.site_people.drop_copies("default")
         assert await tables_with(shop.api, anna) == {"audit_log"}
         assert not await cameras.people.is_on(GATE)
 
 
-@pytest.mark.parametrize("is_shared", [False, True])
-async def test_machine_with_the_link_decides_on_the_copies(is_shared):
-    for allow in ("none", "view", "operate", "admin"):
-        edge = EdgeSettings.model_construct(centre="https://centre.test", allow=allow)
-        assert forbids_copies(edge, is_shared=is_shared) == (allow != "admin")
-    assert forbids_copies(EdgeSettings(), is_shared=is_shared) != is_shared
+async def test_copies_go_when_no_machine_has_the_link_any_more(api):
+    clock, people = FakeClock(), api.application.site_people
+    caller = site_copies._server("default")
+    await switch_on(api.admin(), "yard")
+    own = (await enrol(api.admin(), "Olga"))["id"]
+
+    def start(machine, allow="", *, tenant="default", is_shared=True):
+        centre = allow and "https://centre.test"
+        return CentralLinkWatch(
+            people=people,
+            documents=api.stores.fleet.documents,
+            clock=clock,
+            machine=machine,
+            edge=EdgeSettings.model_construct(centre=centre, allow=allow, tenant=tenant),
+            is_shared=is_shared,
+        )
+
+    async def keeps_copies(*machines):
+        await people._choose_here(caller, site_copies._Wanted(("gate",), False, {}))
+        await people._put_here(caller, site_copies._Vectors("anna", {"one": SAMPLE.vector}))
+        for each in machines:
+            await each.check()
+        vectors = await vectors_at(api)
+        assert own in vectors
+        return "anna" in vectors
+
+    linked, other = start("a", "admin"), start("b")
+    assert await keeps_copies(linked, other, other)
+    assert not await keeps_copies(linked, start("a"))
+    assert not await keeps_copies(linked, start("a", tenant="another"))
+    assert not await keeps_copies(linked, start("renamed", is_shared=False))
+    for allow in ("none", "view", "operate"):
+        assert not await keeps_copies(start("a", allow))
+    for first in (linked, other):  # the second link is that of an earlier release
+        assert await keeps_copies(first)
+        clock.advance(GONE_US + 1)
+        assert await keeps_copies(start("b"))  # all machines may have been off
+        assert not await keeps_copies(other)
+
+
+async def test_camera_that_a_site_removes_and_adds_again_is_not_chosen(
+    postgres, tmp_path, ten_seconds, monkeypatch
+):
+    monkeypatch.setattr(site_copies, "_ASK_AGAIN_US", 0)
+    async with linked_sites(postgres, tmp_path, ten_seconds, shop={}) as linked:
+        admin, shop = linked.centre.admin(), linked.sites["shop"].api
+        await switch_on(admin, "shop-gate", "shop-yard")
+        await enrol(admin, "Anna")
+        await shop.stores.fleet.remove_camera("default", "gate", actor="test")
+        again = CameraInput(id="gate", url="rtsp://camera.test/other")
+        await shop.stores.fleet.add_camera("default", again, actor="test")
+
+        assert not await linked.centre.application.site_people.update("default")
+        assert ok(await admin.get("/v1/faces"))["cameras"] == ["shop-yard"]
+        assert ok(await shop.admin().get("/v1/faces"))["central_cameras"] == ["yard"]
+        await switch_on(admin, "shop-gate", "shop-yard")
+        assert ok(await shop.admin().get("/v1/faces"))["central_cameras"] == ["gate", "yard"]

@@ -10,7 +10,7 @@ import logging
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import filterfalse
 from typing import Annotated
@@ -25,21 +25,23 @@ from kilocam.core import KilocamError, RetryDelay, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import task_failure
-from kilocam.core.units import HOUR_US
+from kilocam.core.units import MINUTE_US
 from kilocam.events.store.faces import EventFaceStore, clear_person
-from kilocam.fleet import DocumentStore, FleetNotFound, FleetUnavailable, Principal, Role
+from kilocam.fleet import DocumentStore, FleetNotFound, Principal, Role
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.fleet.people.types import (
     CENTRAL_SETTINGS,
     MAX_PEOPLE,
     MAX_PHOTOS,
+    OWN_SETTINGS,
     FaceSettings,
     KnownPerson,
 )
 
 _EVERY_S = 15.0
 _MAX_SITES = 10_000
+_ASK_AGAIN_US = 5 * MINUTE_US
 _log = logging.getLogger(__name__)
 PersonId = Annotated[str, Field(pattern="^[0-9a-z-]{1,63}$")]
 FaceNumbers = Annotated[Sequence[FiniteFloat], Field(min_length=128, max_length=128)]
@@ -76,6 +78,8 @@ class _Wanted:
 @dataclass(frozen=True, slots=True)
 class _Missing:
     people: tuple[PersonId, ...]
+    removed_cameras: tuple[str, ...] = ()
+    """They were removed after they had been chosen, and may have been added again."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,17 +132,21 @@ class SitePeople:
             done = await asyncio.gather(*(self._update_site(e, settings, people) for e in sites))
         return [site.name for site, is_done in zip(sites, done, strict=True) if not is_done]
 
-    async def drop_copies(self, tenant: str, delay_s: float = 10) -> None:
-        """At the start of a server that allows no copies: nobody else could remove earlier ones."""
-        while True:
-            await asyncio.sleep(delay_s)  # the database may still be starting
-            with suppress(FleetUnavailable):
-                with suppress(FleetNotFound):
-                    await self._stores.documents.get(tenant, FaceSettings, CENTRAL_SETTINGS)
-                    await self._choose_here(
-                        _server(tenant), _Wanted((), viewers_see_names=False, photos={})
-                    )
-                return
+    async def has_copies(self, tenant: str) -> bool:
+        """Whether a central server has chosen cameras or stored people here."""
+        documents = self._stores.documents
+        with suppress(FleetNotFound):
+            chosen = await documents.get(tenant, FaceSettings, CENTRAL_SETTINGS)
+            people = await documents.list(tenant, KnownPerson)
+            return bool(chosen.cameras) or any(not each.name for each in people)
+        return False
+
+    async def drop_copies(self, tenant: str) -> None:
+        """Remove the people and the chosen cameras of a central server."""
+        if await self.has_copies(tenant):
+            await self._choose_here(
+                _server(tenant), _Wanted((), viewers_see_names=False, photos={})
+            )
 
     async def _update_site(
         self, site: LinkedSite, settings: FaceSettings, people: Sequence[KnownPerson]
@@ -153,18 +161,31 @@ class SitePeople:
         self._sent.drop(key)
         try:
             if cameras or site.allow == "admin":  # otherwise it has dropped its copies itself
-                await self._send(site, wanted)
-                self._sent.put(key, wanted, lifetime_us=HOUR_US)
+                self._sent.put(key, await self._send(site, wanted), lifetime_us=_ASK_AGAIN_US)
         except KilocamError as error:
             failure.report(str(error), valid_s=8 * _EVERY_S)
             return False
         failure.clear()
         return True
 
-    async def _send(self, site: LinkedSite, wanted: _Wanted) -> None:
+    async def _send(self, site: LinkedSite, wanted: _Wanted) -> _Wanted:
+        """Returns what the site has now. Cameras that it has removed are no longer chosen."""
         _check_allowance(site)
         caller = _server(site.tenant)
-        missing = (await self._choose.at(caller, site, wanted)).people
+        answer = await self._choose.at(caller, site, wanted)
+        if removed := {*answer.removed_cameras} & {*wanted.cameras}:
+            await self._stores.documents.change(
+                site.tenant,
+                FaceSettings,
+                OWN_SETTINGS,
+                lambda e: e.replace(cameras=e.cameras - removed),
+            )
+            self._stores.directory.refresh(site.tenant)
+            kept = tuple(each for each in wanted.cameras if each not in removed)
+            photos = {id_: its if kept else () for id_, its in wanted.photos.items()}
+            wanted = replace(wanted, cameras=kept, photos=photos)
+            answer = await self._choose.at(caller, site, wanted)
+        missing = answer.people
         vectors = await self._stores.people.load_vectors(site.tenant) if missing else ()
         for person in wanted.photos.keys() & missing:
             by_photo = {
@@ -173,6 +194,7 @@ class SitePeople:
             await self._put.at(caller, site, _Vectors(person, by_photo))
         if missing and (await self._choose.at(caller, site, wanted)).people:
             raise Problem(409, "changed", "the known people have changed meanwhile")
+        return wanted
 
     async def _choose_here(self, caller: Caller, wanted: _Wanted) -> _Missing:
         tenant, documents = caller.tenant, self._stores.documents
@@ -181,9 +203,12 @@ class SitePeople:
         }
         missing = [id_ for id_, its in wanted.photos.items() if copies.get(id_, set()) != {*its}]
         before = await documents.get_or(tenant, FaceSettings(id=CENTRAL_SETTINGS))
+        removed = before.removed_cameras.intersection(wanted.cameras)
         # A camera that began without the vectors would take everybody for a stranger.
-        cameras = before.cameras.intersection(wanted.cameras) if missing else wanted.cameras
-        after = before.replace(cameras=cameras, viewers_see_names=wanted.viewers_see_names)
+        cameras = {e for e in wanted.cameras if e in before.cameras or not missing} - removed
+        after = before.replace(
+            cameras=cameras, removed_cameras=removed, viewers_see_names=wanted.viewers_see_names
+        )
         await documents.put(tenant, after)
         self._stores.directory.refresh(tenant)
         if after != before:
@@ -191,7 +216,7 @@ class SitePeople:
         for id_ in copies.keys() - wanted.photos.keys():
             await self._stores.remove_person(tenant, id_)
             caller.audit("remove_person", detail=f'id="{id_}"')
-        return _Missing(tuple(missing))
+        return _Missing(tuple(missing), tuple(sorted(removed)))
 
     async def _put_here(self, caller: Caller, given: _Vectors) -> Nothing:
         is_new = await self._stores.people.put_copy(caller.tenant, given.person, given.by_photo)
