@@ -76,7 +76,7 @@ class BestPictureQueue(WorkQueue[BestPicture]):
 
     def take(self, requested_until_us: int | None = None) -> BestPicture | None:
         """Remove and return the oldest request, unless it is newer than a time."""
-        oldest = next(iter(self), None)
+        oldest = next(self.ready(), None)
         if oldest is None or (requested_until_us or oldest.requested_us) < oldest.requested_us:
             return None
         return self.remove(oldest)

@@ -16,6 +16,7 @@ from kilocam.core import CameraKey, Clock, Span, Window
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.stored_analysis import StoredAnalysis
+from kilocam.enrichments.database_waits import ReportingRetry, TenantTurns
 from kilocam.enrichments.work_queue import RequestT, WorkQueue
 
 PICTURE_US = 600_000
@@ -86,7 +87,13 @@ class EnrichmentService(ABC, Generic[RequestT]):
     """Why it does not work; empty if it does."""
     wake: asyncio.Event = field(init=False, default_factory=asyncio.Event)
     """To be set when there is a new request."""
-    _retry: Retry = field(init=False, default_factory=lambda: Retry(TIMEOUT_S))
+    turns: TenantTurns | None = field(init=False, default=None)
+    """Those of live footage."""
+    _retry: Retry = field(init=False, default_factory=lambda: ReportingRetry(TIMEOUT_S))
+
+    def is_ready(self, key: CameraKey) -> bool:
+        """Whether a request of a camera may be taken: none of its tenant waits for the database."""
+        return self.turns is None or key.tenant not in self.turns.busy
 
     def looked(self, summary: AnalysisSummary) -> None:
         """Select from a live window, right after its analysis."""
@@ -133,7 +140,7 @@ class EnrichmentService(ABC, Generic[RequestT]):
 
     @abstractmethod
     async def take(self) -> RequestT | None:
-        """The request that is due next."""
+        """The request that is due next, of a camera that `is_ready`."""
 
     def take_urgent(self) -> RequestT | None:
         """A request that comes first, and may use `Enrichment.advance_s`."""

@@ -6,6 +6,7 @@ import time
 from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -16,12 +17,13 @@ from kilocam.analysis.errors import (
     WorkerStartError,
     format_error,
 )
-from kilocam.core import Clock
+from kilocam.core import CameraKey, Clock
 from kilocam.core.failures import TASK_FAILING, LastingFailure, task_failure
 from kilocam.core.ids import whole_partition
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
 from kilocam.core.types.stored_analysis import MAX_AGE_US, StoredAnalysis
+from kilocam.enrichments.database_waits import TenantTurns
 from kilocam.enrichments.declaration import DatabaseAway, Enrichment, Failure
 from kilocam.enrichments.work_queue import CameraRequest
 
@@ -76,6 +78,11 @@ class EnrichmentLoop:
         self._checked_us = clock.monotonic_us()
         self._oldest_us: dict[int, int] = {}
         """By whole partition: since when a request had waited at the last check."""
+        self._running_us: dict[CameraKey, int] = {}
+        """The same for requests that have left their queue."""
+        self._paid_cost_us = 0
+        for queue in self.service.queues:
+            queue.is_ready = self.service.is_ready
 
     @property
     def is_on(self) -> bool:
@@ -100,6 +107,11 @@ class EnrichmentLoop:
 
     async def run(self) -> None:
         """Run requests until cancelled."""
+        async with asyncio.TaskGroup() as tasks:
+            turns = self.service.turns = TenantTurns(tasks)
+            await self._run_requests(turns)
+
+    async def _run_requests(self, turns: TenantTurns) -> None:
         has_added = False  # missed work that is not due at once must not fill the queue
         while True:
             if time.monotonic() >= self._next_check_s:
@@ -108,7 +120,7 @@ class EnrichmentLoop:
             request = await self._take()
             has_added = request is None and not has_added and self._make_up()
             if request is not None:
-                await self._process(request)
+                await turns.run(request.key.tenant, partial(self._run_request, request))
             elif not has_added:
                 await self._wait()
             await asyncio.sleep(0)
@@ -124,7 +136,7 @@ class EnrichmentLoop:
         return self.service.is_available(), written_ns
 
     async def _check(self) -> None:
-        """Follow the models, and note what waits. No request runs meanwhile, so none is missed."""
+        """Follow the models, and note what waits or still runs."""
         self._is_available, files = await asyncio.to_thread(self._find_models)
         if files != self._model_files:
             self._model_files, self._paused_s = files, 0.0
@@ -134,11 +146,13 @@ class EnrichmentLoop:
         now_us = self._checked_us = self._clock.monotonic_us()
         self._missed = deque(e for e in self._missed if self.is_on and e.expires_us > now_us)
         oldest = self._oldest_us = dict[int, int]()
+        unfinished = [*self._running_us.items()]
         for queue in self.service.queues:
             if not self.is_on:
                 queue.remove_where(lambda _: True, "off")
-            for key, since_us in queue.unfinished():
-                oldest[key.partition] = min(since_us, oldest.get(key.partition, now_us))
+            unfinished += queue.unfinished()
+        for key, since_us in unfinished:
+            oldest[key.partition] = min(since_us, oldest.get(key.partition, now_us))
         self._next_check_s = time.monotonic() + CHECK_S
 
     def _delays_s(self) -> tuple[float, float]:
@@ -183,16 +197,27 @@ class EnrichmentLoop:
             async with asyncio.timeout(min([self.service.wait_s, *delays_s])):
                 await self.service.wake.wait()
 
-    async def _process(self, request: CameraRequest) -> None:
+    async def _run_request(self, request: CameraRequest) -> bool:
+        key = request.key
+        self._running_us[key] = self._oldest_us.get(key.partition, self._checked_us)
+        try:
+            return await self._process(request)
+        finally:
+            del self._running_us[key]
+            self.service.wake.set()  # its tenant may have further requests
+
+    async def _process(self, request: CameraRequest) -> bool:
+        """Returns whether the database was away."""
         service, title = self.service, self.enrichment.title
         begun_s, before_us = time.monotonic(), service.counts["cost_us"]
         try:
             if not await service.load("reading options", self.enrichment.switch(request.key)):
                 service.fail(request, "off")
-                return
+                return False
             await service.run(request)
         except DatabaseAway as error:
             service.fail(request, error.failure)
+            return True
         except ResultRejected as error:
             service.fail(request, "refused")
             _log.warning("camera %s: %s: a result was not stored: %s", request.key, title, error)
@@ -201,14 +226,17 @@ class EnrichmentLoop:
             self._count_failure(error)
         except Exception as error:  # noqa: BLE001 - an enrichment must not stop the analyst
             self._pay(time.monotonic() - begun_s)  # the CPU time of a failure is unknown
+            self._paid_cost_us = service.counts["cost_us"]
             service.fail(request, failure_of(error))
             if not isinstance(error, FootageError):
                 self._count_failure(error, str(request.key))
-            return
+            return False
         else:
             if self._failure_count and service.counts["cost_us"] > before_us:
                 self._clear_failures()
-        self._pay((service.counts["cost_us"] - before_us) / 1e6)
+        self._pay((service.counts["cost_us"] - self._paid_cost_us) / 1e6)
+        self._paid_cost_us = service.counts["cost_us"]
+        return False
 
     def _pay(self, cost_s: float) -> None:
         share = self.enrichment.share(self.shares)

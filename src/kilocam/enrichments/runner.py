@@ -7,7 +7,7 @@ still waits. The new owner of a partition offers the stored results since then a
 import asyncio
 import math
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Protocol
 
@@ -16,7 +16,7 @@ from kilocam.analysis.retry import Retry
 from kilocam.core import CameraKey, Clock, Window
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.types.analysis_results import Contribution
-from kilocam.core.types.stored_analysis import StoredAnalysis
+from kilocam.core.types.stored_analysis import MAX_AGE_US, StoredAnalysis
 from kilocam.core.units import SECOND_US
 from kilocam.enrichments.declaration import Enrichment
 from kilocam.enrichments.enrichment_loop import EnrichmentLoop
@@ -45,9 +45,9 @@ class ProgressStorage(Protocol):
         ...
 
     async def load_analysis(
-        self, partition: int, looked_us: int, before_us: int
+        self, partition: int, looked_us: int, before_us: int, away: dict[str, int]
     ) -> list[StoredAnalysis]:
-        """What was analysed since `looked_us`, of footage before `before_us`."""
+        """What was analysed since `looked_us`, of footage before `before_us`; updates `away`."""
         ...
 
 
@@ -59,6 +59,8 @@ class _Takeover:
     checkpoints: dict[str, int]
     loaded_us: int = 0
     """What was analysed before this time is loaded."""
+    away: dict[str, int] = field(default_factory=dict)
+    """The same for tenants whose database has not answered."""
     next_load_s: float = 0.0
 
 
@@ -144,13 +146,15 @@ class EnrichmentRunner:
             saved, unknown_us = await progress.load(partition), takeover.at_us - _UNKNOWN_US
             takeover.checkpoints = {name: saved.get(name, unknown_us) for name in self.loops}
         since_us = max(takeover.loaded_us, min(takeover.checkpoints.values()))
-        cameras = await progress.load_analysis(partition, since_us, takeover.at_us)
+        away = dict(takeover.away)
+        cameras = await progress.load_analysis(partition, since_us, takeover.at_us, away)
         if self._takeovers.get(partition) is not takeover:
             return  # the lease has ended meanwhile
         for name, loop in self.loops.items():
             for camera in cameras:
                 loop.add_missed(partition, camera.since(takeover.checkpoints[name]))
-        is_last = takeover.loaded_us and not cameras
+        takeover.away = away if now_us - takeover.at_us < MAX_AGE_US else {}
+        is_last = takeover.loaded_us and not cameras and not takeover.away
         takeover.next_load_s = math.inf if is_last else now_s + LOAD_AGAIN_S
         takeover.loaded_us = now_us - MARGIN_US
 

@@ -47,6 +47,8 @@ class WorkQueue(Generic[RequestT]):
         self._added_as = added_as
         self._cameras: dict[CameraKey, dict[Hashable, RequestT]] = {}
         self._since_us: dict[tuple[CameraKey, Hashable], int] = {}
+        self.is_ready: Callable[[CameraKey], bool] = lambda _: True
+        """Whether the requests of a camera may be taken now."""
 
     def __len__(self) -> int:
         return len(self._since_us)
@@ -54,9 +56,13 @@ class WorkQueue(Generic[RequestT]):
     def __iter__(self) -> Iterator[RequestT]:
         return (self._cameras[key][id_] for key, id_ in self._since_us)
 
+    def ready(self) -> Iterator[RequestT]:
+        """The requests that may be taken now."""
+        return (each for each in self if self.is_ready(each.key))
+
     def cameras(self) -> list[CameraKey]:
-        """The cameras with requests; the one whose turn it is comes first."""
-        return list(self._cameras)
+        """The cameras with such requests; the one whose turn it is comes first."""
+        return list(filter(self.is_ready, self._cameras))
 
     def end_turn(self, key: CameraKey) -> None:
         """Put a camera behind all others."""

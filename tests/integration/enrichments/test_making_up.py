@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 import pytest_asyncio
@@ -29,7 +30,8 @@ from kilocam.core.machine.limits import CoreShares
 from kilocam.core.settings import LlmSettings, Settings
 from kilocam.core.types.plates import plate_key
 from kilocam.core.types.stored_analysis import MAX_AGE_US
-from kilocam.database import TenantDatabase
+from kilocam.database import TenantDatabase, TenantUnavailable
+from kilocam.enrichments.plates.service import PlateService
 from kilocam.enrichments.runner import EnrichmentRunner
 from kilocam.enrichments.strong_look.service import StrongLookService
 from kilocam.events import EventFilter, EventQueries, WindowWriter, create_partitions
@@ -170,6 +172,32 @@ async def test_results_that_exist_and_old_footage_are_not_loaded_as_work(
     )
     assert await progress.load_analysis(PART, now_us + 1, now_us) == []
     assert await progress.load_analysis(PART, 0, now_us + MAX_AGE_US) == []
+
+
+async def test_work_of_a_tenant_that_is_away_at_the_takeover_is_made_up_later(
+    database: TenantDatabase, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    clock, for_tenant, refusals = FakeClock(T0 + 2 * S), database.for_tenant, []
+    await WindowWriter(database, PIPELINE_VERSION).write(result(clock, passing("car")))
+    clock.advance(30 * S)
+
+    def refuse_at_first(tenant: str):
+        if tenant == GATE.tenant and len(refusals) < 3:
+            refusals.append(tenant)
+            raise TenantUnavailable("its shard is away")
+        return for_tenant(tenant)
+
+    monkeypatch.setattr(database, "for_tenant", refuse_at_first)
+    parts = AsyncMock()
+    runner = runner_of(PlateService(parts, clock, parts, parts, parts))
+    async with (
+        asyncio.timeout(30),
+        in_background(runner.follow_partitions(EnrichmentProgress(database), lambda: [PART])),
+        in_background(runner.run()),
+    ):
+        parts.needs_plate.return_value = False
+        while not parts.needs_plate.await_count:
+            await asyncio.sleep(0.01)
 
 
 async def test_unknown_thing_gets_its_class_after_a_second_crash(database: TenantDatabase) -> None:

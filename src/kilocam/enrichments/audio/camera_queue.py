@@ -5,7 +5,7 @@ become backlog. Backlog is analysed when no live range is due, the newest first.
 longer and fewer turns.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 
 from kilocam.core import CameraKey
@@ -83,8 +83,11 @@ class _CameraAudio:
 class AudioQueue:
     """Ranges of all cameras with audio."""
 
-    def __init__(self, options: AudioQueueOptions) -> None:
+    def __init__(
+        self, options: AudioQueueOptions, is_ready: Callable[[CameraKey], bool] = lambda _: True
+    ) -> None:
         self._options = options
+        self._is_ready = is_ready
         self._cameras: dict[CameraKey, _CameraAudio] = {}
         self.skipped_us = 0
         """Length of skipped audio: too old, too much backlog, or repeatedly unreadable."""
@@ -145,16 +148,15 @@ class AudioQueue:
     def next_request(self, now_us: int) -> AudioRequest | None:
         """Return audio of the most overdue live range, otherwise of the newest backlog range."""
         arrived_us = now_us - self._options.arrival_delay_us
-        due = sorted((e for e in self._live() if e.due_us <= now_us), key=lambda each: each.due_us)
+        ready = [e for e in self._all() if e.due_us <= now_us and self._is_ready(e.key)]
+        due = sorted((e for e in ready if e.ends_us is None), key=lambda each: each.due_us)
         crowded_us = len(self._cameras) * self._options.interval_per_camera_us
         interval_us = max(self._options.interval_us, min(crowded_us, self._options.max_length_us))
         for live in due:
             live.due_us = now_us + interval_us
             if live.until_us < arrived_us:
                 return self._request(live, arrived_us)
-        waiting = (
-            e for e in self._backlog() if e.due_us <= now_us and e.until_us < (e.ends_us or 0)
-        )
+        waiting = (e for e in ready if e.until_us < (e.ends_us or 0))
         backlog = max(waiting, key=lambda each: each.start_us, default=None)
         return self._request(backlog, backlog.ends_us or 0) if backlog is not None else None
 

@@ -45,6 +45,7 @@ FORGET_CAMERA_AFTER_US = 300_000_000
 RETRY_REJECTED_AFTER_US = 60_000_000
 """Pause for a camera whose results the database rejected."""
 _IDLE_S = 1.0
+_ALL_TENANTS = ""
 _DATABASE = "database access for audio results"
 """Name of all database calls in the log."""
 
@@ -100,7 +101,7 @@ class AudioService(EnrichmentService[AudioRequest]):
     _sound_events: SoundEvents = field(init=False, default_factory=SoundEvents)
 
     def __post_init__(self) -> None:
-        self._queue = AudioQueue(self.options.queue)
+        self._queue = AudioQueue(self.options.queue, self.is_ready)
 
     @override
     def looked(self, summary: AnalysisSummary) -> None:
@@ -148,7 +149,10 @@ class AudioService(EnrichmentService[AudioRequest]):
 
     @override
     async def take(self) -> AudioRequest | None:
-        await self._update_cameras()
+        if self.turns is None:
+            await self._update_cameras()
+        elif _ALL_TENANTS not in self.turns.busy:
+            await self.turns.run(_ALL_TENANTS, self._update_cameras)
         return self._queue.next_request(self.clock.wall_us())
 
     @property

@@ -122,7 +122,7 @@ class CaptionQueue:
         """Return the newest event of the tenant whose turn it is. It stays in the queue."""
         self._select_events(now_us)
         due_us = now_us - self._options.interval_us
-        ready = [each for each in self._waiting if self._taken_us.get(each.key, due_us) <= due_us]
+        ready = [e for e in self._waiting.ready() if self._taken_us.get(e.key, due_us) <= due_us]
         if not ready:
             return None
         tenant = min(

@@ -120,7 +120,7 @@ class ParcelService(EnrichmentService[CameraWatch]):
     def _take_turn(self, has_work: Callable[[CameraWatch], bool]) -> CameraWatch | None:
         now_us = self.clock.monotonic_us()
         for key, watch in self._watches.items():
-            if watch.retry_us <= now_us and has_work(watch):
+            if watch.retry_us <= now_us and self.is_ready(key) and has_work(watch):
                 self._watches[key] = self._watches.pop(key)
                 return watch
         return None
@@ -168,7 +168,7 @@ class ParcelService(EnrichmentService[CameraWatch]):
     ) -> Mapping[LastingChange, Box]:
         """The places outside masks and ignored areas, each with the box for its event."""
         masks = await self.load("loading masks", self.masks_of(watch.key))
-        corrections = await self.corrections_of(watch.key)
+        corrections = await self.load("loading corrections", self.corrections_of(watch.key))
         visible = {
             each: box
             for each in places

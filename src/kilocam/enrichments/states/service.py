@@ -96,6 +96,7 @@ class StateService(EnrichmentService[_FollowedBox]):
     def __post_init__(self) -> None:
         self._cameras: dict[CameraKey, _Camera] = {}
         self._queue = WorkQueue[_FollowedBox](self.counts, lambda each: each.watch.box.id)
+        self._queue.is_ready = self.is_ready
         self._model = ""
 
     @override
@@ -137,7 +138,8 @@ class StateService(EnrichmentService[_FollowedBox]):
     @override
     def take_urgent(self) -> _FollowedBox | None:
         """All requests may use the share in advance."""
-        return self._queue.remove(next(iter(self._queue))) if self._queue else None
+        request = next(self._queue.ready(), None)
+        return request and self._queue.remove(request)
 
     @override
     async def take(self) -> None:

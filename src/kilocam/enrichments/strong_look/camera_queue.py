@@ -58,9 +58,9 @@ class StrongLookQueue(WorkQueue[StrongLookRequest]):
     def take(self, now_us: int) -> StrongLookRequest | None:
         """Remove and return the request that deserves a look most."""
         self.remove_where(lambda each: now_us - each.requested_us > MAX_WAIT_US, "expired")
-        if not self:
+        request = max(self.ready(), key=lambda each: self._priority(each, now_us), default=None)
+        if request is None:
             return None
-        request = max(self, key=lambda each: self._priority(each, now_us))
         self._states[request.key].looked_us = now_us
         return self.remove(request)
 

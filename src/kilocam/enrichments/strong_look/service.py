@@ -160,7 +160,8 @@ class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
 
     async def _search_motion(self, request: StrongLookRequest) -> None:
         window, key, at_us = request.window, request.window.key, request.motion.at_us
-        footage, corrections = await self.read_picture(key, at_us), await self.corrections(key)
+        footage = await self.read_picture(key, at_us)
+        corrections = await self.load("loading corrections", self.corrections(key))
         outcome = await self.compute(
             self.workers,
             StrongLookTask(
@@ -191,7 +192,7 @@ class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
         event, box, key = request.event, request.box, request.event.window.key
         event_id = event.contribution.event_id
         opinions = await self._ask(_crop_task(key, box, await self.read_picture(key, box.at_us)))
-        corrections = await self.corrections(key)
+        corrections = await self.load("loading corrections", self.corrections(key))
         self.counts["examined"] += 1
         # The thing may be the shadow of an object with an event, or leaves before a parked car.
         known = (*self.states.objects_near(key, box.at_us), *event.neighbours)

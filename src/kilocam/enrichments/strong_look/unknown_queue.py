@@ -103,7 +103,7 @@ class UnknownQueue(WorkQueue[UnknownEvent]):
     def take(self, now_us: int) -> OpinionRequest | None:
         """The next picture: of the event with the fewest opinions, and of those the oldest."""
         self.remove_where(lambda each: now_us - each.seen_us > FORGET_US)
-        for event in sorted(self, key=lambda each: len(each.examined_us)):
+        for event in sorted(self.ready(), key=lambda each: len(each.examined_us)):
             if now_us - event.seen_us <= MAX_WAIT_US and (box := event.next_box()):
                 event.examined_us.append(box.at_us)
                 return OpinionRequest(event, box)

@@ -54,20 +54,28 @@ class EnrichmentProgress:
         return {name: at_us for name, at_us in times.items() if at_us is not None}
 
     async def load_analysis(
-        self, partition: int, looked_us: int, before_us: int
+        self, partition: int, looked_us: int, before_us: int, away: dict[str, int] | None = None
     ) -> list[StoredAnalysis]:
-        """What was analysed since `looked_us`, of the hour of footage that ends at `before_us`."""
+        """What was analysed since `looked_us`, of the hour of footage that ends at `before_us`.
+
+        `away` has an earlier time for each tenant that has not answered before; it is updated.
+        """
+        away = {} if away is None else away
         whole, cameras = whole_partition(partition), list[StoredAnalysis]()
         async with self._database.for_tenant(SYSTEM) as transaction:
             members = await transaction.fetch(_EVENT_SQL["members"], SYSTEM, whole)
         for tenant in (row["member"] for row in members):
-            at = (tenant, whole, before_us - MAX_AGE_US, before_us, looked_us, MAX_ROWS)
+            since_us = away.pop(tenant, looked_us)
+            at = (tenant, whole, before_us - MAX_AGE_US, before_us, since_us, MAX_ROWS)
             try:
                 async with self._database.for_tenant(tenant) as transaction:
                     windows = await transaction.fetch(_SQL["changed_windows"], *at)
                     objects = await transaction.fetch(_SQL["objects"], *at)
-            except (UnknownTenant, TenantUnavailable):
-                continue  # deleted or away; the other tenants do not wait for it
+            except UnknownTenant:
+                continue
+            except TenantUnavailable:  # the other tenants do not wait for it
+                away[tenant] = since_us
+                continue
             cameras += _by_camera(tenant, windows[::-1], objects[::-1])
         return [each for each in cameras if each.key.is_in(partition)]
 
