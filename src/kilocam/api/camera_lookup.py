@@ -30,7 +30,12 @@ from kilocam.events import (
     SimilarEvent,
 )
 from kilocam.events.imported_ranges import ImportedRanges
-from kilocam.events.plates.disclosure import disclose_face, disclose_plate, load_for_events
+from kilocam.events.plates.disclosure import (
+    disclose_face,
+    disclose_plate,
+    is_masked,
+    load_for_events,
+)
 from kilocam.fleet import Fleet, FleetNotFound, FleetUnavailable
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
@@ -305,7 +310,7 @@ def _redact_event(event: Event, hidden: Redactions, known: KnownPlates | None) -
 
     Captions are removed, because the caption model sees the whole picture.
     """
-    if any(_hides(each, event) for each in hidden):
+    if is_masked(event, hidden) or _shows_blurred_digits(event, hidden):
         if event.label == _TEXT:
             return None
         event, known = replace(event, tags=()), None
@@ -328,8 +333,7 @@ def hides_picture(hidden: Redactions, box: Box) -> bool:
     return any(isinstance(each, str) or overlaps(each, around) for each in hidden)
 
 
-def _hides(hidden: tuple[tuple[float, float], ...] | str, event: Event) -> bool:
-    if isinstance(hidden, str):
-        text = "".join((event.text, *event.tags))
-        return hidden in _HIDE_DIGITS and (bool(event.plate) or any(map(str.isdigit, text)))
-    return overlaps(hidden, event.box)
+def _shows_blurred_digits(event: Event, hidden: Redactions) -> bool:
+    if not any(each in _HIDE_DIGITS for each in hidden):
+        return False
+    return bool(event.plate) or any(map(str.isdigit, "".join((event.text, *event.tags))))

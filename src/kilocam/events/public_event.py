@@ -12,7 +12,13 @@ from kilocam.core import format_time
 from kilocam.core.languages import add_colours, translate, translate_noun, translate_term
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
-from kilocam.core.types.event_attributes import DELIVERED, MAX_EVENT_TAGS, TAKEN, attributes_of
+from kilocam.core.types.event_attributes import (
+    BOX_PATTERN,
+    DELIVERED,
+    MAX_EVENT_TAGS,
+    TAKEN,
+    attributes_of,
+)
 from kilocam.core.types.plates import PLATE_PATTERN, plate_key
 from kilocam.events.types import Event
 
@@ -175,6 +181,10 @@ class TaggedSiteEventIn(SiteEventIn):
     person_event: _Attribute = ""
     face: _Attribute = ""
     person_id: _Attribute = ""
+    read_boxes: Annotated[
+        tuple[Annotated[str, Field(pattern=BOX_PATTERN)], ...],
+        Field(max_length=200, description="Where plate, face and tags were read, for masks."),
+    ] = ()
 
 
 def site_event_body(shown: Mapping[str, Any], positions: Sequence[TimedBox]) -> dict[str, Any]:

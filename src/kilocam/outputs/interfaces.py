@@ -37,6 +37,8 @@ class OutgoingEvent:
     """The message; `Any`: JSON."""
     imported: ImportedRange | None = None
     """The imported footage in which it began."""
+    read_boxes: tuple[str, ...] = ()
+    """For the masks of a central server: see `EventAttributes`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -21,7 +21,7 @@ from pyarrow import parquet
 
 from kilocam.core.files import sync_directory
 from kilocam.core.settings import StreamSettings
-from kilocam.core.types.event_attributes import ATTRIBUTES
+from kilocam.core.types.event_attributes import SHOWN_ATTRIBUTES
 from kilocam.outputs.errors import OutputUnavailable
 from kilocam.outputs.interfaces import OutgoingEvent
 
@@ -41,7 +41,7 @@ COLUMNS = pa.schema([
     pa.field("title", pa.string()),
     pa.field("score", pa.float64()),
     pa.field("box", pa.list_(pa.float64())),
-    *(pa.field(name, _TYPES[kind]) for name, kind in ATTRIBUTES.items()),
+    *(pa.field(name, _TYPES[kind]) for name, kind in SHOWN_ATTRIBUTES.items()),
     pa.field("name", pa.string()),
     pa.field("zones", _STRINGS),
     pa.field("text", _STRINGS),

@@ -177,4 +177,6 @@ def _outgoing(
         return withdrawn
     shown = event_out(each).model_dump(by_alias=True)
     body = {"tenant": tenant, **shown, "changed": changed, "withdrawn": False}
-    return replace(withdrawn, end_us=each.end_us, best_us=each.best_us, withdrawn=False, body=body)
+    present = replace(withdrawn, end_us=each.end_us, best_us=each.best_us, withdrawn=False)
+    is_read = each.plate or each.face or each.tags
+    return replace(present, body=body, read_boxes=each.read_boxes if is_read else ())

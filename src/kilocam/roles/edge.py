@@ -89,7 +89,8 @@ class SiteEventSource:
         if item.withdrawn:
             return {"id": item.id, "camera": item.camera, "class": item.label}
         positions = await self._events.object_positions(self._tenant, item.id)
-        return site_event_body(item.body, thin_positions(positions, best_us=item.best_us))
+        shown = {**item.body, "read_boxes": item.read_boxes}
+        return site_event_body(shown, thin_positions(positions, best_us=item.best_us))
 
 
 class FinishedEventSource:

@@ -145,14 +145,22 @@ class CentralEventOutput(_CentralOutput):
         """Return once the central server has stored all events."""
         del after
         await self._masks_reported.wait()  # or viewers could see OCR text from masked areas
+        if any("read_boxes" in each.body for each in items):
+            with suppress(OutputRefused):  # release 0.4 does not know them
+                await self._post(items)
+                return
         try:
-            await self._send([dict(each.body) for each in items if not each.imported])
-            if ranges := {each.imported for each in items if each.imported}:
-                events = [dict(each.body) for each in items if each.imported]
-                await post_imports(self._central, ranges, events=events)
+            await self._post(items, without="read_boxes")
         except OutputRefused as error:  # the delivery soon gives that event up
             _report_loss("sending events to the central server", error)
             raise
+
+    async def _post(self, items: Sequence[OutgoingEvent], without: str = "") -> None:
+        bodies = [(e.imported, {k: v for k, v in e.body.items() if k != without}) for e in items]
+        await self._send([body for imported, body in bodies if not imported])
+        if ranges := {each.imported for each in items if each.imported}:
+            events = [body for imported, body in bodies if imported]
+            await post_imports(self._central, ranges, events=events)
 
     async def _send(self, events: Sequence[dict[str, object]]) -> None:
         """An older central server gets the events without the attributes that it refuses."""

@@ -7,11 +7,12 @@ from bench.harness.sample_windows import make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.api.operations.sites.sites import _site_event
-from kilocam.core.types.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES, attributes_of
+from kilocam.core.types.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES
 from kilocam.core.types.known_names import PERSON_KIND
 from kilocam.events import Event, EventFilter, SiteEventStore
 from kilocam.events.columns import load_event_queries
 from kilocam.events.public_event import TaggedSiteEventIn, event_out, site_event_body
+from kilocam.outputs.sources import _outgoing
 
 pytestmark = pytest.mark.asyncio
 
@@ -45,7 +46,7 @@ async def test_each_attribute_reaches_search_api_and_central_server(
     values = {
         name: f"{name}one".upper() if kind is str else (f"{name}one", f"{name}two")
         for name, kind in ATTRIBUTES.items()
-    }
+    } | {"read_boxes": ("1,2,3,4", "-5,6,7,8")}
     await env.windows.write(make_result(0, replace(make_contribution(0, 0), **values)))
     for n in range(1, window_count):  # a window that knows no value changes none
         await env.windows.write(make_result(n, make_contribution(0, n)))
@@ -55,9 +56,10 @@ async def test_each_attribute_reaches_search_api_and_central_server(
     for name in UNSEARCHED_ATTRIBUTES:
         assert not (await env.queries.events("default", EventFilter(text=f"{name}one"))).items
     [event] = (await env.queries.events("default", words)).items
-    assert attributes_of(event) == values
+    assert {name: getattr(event, name) for name in ATTRIBUTES} == values
 
-    shown = event_out(event).model_dump(by_alias=True)
+    sent_on = _outgoing("default", event)
+    shown = {**sent_on.body, "read_boxes": sent_on.read_boxes}
     positions = await env.queries.object_positions("default", event.id)
     sent = TaggedSiteEventIn.model_validate(site_event_body(shown, positions))
     async with env.database.for_tenant("other") as transaction:  # it keeps only enrolled people
@@ -65,7 +67,7 @@ async def test_each_attribute_reaches_search_api_and_central_server(
         await transaction.execute(enrol, PERSON_KIND, values["person_id"])
     await SiteEventStore(env.database).save("other", [_site_event("north-gate", sent)])
     [copy] = (await env.queries.events("other", words)).items
-    assert attributes_of(copy) == values
+    assert {name: getattr(copy, name) for name in ATTRIBUTES} == values
 
 
 async def test_site_sends_no_empty_attribute(env: EventsFixture) -> None:

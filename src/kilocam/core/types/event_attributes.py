@@ -4,9 +4,11 @@ Queries, search words, the messages of sites and Parquet's columns follow from t
 `docs/design/events.md`, "A new attribute", has the other steps.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields
 from typing import Any, Final
+
+from kilocam.core.types.geometry import Box
 
 STATE: Final = "state"
 """The class of an event that lasts while a taught box is in one state."""
@@ -45,16 +47,33 @@ class EventAttributes:
     """`FACE_KNOWN`, `FACE_STRANGER` or `FACE_NOT_SEEN`; empty if no model has looked."""
     person_id: str = ""
     """The enrolled person with this face. No event stores a name."""
+    read_boxes: tuple[str, ...] = ()
+    """Where plate, face and tags were read, as `format_boxes` writes it. Only masks need them."""
 
 
 ATTRIBUTES: Mapping[str, type] = {each.name: type(each.default) for each in fields(EventAttributes)}
 """`str` or `tuple`, by name."""
-UNSEARCHED_ATTRIBUTES = frozenset({"plate", "person_event", "face", "person_id"})
+SHOWN_ATTRIBUTES = {name: kind for name, kind in ATTRIBUTES.items() if name != "read_boxes"}
+"""Those that the API and outputs have."""
+UNSEARCHED_ATTRIBUTES = frozenset({"plate", "person_event", "face", "person_id", "read_boxes"})
 """No search words: ids, and what a match would tell to callers who may not see it."""
 TAG_PATTERN = r"^\w[\w-]{0,39}$"
 MAX_EVENT_TAGS = 32
+BOX_PATTERN = r"^(-?[0-9]{1,4},){3}-?[0-9]{1,4}$"
 
 
 def attributes_of(source: object) -> dict[str, Any]:
-    """The attributes of one form of an event, as arguments for another. `Any`: types differ."""
-    return {name: getattr(source, name) for name in ATTRIBUTES}
+    """The shown attributes of an event, as arguments for another form. `Any`: types differ."""
+    return {name: getattr(source, name) for name in SHOWN_ATTRIBUTES}
+
+
+def format_boxes(boxes: Iterable[Box]) -> str:
+    """A word for each box: x, y, width and height in thousandths, with commas between."""
+    return " ".join(dict.fromkeys(",".join(str(round(v * 1000)) for v in box) for box in boxes))
+
+
+def parse_boxes(words: Iterable[str]) -> Iterator[Box]:
+    """The boxes for the words of `format_boxes`."""
+    for word in words:
+        x, y, width, height = (int(each) / 1000 for each in word.split(","))
+        yield x, y, width, height

@@ -46,6 +46,8 @@ class _Head(NamedTuple):
 
     rgb: Pixels
     face: FoundFace
+    box: Box | None = None
+    """In the camera's picture."""
 
 
 class FaceEngine:
@@ -73,13 +75,14 @@ class FaceEngine:
         if task.is_enrolment:
             outcomes = (self._enrol(head) for _, head in found)
             return max(outcomes, key=lambda each: each.rank)
-        readings = (
-            self.recogniser.read(head.rgb, head.face, picture.at_us)
+        readings = [
+            replace(reading, box=head.box)
             for picture, head in found
             if isinstance(head, _Head)
-        )
+            and (reading := self.recogniser.read(head.rgb, head.face, picture.at_us))
+        ]
         size = found[0][0].width, found[0][0].height
-        return FaceOutcome(readings=[each for each in readings if each], picture_size=size)
+        return FaceOutcome(readings=readings, picture_size=size)
 
     def _find_heads(self, task: FaceTask) -> Iterator[tuple[Picture, _Head | FaceProblem]]:
         """Somebody who stands has few boxes, so a face is also searched in the next pictures."""
@@ -121,7 +124,7 @@ class FaceEngine:
             return "several"
         x, y, w, h = _grow(box, 0.02)
         is_cut_off = min(x, y) < 0 or max(x + w, y + h) > 1
-        return "turned_away" if is_cut_off else _Head(rgb, face)
+        return "turned_away" if is_cut_off else _Head(rgb, face, box)
 
     def _read_photo(self, data: bytes) -> FaceOutcome:
         try:

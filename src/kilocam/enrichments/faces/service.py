@@ -16,6 +16,7 @@ from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_STRANGER
+from kilocam.core.types.geometry import Box
 from kilocam.core.types.stored_analysis import StoredAnalysis
 from kilocam.core.units import SECOND_US
 from kilocam.enrichments.declaration import (
@@ -66,7 +67,9 @@ class FaceStorage(Protocol):
         """The `face` of an event; None if the event is gone."""
         ...
 
-    async def save_face(self, key: CameraKey, event_id: str, face: str, person_id: str) -> bool:
+    async def save_face(
+        self, key: CameraKey, event_id: str, face: str, person_id: str, *, boxes: Sequence[Box]
+    ) -> bool:
         """False if the event or the person is gone, or the event has this result or a better."""
         ...
 
@@ -237,7 +240,7 @@ class FaceService(EnrichmentService[FaceVote]):
         self.counts["read"] += 1
         self._sizes.put(vote.key, outcome.picture_size, lifetime_us=_SIZE_US)
         for reading in outcome.readings:
-            vote.add(reading.at_us, gallery.judge(reading))
+            vote.add(reading.at_us, gallery.judge(reading), reading.box)
         vote.end_task(boxes, self.clock.monotonic_us())
 
     async def _make_task(self, vote: FaceVote, boxes: Sequence[TimedBox]) -> FaceTask:
@@ -254,7 +257,8 @@ class FaceService(EnrichmentService[FaceVote]):
 
     async def _save(self, vote: FaceVote, verdict: FaceVerdict) -> None:
         values = vote.key, vote.event_id, verdict.face, verdict.person_id
-        if await self.store("storing a face", lambda: self.storage.save_face(*values)):
+        boxes = vote.boxes_for(verdict)
+        if await self.store("storing a face", lambda: self.storage.save_face(*values, boxes=boxes)):
             vote.stored = verdict.face
             self.counts["kept"] += 1
         else:

@@ -60,6 +60,8 @@ class FaceReading:
     vector: Sequence[float] = field(repr=False)
     is_clear: bool
     """It is so good that an enrolled person would be recognised."""
+    box: Box | None = None
+    """Of the face in the camera's picture."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import TimedBox
+from kilocam.core.types.geometry import Box
 from kilocam.core.units import SECOND_US
 from kilocam.enrichments.faces.matching import NOT_SEEN, STRANGER, FaceVerdict
 from kilocam.enrichments.faces.person_pictures import best_boxes, is_apart
@@ -42,7 +43,7 @@ class FaceVote:
     _next_us: int = 0
     _height: float = 0.0
     _tried_us: deque[int] = field(default_factory=lambda: deque(maxlen=_MAX_REMEMBERED))
-    _votes: dict[int, FaceVerdict] = field(default_factory=dict)
+    _votes: dict[int, tuple[FaceVerdict, Box | None]] = field(default_factory=dict)
 
     def offer(self, boxes: Iterable[TimedBox], now_us: int) -> None:
         """Add new pictures; a window may be offered several times."""
@@ -64,13 +65,17 @@ class FaceVote:
         kept = self.waiting if self.task_count < _THOROUGH_TASKS else ()
         self.waiting = [each for each in kept if is_apart(each.at_us, self._tried_us)]
 
-    def add(self, at_us: int, verdict: FaceVerdict | None) -> None:
+    def add(self, at_us: int, verdict: FaceVerdict | None, box: Box | None = None) -> None:
         """Count what one picture says."""
         self._tried_us.append(at_us)
         if verdict and is_apart(at_us, self._votes):
-            self._votes[at_us] = verdict
+            self._votes[at_us] = verdict, box
             if len(self._votes) > _MAX_REMEMBERED:
                 del self._votes[min(self._votes)]
+
+    def boxes_for(self, verdict: FaceVerdict) -> list[Box]:
+        """Where the face was in the pictures that have said this."""
+        return [box for each, box in self._votes.values() if box and each == verdict]
 
     def drop_votes(self, is_erased: Callable[[int], bool]) -> None:
         """Forget what erased pictures have said."""
@@ -92,7 +97,7 @@ class FaceVote:
         return NOT_SEEN if now_us - self.opened_us >= PATIENCE_US else None
 
     def _agreement(self) -> FaceVerdict | None:
-        counts = Counter(self._votes.values())
+        counts = Counter(verdict for verdict, _ in self._votes.values())
         strange, doubtful = counts.pop(STRANGER, 0), counts.pop(NOT_SEEN, 0)
         if not counts:
             return STRANGER if strange >= STRANGER_VOTES * max(1, doubtful) else None

@@ -7,7 +7,7 @@ characters of a plate are taller than those of its frame.
 
 import math
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
 import cv2
@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.analysis.pictures import Picture, PictureSource, box_slices, picture_at
-from kilocam.core.types.geometry import Box, Point, overlaps
+from kilocam.core.types.geometry import Box, Point, enclosing_box, overlaps
 from kilocam.core.types.plates import looks_like_plate, normalise_plate
 from kilocam.enrichments.ocr.engine import Corners, OcrEngine
 from kilocam.enrichments.ocr.plate_lines import could_be_fleet_number, plausible_plate
@@ -144,19 +144,22 @@ class PlateReader:
         if min(pixels.shape[:2]) < MIN_VEHICLE_PIXELS / 4:
             return None
 
-        def is_readable(row: _Row) -> bool:
-            (left, top), (right, bottom) = row.corners.min(axis=0), row.corners.max(axis=0)
-            box = (
+        def box_of(row: _Row) -> Box:
+            (left, top), (right, bottom) = row.corners.min(0).tolist(), row.corners.max(0).tolist()
+            return (
                 (columns.start + left) / width, (rows.start + top) / height,
                 (right - left) / width, (bottom - top) / height,
             )  # fmt: skip
+
+        def is_readable(row: _Row) -> bool:
+            left, right = row.corners[:, 0].min(), row.corners[:, 0].max()
             is_whole = left > _CUT_PIXELS and right < pixels.shape[1] - _CUT_PIXELS
-            return is_whole and not any(overlaps(mask, box) for mask in masks)
+            return is_whole and not any(overlaps(mask, box_of(row)) for mask in masks)
 
         doubtful = None
         for scale in _scales(pixels):
             found = [row for row in self._find_rows(pixels, scale) if is_readable(row)]
-            reading = self._choose(pixels, found[:MAX_FOUND_ROWS])
+            reading = self._choose(pixels, found[:MAX_FOUND_ROWS], box_of)
             if reading and reading.is_on_plate:
                 return reading
             doubtful = doubtful or reading
@@ -170,7 +173,9 @@ class PlateReader:
         likely = (row for row in rows if 0.9 * row.height < row.width < MAX_ROW_ASPECT * row.height)
         return sorted(likely, key=lambda row: -row.height)
 
-    def _choose(self, pixels: Pixels, rows: Sequence[_Row]) -> PlateReading | None:
+    def _choose(
+        self, pixels: Pixels, rows: Sequence[_Row], box_of: Callable[[_Row], Box]
+    ) -> PlateReading | None:
         """The first plausible plate; rows are recognised only as far as needed."""
         texts: dict[int, tuple[str, float]] = {}
 
@@ -189,7 +194,9 @@ class PlateReader:
                 continue
             plate = plausible_plate(" ".join(text for text, _ in parts))
             if plate and not (ground is Ground.WHITE and could_be_fleet_number(plate)):
-                return PlateReading(plate=plate, score=score, is_on_plate=ground < Ground.PANEL)
+                box = enclosing_box([box_of(rows[each]) for each in numbers])
+                is_on_plate = ground < Ground.PANEL
+                return PlateReading(plate=plate, score=score, is_on_plate=is_on_plate, box=box)
         return None
 
     def _recognise(self, pixels: Pixels, row: _Row) -> tuple[str, float]:

@@ -14,6 +14,7 @@ from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.geometry import Box
 from kilocam.core.types.stored_analysis import StoredAnalysis
 from kilocam.enrichments.declaration import EnrichmentService, Failure
 from kilocam.enrichments.plates.queue import PlateQueue, Vehicle
@@ -27,7 +28,9 @@ class PlateStorage(Protocol):
         """Whether an event exists and has no plate."""
         ...
 
-    async def save_plate(self, key: CameraKey, event_id: str, plate: str) -> bool:
+    async def save_plate(
+        self, key: CameraKey, event_id: str, plate: str, *, boxes: Sequence[Box]
+    ) -> bool:
         """Save the plate of an event; False if the event is gone or has one."""
         ...
 
@@ -81,7 +84,7 @@ class PlateService(EnrichmentService[Vehicle]):
             self._queue.finish(request, "none")
             return
         is_new = await self.store(
-            "storing a plate", lambda: self.sink.save_plate(key, event, plate)
+            "storing a plate", lambda: self.sink.save_plate(key, event, plate, boxes=vote.boxes)
         )
         self._queue.finish(request, "kept" if is_new else "needless")
 

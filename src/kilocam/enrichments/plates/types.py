@@ -42,6 +42,8 @@ class PlateReading:
     score: float
     is_on_plate: bool = True
     """False: the edges of a plate were not seen around the text, so it may be lettering."""
+    box: Box | None = None
+    """Of its characters in the picture; None: somewhere on the vehicle."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 from kilocam.core.types.analysis_results import TimedBox
-from kilocam.core.types.geometry import iou
+from kilocam.core.types.geometry import Box, iou
 from kilocam.core.types.plates import plate_key
 from kilocam.enrichments.plates.types import SURE_SCORE, PlateReading
 
@@ -56,7 +56,7 @@ class PlateVote:
         if reading is None:
             self.misses.append(box)
         else:
-            self.readings.append(reading)
+            self.readings.append(replace(reading, box=reading.box or box.box))
         self.offer(())
         if reading and not self.waiting:
             # Analysis may have seen key frames only. The next pictures have nearly the same box.
@@ -81,6 +81,11 @@ class PlateVote:
         if clearest is None or (len(best) == 1 and clearest.score < MIN_SINGLE_SCORE):
             return ""
         return clearest.plate
+
+    @property
+    def boxes(self) -> list[Box]:
+        """Where `plate` was read."""
+        return [each.box for each in next(iter(self._groups()), ()) if each.box]
 
     def _groups(self) -> list[Sequence[PlateReading]]:
         """Equal readings, those with the highest sum of scores first. Plates beat lettering."""

@@ -10,6 +10,7 @@ from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.camera_rules import Redactions, touches_mask
+from kilocam.core.types.geometry import Box
 from kilocam.enrichments.best_pictures import BestPicture, BestPictureService
 from kilocam.enrichments.tags.engine import TaggerOptions, TagTask
 
@@ -20,7 +21,7 @@ class TagService(BestPictureService):
 
     workers: TaskWorkers[TagTask | TaggerOptions, Any]
     """`Any`: each of the two tasks has its own outcome."""
-    add_tags: Callable[[CameraKey, str, Sequence[str]], Awaitable[None]]
+    add_tags: Callable[[CameraKey, str, Sequence[str], Sequence[Box]], Awaitable[None]]
     masks_of: Callable[[CameraKey], Awaitable[Redactions]]
     is_installed: Callable[[str], bool]
     options: TaggerOptions = field(init=False, default_factory=TaggerOptions)
@@ -49,5 +50,7 @@ class TagService(BestPictureService):
         task = TagTask(key=key, at_us=best.at_us, box=best.box, label=found.label, footage=footage)
         if tags := (await self.compute(self.workers, task)).tags:
             self.check_not_erased(key, best.at_us)
-            await self.store("storing tags", lambda: self.add_tags(key, found.event_id, tags))
+            await self.store(
+                "storing tags", lambda: self.add_tags(key, found.event_id, tags, [best.box])
+            )
         self.counts["kept" if tags else "none"] += 1

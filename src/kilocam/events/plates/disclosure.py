@@ -3,7 +3,8 @@
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
-from kilocam.core.types.camera_rules import touches_mask
+from kilocam.core.types.camera_rules import Redactions, touches_mask
+from kilocam.core.types.event_attributes import parse_boxes
 from kilocam.core.types.known_names import NO_PEOPLE, KnownPeople
 from kilocam.core.types.plates import KnownPlates
 from kilocam.events.types import Event
@@ -11,6 +12,11 @@ from kilocam.events.types import Event
 LoadPlates = Callable[[str], Awaitable[KnownPlates | None]]
 """Returns the known plates of a tenant; None if its plates are switched off."""
 LoadPeople = Callable[[str], Awaitable[KnownPeople]]
+
+
+def is_masked(event: Event, masks: Redactions) -> bool:
+    """Whether a mask touches the best picture of an event, or a place where it was read."""
+    return any(touches_mask(box, masks) for box in (event.box, *parse_boxes(event.read_boxes)))
 
 
 def disclose_plate(event: Event, known: KnownPlates | None) -> Event | None:
@@ -39,10 +45,9 @@ def disclose_face(event: Event, known: KnownPeople) -> Event:
     """
     if not event.face:
         return event
-    masks = known.masks.get(event.camera, ())
-    is_masked = touches_mask(event.box, masks)
+    is_hidden = is_masked(event, known.masks.get(event.camera, ()))
     is_corrected = event.label != "person"
-    if event.camera not in known.cameras or is_masked or is_corrected:
+    if event.camera not in known.cameras or is_hidden or is_corrected:
         return replace(event, face="", person_id="", name="")
     if event.person_id in known.names:
         return replace(event, name=known.names[event.person_id])

@@ -121,7 +121,8 @@ def _with_enrichments(
         if not each.face:
             each = replace(each, face=row["face"], person_id=row["person_id"])
         tags = each.tags or tuple(row["tags"].split())
-        return replace(each, plate=each.plate or row["plate"], tags=tags)
+        boxes = each.read_boxes or tuple(row["read_boxes"].split())
+        return replace(each, plate=each.plate or row["plate"], tags=tags, read_boxes=boxes)
 
     return [(window, complete(each)) for window, each in added]
 

@@ -21,7 +21,8 @@ from kilocam.core.types.analysis_results import (
     ResultRejected,
     TimedBox,
 )
-from kilocam.core.types.event_attributes import MAX_EVENT_TAGS
+from kilocam.core.types.event_attributes import MAX_EVENT_TAGS, format_boxes
+from kilocam.core.types.geometry import Box
 from kilocam.database import DatabaseError, Row, TenantDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
@@ -244,8 +245,10 @@ class EnrichmentStore:
         async with storage_transaction(self._database, key.tenant) as transaction:
             return bool(await transaction.fetchval(_PLATE_SQL["needs_plate"], *at))
 
-    async def save_plate(self, key: CameraKey, event_id: str, plate: str) -> bool:
-        """Save the plate of an event and publish the change.
+    async def save_plate(
+        self, key: CameraKey, event_id: str, plate: str, *, boxes: Sequence[Box] = ()
+    ) -> bool:
+        """Save the plate of an event and where it was read, and publish the change.
 
         Returns False if the event no longer exists, or has a plate already.
 
@@ -255,12 +258,16 @@ class EnrichmentStore:
         at = (key.tenant, event_id, earliest_row_us([event_id]))
         async with storage_transaction(self._database, key.tenant) as transaction:
             await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
-            row = await transaction.fetchrow(_PLATE_SQL["save_plate"], *at, plate)
+            row = await transaction.fetchrow(
+                _PLATE_SQL["save_plate"], *at, plate, format_boxes(boxes)
+            )
             if row is not None:
                 await publish_changes(transaction, key.tenant, [{**row, "plate": ""}], [row])
         return row is not None
 
-    async def add_tags(self, key: CameraKey, event_id: str, tags: Sequence[str]) -> None:
+    async def add_tags(
+        self, key: CameraKey, event_id: str, tags: Sequence[str], boxes: Sequence[Box] = ()
+    ) -> None:
         """Add the tags that an event lacks, up to `MAX_EVENT_TAGS`, and publish the change.
 
         Raises:
@@ -271,7 +278,9 @@ class EnrichmentStore:
             await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
             known = (await transaction.fetchval(_TAG_SQL["tags"], *at) or "").split()
             if new := [e for e in tags if e not in known][: MAX_EVENT_TAGS - len(known)]:
-                rows = await transaction.fetch(_TAG_SQL["add_tags"], *at, " ".join(new))
+                rows = await transaction.fetch(
+                    _TAG_SQL["add_tags"], *at, " ".join(new), format_boxes(boxes)
+                )
                 before = [{**each, "tags": ""} for each in rows]
                 await publish_changes(transaction, key.tenant, before, rows)
 

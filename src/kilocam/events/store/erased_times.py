@@ -68,9 +68,8 @@ def cut_out(window: Window, contribution: Contribution, span: Span) -> Placed | 
         return _shorten_period(window, contribution, span)
     if contribution.text:
         return None
-    return window, replace(
-        contribution, boxes=boxes, appearance=b"", plate="", tags=(), face="", person_id=""
-    )
+    unread = replace(contribution, plate="", tags=(), face="", person_id="", read_boxes=())
+    return window, replace(unread, boxes=boxes, appearance=b"")
 
 
 def _shorten_period(window: Window, period: Contribution, span: Span) -> Placed | None:

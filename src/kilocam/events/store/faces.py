@@ -4,10 +4,16 @@ Whoever saves the id of a person holds that person first, and then the camera's 
 locks in the same order. So it either finds the event, or the id is not saved.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 
 from kilocam.core import CameraKey
-from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_NOT_SEEN, FACE_STRANGER
+from kilocam.core.types.event_attributes import (
+    FACE_KNOWN,
+    FACE_NOT_SEEN,
+    FACE_STRANGER,
+    format_boxes,
+)
+from kilocam.core.types.geometry import Box
 from kilocam.core.types.known_names import PERSON_KIND
 from kilocam.database import TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
@@ -42,14 +48,22 @@ class EventFaceStore:
         return str(row["face"]) if row else None
 
     async def save_face(
-        self, key: CameraKey, event_id: str, face: str, person_id: str = ""
+        self,
+        key: CameraKey,
+        event_id: str,
+        face: str,
+        person_id: str = "",
+        *,
+        boxes: Sequence[Box] = (),
     ) -> bool:
-        """Save what analysis has found, and publish the change; raises as `load_face`.
+        """Save what analysis has found and where, and publish the change; raises as `load_face`.
 
         Returns False if the event or the person is gone, or the event has as much already.
         """
         async with storage_transaction(self._database, key.tenant) as transaction:
-            return await _save(transaction, key, event_id, face, person_id, is_news=True)
+            return await _save(
+                transaction, key, event_id, face, person_id, is_news=True, boxes=boxes
+            )
 
     async def name_event(self, key: CameraKey, event_id: str, person_id: str) -> None:
         """Save whom a user has recognised, if anybody. That is no news for alerts and outputs."""
@@ -87,14 +101,15 @@ async def clear_person(
 
 async def _save(
     transaction: Transaction, key: CameraKey, event_id: str, face: str, person_id: str, *,
-    is_news: bool,
+    is_news: bool, boxes: Sequence[Box] = (),
 ) -> bool:  # fmt: skip
     if face == FACE_KNOWN and not await hold_people(transaction, key.tenant, [person_id]):
         return False
     await transaction.execute(_EVENT_SQL["hold"], key.tenant, [key.partition])
     replaced = list(_ORDER[: _ORDER.index(face)] if is_news else _ORDER)
     at = (key.tenant, event_id, earliest_row_us([event_id]))
-    row = await transaction.fetchrow(_SQL["save_face"], *at, face, person_id, replaced, is_news)
+    values = (face, person_id, replaced, is_news, format_boxes(boxes))
+    row = await transaction.fetchrow(_SQL["save_face"], *at, *values)
     if row is not None and is_news:
         await publish_changes(transaction, key.tenant, [{**row, "face": ""}], [row])
     return row is not None

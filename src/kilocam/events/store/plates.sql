@@ -6,13 +6,13 @@ select true from event where tenant = $1 and id = $2::text::uuid and plate = ''
 -- name: save_plate
 -- Saves the plate of an event that has none, in its contributions too; returns the event.
 with saved as (
-  update event set plate = $4, changed = pg_current_xact_id()::text::bigint + changes_ahead()
+  update event set plate = $4, read_boxes = trim(read_boxes || ' ' || $5),
+    changed = pg_current_xact_id()::text::bigint + changes_ahead()
   where tenant = $1 and id = $2::text::uuid and plate = ''
     and start >= coalesce($3, '-infinity'::timestamptz)
   returning {{event_content}}
 ), parts as (
-  update contribution set plate = $4
+  update contribution set plate = $4, read_boxes = saved.read_boxes from saved
   where tenant = $1 and event = $2::text::uuid and start >= coalesce($3, '-infinity'::timestamptz)
-    and exists (select from saved)
 )
 select * from saved;

@@ -38,13 +38,14 @@ where tenant = $1 and camera = $2 and at >= $3 and at < $4 and event = any($5::t
 -- name: clear_enrichments
 -- Takes the enrichments from events that began since $3, and from their contributions.
 with cleared as (
-  update event set description = '', described_by = '', plate = '', tags = '', face = '', person_id = ''
+  update event set description = '', described_by = '', plate = '', tags = '', face = '', person_id = '',
+    read_boxes = ''
   where tenant = $1 and id = any($2::text[]::uuid[]) and start >= coalesce($3, '-infinity'::timestamptz)
-    and concat(description, plate, tags, face) <> ''
+    and concat(description, plate, tags, face, read_boxes) <> ''
 )
-update contribution set plate = '', tags = '', face = '', person_id = ''
+update contribution set plate = '', tags = '', face = '', person_id = '', read_boxes = ''
 where tenant = $1 and event = any($2::text[]::uuid[]) and start >= coalesce($3, '-infinity'::timestamptz)
-  and concat(plate, tags, face) <> '';
+  and concat(plate, tags, face, read_boxes) <> '';
 
 -- name: drop_dismissed
 -- Deletes up to $5 contributions of dismissed events that touch the time.

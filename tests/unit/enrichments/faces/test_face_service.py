@@ -75,7 +75,7 @@ class Scene:
 
     def do(self, task):
         pictures = task.pictures if self.angle is not None else ()
-        readings = [reading(self.angle, each.at_us) for each in pictures]
+        readings = [replace(reading(self.angle, e.at_us), box=e.box) for e in pictures]
         return FaceOutcome(readings=readings, picture_size=self.size)
 
     async def play(self, seconds, *, is_present=True):
@@ -102,6 +102,8 @@ async def test_person_who_turns_round_late_is_first_not_seen(angle, verdict):
     assert scene.parts.do.await_count < 30
     scene.angle = angle
     assert await scene.play(60) == [NOT_SEEN, verdict]
+    unseen, seen = (each.kwargs["boxes"] for each in scene.parts.save_face.await_args_list)
+    assert (unseen, len(seen) >= 2) == ([], True)
 
 
 @pytest.mark.asyncio
@@ -126,7 +128,7 @@ async def test_pictures_wait_for_the_model_but_not_if_they_are_damaged(error, ve
 @pytest.mark.asyncio
 async def test_name_of_a_removed_person_is_not_offered_again():
     scene = Scene(0)
-    scene.parts.save_face.side_effect = lambda *values: not values[-1]
+    scene.parts.save_face.side_effect = lambda *values, boxes: not values[-1]
     await scene.play(2)
     assert await scene.play(60, is_present=False) == [ANNA, NOT_SEEN]
 

@@ -44,6 +44,10 @@ def test_plate_is_chosen_among_lettering_and_not_read_under_a_mask():
     lettering = ("BAKERY", 44, 90), ("555-0142", 34, 170)
     with_plate = van(*lettering, ("KT 4821", 28, 290), ("DEALER 24", 13, 335))
     assert plate_key(reader.read_plate(with_plate, VEHICLE).plate) == "KT4821"
+    x, y, w, h = reader.read_plate(with_plate, VEHICLE).box
+    middle = (x + w / 2, y + h / 2)
+    assert w * h < VEHICLE[2] * VEHICLE[3] / 8
+    assert reader.read_plate(with_plate, VEHICLE, [[middle, (x + w, y + h), (x, y + h)]]) is None
     assert reader.read_plate(van(*lettering), VEHICLE) is None
     assert reader.read_plate(with_plate, VEHICLE, [[(0, 0.7), (1, 0.7), (1, 1), (0, 1)]]) is None
     two_rows = reader.read_plate(van(("HD K", 34, 250), ("482", 34, 288)), VEHICLE)
@@ -108,4 +112,6 @@ async def test_service_stores_a_settled_plate_once_unless_it_is_switched_off(is_
     running.cancel()
     await asyncio.gather(running, return_exceptions=True)
     assert (service.counts["wished"], parts.do.await_count) == (1, 2 * is_on)
-    assert parts.save_plate.await_args_list == [call(GATE, car.event_id, "AB 123")] * is_on
+    boxes = [each.args[0].box for each in parts.do.await_args_list]
+    saved = call(GATE, car.event_id, "AB 123", boxes=boxes)
+    assert parts.save_plate.await_args_list == [saved] * is_on

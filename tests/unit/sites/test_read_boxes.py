@@ -1,0 +1,26 @@
+"""A central server that does not know where plates were read still gets the events."""
+
+import asyncio
+from unittest.mock import AsyncMock
+
+import pytest
+
+from kilocam.events.imported_ranges import ImportedRange
+from kilocam.outputs.errors import OutputRefused
+from kilocam.outputs.interfaces import OutgoingEvent
+from kilocam.sites.uplink import CentralEventOutput
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("imported", [None, ImportedRange("gate", 0, 1, 2)])
+async def test_refused_boxes_are_left_out(imported: ImportedRange | None) -> None:
+    centre, reported = AsyncMock(), asyncio.Event()
+    centre.post.side_effect = [OutputRefused("status 422"), None]
+    reported.set()
+    body = {"id": "1", "face": "stranger", "read_boxes": ("1,2,3,4",)}
+    times = dict.fromkeys(("start_us", "end_us", "best_us", "changed"), 1)
+    names = dict.fromkeys(("tenant", "id", "camera", "label", "cursor"), "a")
+    event = OutgoingEvent(**names, **times, withdrawn=False, body=body, imported=imported)
+    await CentralEventOutput(centre, reported).deliver([event], "")
+    sent = [each.args[1]["events"] for each in centre.post.await_args_list]
+    assert sent == [[body], [{"id": "1", "face": "stranger"}]]
