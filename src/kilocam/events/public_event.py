@@ -181,6 +181,11 @@ class TaggedSiteEventIn(SiteEventIn):
     person_event: _Attribute = ""
     face: _Attribute = ""
     person_id: _Attribute = ""
+
+
+class ReadSiteEventIn(TaggedSiteEventIn):
+    """The same with the field that a central server of release 0.4 refuses."""
+
     read_boxes: Annotated[
         tuple[Annotated[str, Field(pattern=BOX_PATTERN)], ...],
         Field(max_length=200, description="Where plate, face and tags were read, for masks."),
@@ -188,11 +193,11 @@ class TaggedSiteEventIn(SiteEventIn):
 
 
 def site_event_body(shown: Mapping[str, Any], positions: Sequence[TimedBox]) -> dict[str, Any]:
-    """The JSON of `TaggedSiteEventIn` from that of `EventOut`.
+    """The JSON of `ReadSiteEventIn` from that of `EventOut`.
 
     Empty fields are left out: they cost bandwidth, and a central server refuses unknown ones.
     """
-    names = (field.alias or name for name, field in TaggedSiteEventIn.model_fields.items())
+    names = (field.alias or name for name, field in ReadSiteEventIn.model_fields.items())
     return {
         **{name: shown[name] for name in names if shown.get(name)},
         "text": "".join(shown["text"]),

@@ -6,7 +6,7 @@ most. Requested footage goes before automatic uploads.
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -145,22 +145,28 @@ class CentralEventOutput(_CentralOutput):
         """Return once the central server has stored all events."""
         del after
         await self._masks_reported.wait()  # or viewers could see OCR text from masked areas
-        if any("read_boxes" in each.body for each in items):
-            with suppress(OutputRefused):  # release 0.4 does not know them
-                await self._post(items)
-                return
         try:
-            await self._post(items, without="read_boxes")
+            await self._send_read([dict(each.body) for each in items if not each.imported])
+            if ranges := {each.imported for each in items if each.imported}:
+                await self._send_read([dict(each.body) for each in items if each.imported], ranges)
         except OutputRefused as error:  # the delivery soon gives that event up
             _report_loss("sending events to the central server", error)
             raise
 
-    async def _post(self, items: Sequence[OutgoingEvent], without: str = "") -> None:
-        bodies = [(e.imported, {k: v for k, v in e.body.items() if k != without}) for e in items]
-        await self._send([body for imported, body in bodies if not imported])
-        if ranges := {each.imported for each in items if each.imported}:
-            events = [body for imported, body in bodies if imported]
+    async def _send_read(
+        self, events: Sequence[dict[str, object]], ranges: Collection[ImportedRange] = ()
+    ) -> None:
+        """An older central server gets the events without the places at which they were read."""
+        if any("read_boxes" in each for each in events):
+            with suppress(UnknownCall):
+                content = {"events": events, "ranges": [each._asdict() for each in ranges]}
+                await self._central.post("/v1/site/read-events", content)
+                return
+        events = [{k: v for k, v in each.items() if k != "read_boxes"} for each in events]
+        if ranges:
             await post_imports(self._central, ranges, events=events)
+        else:
+            await self._send(events)
 
     async def _send(self, events: Sequence[dict[str, object]]) -> None:
         """An older central server gets the events without the attributes that it refuses."""

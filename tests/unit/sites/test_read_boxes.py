@@ -6,16 +6,16 @@ from unittest.mock import AsyncMock
 import pytest
 
 from kilocam.events.imported_ranges import ImportedRange
-from kilocam.outputs.errors import OutputRefused
 from kilocam.outputs.interfaces import OutgoingEvent
+from kilocam.sites.central_client import UnknownCall
 from kilocam.sites.uplink import CentralEventOutput
 
 
 @pytest.mark.asyncio
 @pytest.mark.parametrize("imported", [None, ImportedRange("gate", 0, 1, 2)])
-async def test_refused_boxes_are_left_out(imported: ImportedRange | None) -> None:
+async def test_older_central_server_gets_no_boxes(imported: ImportedRange | None) -> None:
     centre, reported = AsyncMock(), asyncio.Event()
-    centre.post.side_effect = [OutputRefused("status 422"), None]
+    centre.post.side_effect = [UnknownCall("status 404"), None]
     reported.set()
     body = {"id": "1", "face": "stranger", "read_boxes": ("1,2,3,4",)}
     times = dict.fromkeys(("start_us", "end_us", "best_us", "changed"), 1)

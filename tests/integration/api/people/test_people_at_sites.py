@@ -108,8 +108,11 @@ async def test_site_sends_faces_only_as_far_as_both_allow(postgres, tmp_path, te
 
         sender = linked.centre.client()
         sender.headers["Authorization"] = f"Bearer {shop.settings.token}"
-        ok(await sender.post("/v1/site/tagged-events", json={"events": events}))
+        read = [{**events[0], "read_boxes": ["1,2,3,4"]}]
+        ok(await sender.post("/v1/site/read-events", json={"events": read}))
         assert await list_who(admin, name="anna") == ["Anna"]
+        stored = await linked.centre.stores.events.event("default", events[0]["id"])
+        assert stored.read_boxes == ("1,2,3,4",)
         await shop.disconnect()
         ok(await admin.delete(f"/v1/people/{anna}"))
         ok(await sender.post("/v1/site/tagged-events", json={"events": events}))

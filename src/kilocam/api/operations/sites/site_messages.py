@@ -8,7 +8,7 @@ from pydantic import AfterValidator, Field
 from kilocam.api.catalogue import Body
 from kilocam.core.settings.site import SiteAllowance, SiteEventMode
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
-from kilocam.events.public_event import SiteEventIn, TaggedSiteEventIn
+from kilocam.events.public_event import ReadSiteEventIn, SiteEventIn, TaggedSiteEventIn
 
 Count = Annotated[int, Field(ge=0, le=2**53)]
 Why = Annotated[str, AfterValidator(lambda text: text[:500])]
@@ -124,6 +124,12 @@ class SiteImports(SiteMessage):
     ranges: Annotated[tuple[ImportedRangeIn, ...], Field(max_length=500)] = ()
     events: Annotated[tuple[TaggedSiteEventIn, ...], Field(max_length=500)] = ()
     hours: Annotated[tuple[HourIn, ...], Field(max_length=10_000)] = ()
+
+
+class ReadSiteEvents(SiteImports):
+    """Events with the places at which they were read. With `ranges`, they are of imports."""
+
+    events: Annotated[tuple[ReadSiteEventIn, ...], Field(max_length=500)] = ()
 
 
 class PartIn(ApiModel):

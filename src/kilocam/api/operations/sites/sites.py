@@ -18,6 +18,7 @@ from kilocam.api.operations.sites.site_messages import (
     HourIn,
     PartIn,
     PartOut,
+    ReadSiteEvents,
     SiteAnswer,
     SiteCameraIn,
     SiteEvents,
@@ -225,7 +226,9 @@ class SiteOperations(OperationSet):
         method="POST", path="/v1/site/tagged-events", needs=Role.SITE, status=204,
         takes=TaggedSiteEvents,
     )  # fmt: skip
-    async def events(self, caller: Caller, given: SiteEvents | TaggedSiteEvents) -> Nothing:
+    async def events(
+        self, caller: Caller, given: SiteEvents | TaggedSiteEvents | ReadSiteEvents
+    ) -> Nothing:
         """Store events of a site; search, rules and outputs include them."""
         await self._sharing.admit(_turn(caller, given))
         names = await self._sites.camera_names(caller.tenant, _site(caller))
@@ -283,6 +286,20 @@ class SiteOperations(OperationSet):
             _window_count(names, hour) for hour in given.hours if hour.hour_us // DAY_US in days
         ])  # fmt: skip
         return Nothing()
+
+    @operation(
+        name="tell_read_events",
+        summary="For sites: send events with the places at which plates and faces were read.",
+        method="POST",
+        path="/v1/site/read-events",
+        needs=Role.SITE,
+        status=204,
+    )
+    async def read_events(self, caller: Caller, given: ReadSiteEvents) -> Nothing:
+        """Store them as `imports` or `events` does."""
+        if given.ranges:
+            return await self.imports(caller, given)
+        return await self.events(caller, given)
 
     async def _storable_times(self) -> Callable[[int], bool]:
         """Tells whether a time is within the retention and not too far in the future.
