@@ -39,6 +39,7 @@ from kilocam.events.plates.disclosure import (
 from kilocam.fleet import Fleet, FleetNotFound, FleetUnavailable
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
+from kilocam.fleet.rules import CameraRuleStore
 from kilocam.playback import ViewOptions
 
 _Result = TypeVar("_Result", Alert, SimilarEvent, SearchMatch)
@@ -92,6 +93,11 @@ class CameraLookup:
         self._stored = stored
         self._fleet = fleet
         self._seen = seen
+
+    @property
+    def rules(self) -> CameraRuleStore:
+        """The drawn rules of all tenants."""
+        return self._fleet.rules
 
     @cached_property
     def plates(self) -> PlateDirectory:

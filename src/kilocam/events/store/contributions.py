@@ -12,7 +12,7 @@ from enum import StrEnum
 
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.analysis_results import Contribution, TimedBox
-from kilocam.core.types.object_classes import label_precision
+from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, label_precision
 from kilocam.database import Row, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.columns import encode_attributes, load_event_queries
@@ -97,9 +97,28 @@ async def add_contributions(
     if corrected:
         await transaction.execute(_CORRECTED_SQL["apply"], tenant, corrected, since_us)
     again = sorted({*touched} - {each.event_id for _, each in whole})
-    after = await _rebuild_events(transaction, tenant, again, before, since_us)
+    after = await _rebuild_events(
+        transaction, tenant, again, _renew_arrivals(before, added), since_us
+    )
     await publish_changes(transaction, tenant, before, after)
     return touched
+
+
+def _renew_arrivals(
+    events: Sequence[Row], added: Sequence[tuple[Window, Contribution]]
+) -> list[Row]:
+    """A parked thing that moves arrives again, so no earlier mark in Review covers it."""
+    moved_us = {
+        each.event_id: each.last_us
+        for _, each in added
+        if not each.still and KIND_OF.get(each.label) in THING_KINDS
+    }
+    return [
+        {**row, "arrived": None}
+        if row["still"] and moved_us.get(row["id"], 0) > row["end_us"]
+        else row
+        for row in events
+    ]
 
 
 async def _find_corrected(

@@ -73,7 +73,8 @@ class EnrichmentStore:
         Raises:
             ResultRejected: the text can never be stored.
         """
-        async with storage_transaction(self._database, window.tenant) as transaction:
+        times_us = (window.start_us, *(each.first_us for each in texts))
+        async with storage_transaction(self._database, window.tenant, times_us) as transaction:
             await replace_contributions(transaction, window, ContributionKind.OCR, texts)
 
     async def load_ocr_texts(self, key: CameraKey, since_us: int, limit: int) -> list[Contribution]:
@@ -136,7 +137,8 @@ class EnrichmentStore:
             ResultRejected: the transcript can never be stored.
         """
         at = (key.tenant, key.camera, start_us, from_us, until_us)
-        async with storage_transaction(self._database, key.tenant) as transaction:
+        times_us = [each.first_us for each in contributions]
+        async with storage_transaction(self._database, key.tenant, times_us) as transaction:
             ours = await transaction.fetchval(self._audio_sql["advance_audio_range"], *at)
             if ours:
                 at_once: dict[int, list[Contribution]] = defaultdict(list)
