@@ -17,6 +17,7 @@ from kilocam.api.problems import Problem
 from kilocam.api.regions.event_feed import MAX_WAIT_S, RegionalFeed
 from kilocam.api.regions.event_list import RegionalEventList
 from kilocam.api.regions.event_lookup import EventLookup
+from kilocam.api.regions.zones import AllZones
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError, format_time
 from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected, TimedBox
@@ -190,6 +191,7 @@ class EventOperations(OperationSet):
     ) -> None:
         regions = regions or Regions()
         self._list = RegionalEventList(events, cameras, regions)
+        self._zones = AllZones(cameras.rules, regions)
         self._lookup = EventLookup(events, cameras, regions)
         self._feed = RegionalFeed(feed, cameras, regions)
         self._cameras = cameras
@@ -207,6 +209,12 @@ class EventOperations(OperationSet):
             wanted, from_us=given.start, to_us=given.end, text=given.text,
             zones=split_names(given.zone), cameras=cameras, attributes=_attribute_filter(given),
         )  # fmt: skip
+
+        async def has_events(zone: str) -> bool:
+            in_zone = EventFilter(cameras=cameras, zones=(zone,))
+            return bool((await self._list.page(caller, in_zone, None, 1)).items)
+
+        await self._zones.refuse_unknown(caller, wanted.zones, cameras, has_events)
         if given.plate or given.plate_list:
             wanted = replace(wanted, plates=await self._plate_filter(caller, given))
         if faces := split_names(given.face):
