@@ -11,7 +11,7 @@ import logging
 import ssl
 from collections.abc import Mapping
 from contextlib import nullcontext, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Self
 
@@ -26,6 +26,7 @@ from kilocam.core.network.outgoing import (
 from kilocam.core.tracing import child_span, describe_span
 from kilocam.llm.dialect import (
     RequestDialect,
+    has_reasoned,
     is_length_reached,
     message_content,
     refusal_reason,
@@ -63,6 +64,8 @@ class _Completion:
     is_truncated: bool
     """The answer reached its maximum length."""
     prompt_tokens: int | None
+    has_reasoned: bool = False
+    """The endpoint tells of reasoning beside the content."""
 
 
 class _Rejected(LlmError):
@@ -196,16 +199,18 @@ class LanguageModel:
         return completion
 
     async def _complete(self, request: Mapping[str, object]) -> _Completion:
-        """Send a request; if reasoning used up the whole answer, send it again with more room."""
+        """Send a request; if reasoning has cut the answer off, send it again with more room."""
         had_extra_tokens = self._dialect.uses_reasoning
         completion = await self._call_patiently(request)
-        if _only_reasoning(completion) and not had_extra_tokens:
+        if _is_cut_by_reasoning(completion, request) and not had_extra_tokens:
             if not self._dialect.uses_reasoning:
                 _log.info(
                     "%s reasons before it answers, so answers take longer", self.endpoint.label
                 )
             self._dialect.uses_reasoning = True
             completion = await self._call_patiently(request)
+        if _is_cut_by_reasoning(completion, request):
+            return replace(completion, content=None)  # a fragment must not pass as an answer
         return completion
 
     async def _call_patiently(self, request: Mapping[str, object]) -> _Completion:
@@ -315,9 +320,10 @@ class LanguageModel:
             response = json.loads(body)
             choice = response["choices"][0]
             message, finish = choice.get("message") or {}, choice.get("finish_reason")
-            prompt_tokens = (response.get("usage") or {}).get("prompt_tokens")
+            usage = response.get("usage") or {}
+            prompt_tokens = usage.get("prompt_tokens")
         except (ValueError, RecursionError, LookupError, TypeError, AttributeError):
-            message = finish = prompt_tokens = None
+            message = finish = prompt_tokens = usage = None
         # Gemini leaves the content out if the answer ends before its text.
         if not isinstance(message, dict) or not ("content" in message or finish):
             # OpenRouter sends some errors with status 200.
@@ -330,6 +336,7 @@ class LanguageModel:
             choice.get("logprobs"),
             str(finish).lower() in _LENGTH_FINISHES,
             prompt_tokens if isinstance(prompt_tokens, int) else None,
+            has_reasoned(message, usage),
         )
 
     def _unreachable_error(self, text: str, error: Exception) -> LlmError:
@@ -351,6 +358,18 @@ def _only_reasoning(completion: _Completion) -> bool:
     content = completion.content or ""
     has_text = isinstance(content, str) and strip_reasoning(content).strip()
     return completion.is_truncated and not has_text
+
+
+def _is_cut_by_reasoning(completion: _Completion, request: Mapping[str, object]) -> bool:
+    """Whether reasoning took the room of an answer. A model that only talks long is left alone."""
+    content, max_tokens = completion.content or "", request["max_tokens"]
+    if not completion.is_truncated or not isinstance(content, str):
+        return completion.is_truncated
+    assert isinstance(max_tokens, int)
+    text = strip_reasoning(content).strip()
+    # Each token has at least one byte, so a shorter text shows reasoning that nothing names.
+    is_short = len(content.encode(errors="replace")) < max_tokens
+    return completion.has_reasoned or is_short or len(text) <= len(content) / 2
 
 
 async def _read_start(response: httpx2.Response) -> bytes:

@@ -62,6 +62,21 @@ def is_length_reached(reason: str) -> bool:
     return bool(_LENGTH_REACHED.search(reason))
 
 
+def has_reasoned(message: Mapping[str, object], usage: object) -> bool:
+    """Whether an answer tells of reasoning outside its text. Gemini's is only in the total."""
+    match usage:
+        case {"completion_tokens_details": {"reasoning_tokens": int(count)}} if count > 0:
+            return True
+        case {
+            "prompt_tokens": int(read),
+            "completion_tokens": int(shown),
+            "total_tokens": int(total),
+        } if total > read + shown:
+            return True
+    has_parts = message_content(message) is not message.get("content")
+    return has_parts or bool(message.get("reasoning") or message.get("reasoning_content"))
+
+
 def message_content(message: Mapping[str, object]) -> object:
     """The content of a message. Mistral's is a list of parts if the model reasons."""
     content = message.get("content")

@@ -337,6 +337,42 @@ async def test_reasoning_model_is_asked_again_without_probabilities(
     assert caught.value.trouble is LlmFailure.THINKING
 
 
+def cut_off(text: object, usage: object = None, **message: str) -> Act:
+    choices = [{"message": {"content": text, **message}, "finish_reason": "length"}]
+    return answers(json.dumps({"choices": choices, "usage": usage}).encode())
+
+
+@pytest.mark.parametrize(
+    "fragment",
+    [
+        cut_off("A person wa", {"prompt_tokens": 30, "completion_tokens": 3, "total_tokens": 39}),
+        cut_off("A person wa", {"completion_tokens_details": {"reasoning_tokens": 6}}),
+        cut_off("A person wa", reasoning_content="Hm."),
+        cut_off("<think>Hm.</think>A person wa"),
+        cut_off([{"type": "thinking"}, {"type": "text", "text": "A person wa"}]),
+        cut_off("A"),
+    ],
+)
+async def test_fragment_after_reasoning_is_never_the_answer(
+    server: ModelServer, fragment: Act
+) -> None:
+    server.will(fragment, says("A person walks by."))
+    assert await ask(server) == "A person walks by."
+    assert server.asked[1].body["max_tokens"] > 1000
+
+    server.will(fragment)
+    with pytest.raises(LlmError) as caught:
+        await ask(server)
+    assert caught.value.trouble is LlmFailure.THINKING
+
+
+async def test_model_that_only_talks_long_is_asked_once(server: ModelServer) -> None:
+    usage = {"prompt_tokens": 30, "completion_tokens": 9, "total_tokens": 39}
+    server.will(cut_off("A person walks by, and then a dog", usage))
+    assert await ask(server) == "A person walks by, and then a dog"
+    assert len(server.asked) == 1
+
+
 async def test_least_length_is_learnt_from_a_refusal(server: ModelServer) -> None:
     low = "Invalid 'max_output_tokens': integer below minimum value. Expected a value >= 32, but"
     server.will(refuses(low), says("No"))
