@@ -25,9 +25,9 @@ STEP_S, TAKEN_S = 300.0, 600.0
 """Timeouts for an answer, and for the answer to the whole message (RFC 5321 section 4.5.3.2).
 
 Servers check a message before they answer; a client that gives up earlier sends it twice."""
-_HELO_NAME = "[127.0.0.1]"
-"""The library's default for a machine without a name, used here to avoid its DNS request."""
 _MAX_ANSWER_LENGTH = 300
+_CLOSING = 421
+"""With this answer to any command, a server ends the connection (RFC 5321 section 3.8)."""
 
 
 class MailError(KilocamError):
@@ -87,9 +87,9 @@ class SmtpMailer:
         settings = self._settings
         tls = self._tls or create_client_context()
         client = (
-            _TlsClient(clients, settings.server, self._times, tls)
+            _TlsClient(clients, settings, self._times, tls)
             if settings.security == "tls"
-            else _Client(clients, settings.server, self._times)
+            else _Client(clients, settings, self._times)
         )
         try:
             if settings.security == "starttls":
@@ -117,6 +117,12 @@ class SmtpMailer:
         return " ".join(words)[:_MAX_ANSWER_LENGTH]
 
 
+def _greeting_name(settings: MailSettings) -> str:
+    """The sender's domain. Google's relay refuses an address, and others a name without a dot."""
+    domain = settings.sender.rpartition("@")[2]
+    return domain if "." in domain else "[127.0.0.1]"
+
+
 class _Times(NamedTuple):
     """Timeouts for answers."""
 
@@ -127,9 +133,9 @@ class _Times(NamedTuple):
 class _Client(smtplib.SMTP):
     """Adds itself to `clients` before it connects, so that it can be cancelled at any time."""
 
-    def __init__(self, clients: "list[_Client]", server: tuple[str, int], times: _Times) -> None:
+    def __init__(self, clients: "list[_Client]", settings: MailSettings, times: _Times) -> None:
         self._prepare(clients, times)
-        super().__init__(*server, _HELO_NAME, timeout=CONNECT_S)
+        super().__init__(*settings.server, _greeting_name(settings), timeout=CONNECT_S)
 
     def _prepare(self, clients: "list[_Client]", times: _Times) -> None:
         clients.append(self)
@@ -147,6 +153,8 @@ class _Client(smtplib.SMTP):
             self.sock.settimeout(self._times.taken_s if self.unconfirmed else self._times.step_s)
         reply = super().getreply()
         self.unconfirmed = False
+        if reply[0] == _CLOSING:  # the library would send more, and report only the lost connection
+            raise smtplib.SMTPResponseException(*reply)
         return reply
 
     @override
@@ -168,7 +176,9 @@ class _TlsClient(_Client, smtplib.SMTP_SSL):
     """A client that uses TLS from the start."""
 
     def __init__(
-        self, clients: list[_Client], server: tuple[str, int], times: _Times, tls: ssl.SSLContext
+        self, clients: list[_Client], settings: MailSettings, times: _Times, tls: ssl.SSLContext
     ) -> None:
         self._prepare(clients, times)
-        smtplib.SMTP_SSL.__init__(self, *server, _HELO_NAME, timeout=CONNECT_S, context=tls)
+        smtplib.SMTP_SSL.__init__(
+            self, *settings.server, _greeting_name(settings), timeout=CONNECT_S, context=tls
+        )

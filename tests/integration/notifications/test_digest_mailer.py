@@ -247,6 +247,16 @@ async def test_mail_server_without_tls_gets_no_message() -> None:
     assert server.taken == []
 
 
+async def test_greeting_names_the_senders_domain_and_its_refusal_is_shown() -> None:
+    server = SmtpServer(refuses={"EHLO [": "421 4.7.0 Try again later"})
+    async with running_smtp_server(server):
+        given = settings(server)
+        assert await SmtpMailer(given).send(letter(given)) == ()
+        server.refuses = {f"EHLO {given.sender.split('@')[1].upper()}": "421 4.7.0 Try again later"}
+        with pytest.raises(MailError, match=r"421 4\.7\.0"):
+            await SmtpMailer(given).send(letter(given))
+
+
 async def test_recipients_that_are_refused_are_named() -> None:
     server = SmtpServer(refuses={"RCPT TO:<GUARD": "550 no such user"})
     async with running_smtp_server(server):

@@ -79,8 +79,12 @@ class PushSettings(Section):
     """Web push: notifications on phones and in browsers."""
 
     hosts: tuple[str, ...] = (
-        "fcm.googleapis.com", "push.services.mozilla.com", "push.apple.com", "notify.windows.com",
-    )  # fmt: skip
+        "fcm.googleapis.com",
+        "push.services.mozilla.com",
+        "push.apple.com",
+        "notify.windows.com",
+        "jmt17.google.com",  # of Chromium, and of Chrome's channels other than Stable
+    )
     """Push services, with their subdomains, to which messages may be sent. `[]`: none."""
     contact: Annotated[MailAddress, Field(min_length=1)] = "kilocam@example.org"
     """Address at which push services can reach you."""
