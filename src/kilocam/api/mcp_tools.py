@@ -238,13 +238,35 @@ def _tool(operation: _Op) -> Tool:
     output: dict[str, Any] | None = None
     if operation.gives is not BinaryAnswer:
         output = TypeAdapter(operation.gives).json_schema(by_alias=True, mode="serialization")
+        _drop_keywords(output, {"title"})
+    takes = add_text_limits(operation.takes.model_json_schema(by_alias=True))
+    _drop_keywords(takes, {"title"})
+    if "Plan" in takes.get("$defs", ()):
+        # A model passes a plan on as `ask` gave it, and the schema of that answer explains it.
+        for each in takes["$defs"].values():
+            _drop_keywords(each, {"description", "default"})
     return Tool(
         name=operation.name,
         description=_description(operation),
-        input_schema=add_text_limits(operation.takes.model_json_schema(by_alias=True)),
+        input_schema=takes,
         output_schema=output,
         annotations=_WRITES if operation.writes else _READS,
     )
+
+
+def _drop_keywords(schema: object, keywords: set[str]) -> None:
+    """Shorten a schema in place: clients send those of all tools to their model in each request."""
+    if isinstance(schema, list):
+        for each in schema:
+            _drop_keywords(each, keywords)
+    elif isinstance(schema, dict):
+        for key, inner in list(schema.items()):
+            if key in keywords or (key == "default" and inner in (None, "", [])):
+                del schema[key]
+            elif key in ("properties", "$defs", "patternProperties"):
+                _drop_keywords([*inner.values()], keywords)
+            elif key not in ("default", "const", "enum", "examples"):
+                _drop_keywords(inner, keywords)
 
 
 def _description(operation: _Op) -> str:

@@ -5,13 +5,19 @@ import re
 
 import httpx
 import pytest
+from tests.released.surface import flatten
 from tools.api_description import describe_api
 
 from kilocam.api.input_checks import parse_input
 from kilocam.api.mcp_tools import _tool
 from kilocam.api.openapi import openapi_document
 from kilocam.api.problems import Problem
-from kilocam.api.text_limits import MAX_LONG_TEXT_LENGTH, MAX_TEXT_LENGTH, check_text_lengths
+from kilocam.api.text_limits import (
+    MAX_LONG_TEXT_LENGTH,
+    MAX_TEXT_LENGTH,
+    add_text_limits,
+    check_text_lengths,
+)
 from kilocam.fleet.camera_logins import mark_login
 
 
@@ -92,6 +98,14 @@ def test_every_text_of_every_tool_has_a_limit_that_is_enforced():
             assert limit, (operation.name, place("here"))
             with pytest.raises(Problem, match="at most"):
                 parse_input(operation.takes, place(too_long(limit)))
+
+
+def test_schemas_of_tools_are_short_and_keep_every_field():
+    tools = [each for each in describe_api()[1] if each.tool]
+    short = [_tool(each).input_schema for each in tools]
+    whole = [add_text_limits(each.takes.model_json_schema(by_alias=True)) for each in tools]
+    assert [flatten(each, "") for each in short] == [flatten(each, "") for each in whole]
+    assert len(str(short)) < 0.65 * len(str(whole))
 
 
 def test_texts_up_to_a_larger_limit_pass():
