@@ -4,6 +4,7 @@ import re
 from pathlib import Path
 
 import pytest
+from packaging.version import Version
 from tools.changelog import ROOT, SUBJECTS, release
 
 from kilocam import __version__
@@ -50,6 +51,12 @@ def test_readme_lists_the_subjects() -> None:
 
 
 def test_changelog_and_chart_have_the_version_of_the_program() -> None:
-    assert re.findall(r"^## (.+)", (ROOT / "CHANGELOG.md").read_text(), re.M)[0] == __version__
+    released = Version(re.findall(r"^## (.+)", (ROOT / "CHANGELOG.md").read_text(), re.M)[0])
+    version = Version(__version__)
+    assert version > released if version.is_devrelease else version == released
+    has_changes = len([*(ROOT / "changes").glob("*.*.md")]) > 0
+    assert version.is_devrelease or not has_changes, "after a release, set the next X.Y.0.dev0"
     chart = (ROOT / "deploy/helm/kilocam/Chart.yaml").read_text()
-    assert re.findall(r'^(?:version|appVersion): "?([^"\n]+)', chart, re.M) == [__version__] * 2
+    of_chart, of_program = re.findall(r'^(?:version|appVersion): "?([^"\n]+)', chart, re.M)
+    assert of_program == __version__
+    assert of_chart == __version__.replace(".dev", "-dev")  # Helm wants SemVer

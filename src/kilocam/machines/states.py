@@ -190,4 +190,5 @@ def _unsent_outputs(view: MachinesView) -> list[str]:
 
 
 def _numbers(version: str) -> tuple[int, ...]:
-    return tuple(int(number) for number in re.findall(r"[0-9]{1,9}", version)[:3])
+    """A key for sorting; 0.5.0.dev0 comes before 0.5.0."""
+    return (*map(int, re.findall(r"[0-9]{1,9}", version)[:3]), "dev" not in version)

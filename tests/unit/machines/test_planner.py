@@ -42,7 +42,9 @@ def test_unfit_machine_gets_no_cameras(state):
     assert loads(replan(view)) == {"a": 6}
 
 
-@pytest.mark.parametrize(("older", "newer"), [("0.1.0", "0.2.0"), ("0.9.0", "0.10.0")])
+@pytest.mark.parametrize(
+    ("older", "newer"), [("0.1.0", "0.2.0"), ("0.9.0", "0.10.0"), ("0.5.0.dev0", "0.5.0")]
+)
 def test_machine_with_an_older_version_records_and_is_named(older, newer):
     view = view_of("")
     join(view, "a", version=older)
