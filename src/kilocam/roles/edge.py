@@ -46,6 +46,7 @@ from kilocam.record import Archive, coverage_records
 from kilocam.retention.rule_file import RetentionRuleFile
 from kilocam.sites.central_client import CentralClient
 from kilocam.sites.erasure_deliveries import report_erasures
+from kilocam.sites.gap_reports import FilledGapReporter
 from kilocam.sites.import_reports import ImportReporter
 from kilocam.sites.link_health import note_link
 from kilocam.sites.residency import Residency, SendableEventSource
@@ -141,6 +142,9 @@ class LocalSiteStatus:
         self._archive = archive
         self._without_address = frozenset[str]()
         self._imports = ImportReporter(database, archive, self._tenant, self._machine)
+        self._gaps = FilledGapReporter(
+            archive, installation.data.root / "told-gaps.json", self._machine
+        )
         self._progress_file = installation.data.root / "told-centre.json"
         """Time up to which the central server knows what was recorded and analysed."""
         self._upload: tuple[FootageUpload, int, int] | None = None
@@ -199,6 +203,7 @@ class LocalSiteStatus:
             # Always the whole hour, so that the central server has one file for it, not sixty.
             hour_us = (from_us - _LATE_US) // HOUR_US * HOUR_US
             upload = FootageUpload(file, str(uuid5(self._machine, str(hour_us))))
+            await asyncio.to_thread(self._note_gaps, max(from_us - _LATE_US, first_us), to_us)
             await asyncio.to_thread(upload.write, self._coverage(max(hour_us, first_us), to_us))
             self._upload = upload, from_us, to_us
         upload, from_us, to_us = self._upload
@@ -216,6 +221,11 @@ class LocalSiteStatus:
         await asyncio.to_thread(write_atomic, self._progress_file, json.dumps(to_us))
         self._upload = None
         await self._imports.report(central, file, from_us, first_us)
+        await self._gaps.report(central, file, first_us)
+
+    def _note_gaps(self, from_us: int, to_us: int) -> None:
+        stored = self._archive.keys()
+        self._gaps.note([key for key in stored if key.tenant == self._tenant], from_us, to_us)
 
     def _coverage(self, from_us: int, to_us: int) -> Iterator[bytes]:
         # Cameras with stored footage: a recorder that has just started reports no cameras yet.
