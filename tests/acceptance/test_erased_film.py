@@ -84,7 +84,13 @@ def test_film_stays_erased_after_import_and_restore(it: RunningKilocam, tmp_path
     it.wait_ready()
     wait_until(lambda: not pieces(it), 120, "the erasure of restored footage")
     with connect(it) as http:
-        assert not erase(http, WHOLE)
+
+        def repeated() -> bool:
+            time.sleep(0.3)
+            listed = ok(http.get("/v1/operations", params={"kind": "erase_footage"}))["items"]
+            return [each["state"] for each in listed] == ["succeeded"] * 2
+
+        wait_until(repeated, 120, "the repetition of both erasures")
     assert not places_of(it, *TEXTS)
 
 

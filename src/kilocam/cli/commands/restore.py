@@ -60,7 +60,7 @@ def restore(
     _name_old_schemas(done.old_schemas)
     for each in erased_since(installation, backup) if done.restored else ():
         time = f"{each.streams[0]} from {format_time(each.start_us)} to {format_time(each.end_us)}"
-        click.echo(f"the erased events of {time} are back: erase that time again", err=True)
+        click.echo(f"the erasure of {time} is repeated when Kilocam starts", err=True)
     if config is None and (folder / "kilocam.toml").exists():
         click.echo(f"the settings file of the backup is {folder / 'kilocam.toml'}", err=True)
     names = {HOME: f"database {redact_url(url)}"} if url else {}

@@ -30,6 +30,7 @@ from kilocam.api.operations.cameras.camera_device import CameraDeviceOperations
 from kilocam.api.operations.cameras.layouts import LayoutOperations
 from kilocam.api.operations.cases.cases import CaseOperations
 from kilocam.api.operations.erasure.site_erasures import SiteErasures
+from kilocam.api.operations.erasure.steps import ErasureSteps
 from kilocam.api.operations.events.event_addresses import EventAddressOperations
 from kilocam.api.operations.events.plate_lists import PlateListOperations
 from kilocam.api.operations.footage.exports import ExportOperations
@@ -107,6 +108,7 @@ class ApiApplication:
     follower: RegionFollower
     site_people: SitePeople
     site_erasures: SiteErasures
+    erasures: ErasureSteps
 
 
 async def build_application(
@@ -162,7 +164,7 @@ async def build_application(
     on_people, site_people = await people_operations(
         installation.keyring, stores, notifications.rules, stack
     )
-    erasing, site_erasures = erasure_operations(installation, stores, clips, server.bus)
+    erasing, site_erasures, erasures = erasure_operations(installation, stores, clips, server.bus)
     subjects: Sequence[OperationGroup] = (
         *camera_operations(installation, stores, health, networks),
         *on_events,
@@ -202,7 +204,7 @@ async def build_application(
     ).mount(app)  # fmt: skip
     return ApiApplication(
         app, catalogue, https, notifications, services.limit, servers, clips, health, alerts,
-        overview, notifying.follower, site_people, site_erasures,
+        overview, notifying.follower, site_people, site_erasures, erasures,
     )  # fmt: skip
 
 

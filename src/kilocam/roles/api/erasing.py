@@ -17,16 +17,16 @@ from kilocam.roles.api.stores import ApiStores
 
 def erasure_operations(
     installation: Installation, stores: ApiStores, files: ClipFiles, bus: Bus | None
-) -> tuple[ErasureOperations, SiteErasures]:
-    """The operations of administrators, and those between sites and their central server."""
+) -> tuple[ErasureOperations, SiteErasures, ErasureSteps]:
+    """The operations of administrators, those between sites and their server, and their steps."""
     database, long, settings = stores.database, stores.operations, installation.settings
     rows = RowEraser(database, PeopleStore(database, installation.keyring), bus)
     local = LocalPreview(rows, stores.playback, OutputStatusReader(database, settings.stream))
     sites = SiteErasures(long, local, stores.regions, SiteCameras(database, stores.fleet))
-    ErasureSteps(
+    steps = ErasureSteps(
         long=long, rows=rows, local=local, sites=sites, files=files,
         documents=stores.fleet.documents, hidden=installation.erasures,
         machines=installation.footage_machines, edge=settings.edge,
     )  # fmt: skip
     events = EventLookup(stores.events, stores.cameras, stores.regions)
-    return ErasureOperations(long, sites, stores.cameras, events), sites
+    return ErasureOperations(long, sites, stores.cameras, events), sites, steps

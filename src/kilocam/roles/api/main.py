@@ -121,6 +121,7 @@ async def main(child: RoleProcess) -> None:
             application.follower.run(stores.fleet.tenant_ids),
             application.site_people.run(stores.fleet.tenant_ids),
             application.site_erasures.run(stores.fleet.tenant_ids),
+            application.erasures.run(stores.fleet.tenant_ids),
             application.health.run(),
             application.overview.run(),
             _choose_decoder(stores.decoders),

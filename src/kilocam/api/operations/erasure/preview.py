@@ -12,7 +12,7 @@ from kilocam.retention.erased_rows.tables import RowEraser
 from kilocam.sites.erasure_deliveries import RemainingCopy
 
 ALWAYS_UNREACHABLE = {
-    "backups": "Earlier backups still have it: delete them, or erase it again after a restore.",
+    "backups": "Earlier backups still have it: delete them. A restore on a new machine undoes it.",
     "downloads": "Clips, pictures and exports that somebody has downloaded stay where they are.",
     "notifications": "Notifications and e-mails that were sent stay with their receivers.",
 }

@@ -89,12 +89,18 @@ class ErasureOrder(BaseModel):
     end_us: int
     reason: str = ""
     event_id: str = ""
-    origin: Literal["here", "site", "central"] = "here"
+    origin: Literal["here", "site", "central", "restore"] = "here"
+    repeats: str = ""
+    """The id of the erasure that a restored database has lost."""
 
     def erasure(self, tenant: str, id_: str = "") -> Erasure:
         """With the id of its operation; a preview has none."""
         return Erasure(
-            id=id_, tenant=tenant, camera=self.camera, start_us=self.start_us, end_us=self.end_us
+            id=self.repeats or id_,
+            tenant=tenant,
+            camera=self.camera,
+            start_us=self.start_us,
+            end_us=self.end_us,
         )
 
     def new_operation(self) -> NewOperation:

@@ -1,8 +1,10 @@
 """The kind `erase_footage`. Its first step stores the erasure; each later one can be repeated."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
-from dataclasses import dataclass
+import logging
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from functools import partial
 from uuid import UUID
 
@@ -18,8 +20,9 @@ from kilocam.api.operations.erasure.schemas import (
     refuse_if_held,
 )
 from kilocam.api.operations.erasure.site_erasures import SiteErasures, delayed, locate
-from kilocam.core import format_time, now_us
+from kilocam.core import RetryDelay, format_time, now_us
 from kilocam.core.erasure_list import ErasureList
+from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.machine_list import KnownMachine
 from kilocam.core.settings import EdgeSettings
@@ -29,7 +32,14 @@ from kilocam.evidence import ClipFiles
 from kilocam.fleet import AuditEntry, DocumentStore
 from kilocam.fleet.audit_log import insert_audit_entry
 from kilocam.fleet.documents import put_document
-from kilocam.operations import Finished, NextStep, OperationKind, OperationRun
+from kilocam.operations import (
+    Finished,
+    NewOperation,
+    NextStep,
+    OperationConflict,
+    OperationKind,
+    OperationRun,
+)
 from kilocam.retention.erased_rows.events import (
     FIRST_EVENT,
     EventCursor,
@@ -39,7 +49,7 @@ from kilocam.retention.erased_rows.tables import (
     find_holding_cases,
     hold_writers,
 )
-from kilocam.retention.erasures import add_erasure, erasure_progress
+from kilocam.retention.erasures import add_erasure, erasure_progress, list_erasures
 from kilocam.sites.erasure_deliveries import (
     ErasureDelivery,
     PassedErasure,
@@ -47,12 +57,17 @@ from kilocam.sites.erasure_deliveries import (
     deliver_erasure,
 )
 
+_log = logging.getLogger(__name__)
 _POLL_S = 0.5
+_COMPARE_EVERY_S = 10.0
 _SILENT_US = 30 * SECOND_US
 """After so long without news of a delivery, the result names its receiver as pending."""
 _FAILURE_VALID_S = 120.0
 _EXPORT_WAITS = "The object store is away: a stored export is deleted there when it returns."
 _CASE_STAYS = "A case keeps its clip of this time: an administrator there has to delete the case."
+_CASE_IS_BACK = "a restore has brought back a case with erased footage of camera {!r}: delete {}"
+_REPEATED = "Repeated after a restore of the database"
+_KILOCAM = {"subject": "kilocam", "name": "Kilocam", "address": ""}
 
 
 class _Progress(BaseModel):
@@ -87,6 +102,23 @@ class ErasureSteps:
     def __post_init__(self) -> None:
         self.long.add(OperationKind(ERASE_KIND, self._step))
 
+    async def run(self, tenants: Callable[[], Awaitable[Collection[str]]]) -> None:
+        """Call `repeat_lost` until cancelled: a shard can be restored while Kilocam runs."""
+        retry = RetryDelay(_log, "repeating erasures after a restore", first_s=0.5, longest_s=5)
+        await retry.repeat(partial(self.repeat_lost, tenants), every_s=_COMPARE_EVERY_S)
+
+    async def repeat_lost(self, tenants: Callable[[], Awaitable[Collection[str]]]) -> None:
+        """Order each erasure again that this machine knows, and the database does not."""
+        if not (known := self.hidden.current().erasures):
+            return
+        for tenant in {each.tenant for each in known}.intersection(await tenants()):
+            with skip_partial_outage(), suppress(OperationConflict):  # the rest in the next round
+                async with self.long.store.transaction(tenant) as transaction:
+                    stored = set(await list_erasures(transaction, tenant))
+                for each in (e for e in known if e.tenant == tenant and e not in stored):
+                    await self.long.store.create(tenant, _repetition(each))
+                    self.long.worker.wake()
+
     async def _step(self, run: OperationRun) -> NextStep | Finished:
         order = ErasureOrder.model_validate(run.input)
         erasure = order.erasure(run.tenant, run.id)
@@ -100,6 +132,8 @@ class ErasureSteps:
             self._hide, self._erase_events, self._erase_rows, self._await_machines,
             self._erase_events, self._erase_rows, self._erase_messages, self._await_receipts,
         )  # fmt: skip
+        if order.repeats:  # the exports of a case end after it
+            stages = (*stages, self._await_cases, self._erase_rows)
         progress = _Progress.model_validate(run.checkpoint)
         if progress.stage == len(stages):
             return await self._finish(order, erasure, progress)
@@ -117,7 +151,7 @@ class ErasureSteps:
         outcome = NextStep(progress.model_dump(), is_final=True)
         async with run.transaction(outcome) as transaction:
             await hold_writers(transaction, run.tenant)
-            if order.origin != "site":  # the original is gone, and a case has its own clip
+            if order.origin in ("here", "central"):  # else the footage is gone already
                 cases = await find_holding_cases(transaction, erasure)
                 refuse_if_held(order.camera, list_cases(cases))
             await add_erasure(transaction, erasure)
@@ -129,7 +163,8 @@ class ErasureSteps:
     async def _plan_deliveries(
         self, run: OperationRun, order: ErasureOrder
     ) -> list[ErasureDelivery]:
-        passed, actor = PassedErasure(id=UUID(run.id), **order.model_dump()), run.record.actor
+        passed = PassedErasure(id=UUID(order.repeats or run.id), **order.model_dump())
+        actor = run.record.actor
         deliveries = []
         if order.origin != "site" and (site := await self.sites.site_of(run.tenant, order.camera)):
             deliveries.append(ErasureDelivery(
@@ -191,15 +226,43 @@ class ErasureSteps:
             progress.unreachable += locate(each.receiver, each.receipt.unreachable)
         return None
 
+    async def _await_cases(self, erasure: Erasure, _: _Progress) -> float | None:
+        """Only people delete evidence. A site erases without regard to the cases here."""
+        tenant, camera = erasure.tenant, erasure.camera
+        failure = LastingFailure(
+            TASK_FAILING, "database", f"repeating erasure {erasure.id}", tenant=tenant, after_s=0
+        )
+        cases = await self.local.cases(erasure)
+        if not cases or await self.sites.site_of(tenant, camera):
+            failure.clear()
+            return None
+        names = ", ".join(f"“{each.name}”" for each in cases)
+        failure.report(_CASE_IS_BACK.format(camera, names), valid_s=_FAILURE_VALID_S)
+        return 10 * _POLL_S
+
     async def _finish(self, order: ErasureOrder, erasure: Erasure, progress: _Progress) -> Finished:
         unreachable = [*await self.local.unreachable(erasure.tenant), *progress.unreachable]
-        if order.origin == "site" and await self.local.cases(erasure):
+        if order.origin in ("site", "restore") and await self.local.cases(erasure):
             unreachable.append(RemainingCopy(kind="case", text=_CASE_STAYS))
         result = ErasureResult(
             camera=order.camera, start=format_time(order.start_us), end=format_time(order.end_us),
             events=progress.events, pending=progress.pending, unreachable=unreachable,
         )  # fmt: skip
         return Finished(result.model_dump(mode="json"))
+
+
+def _repetition(lost: Erasure) -> NewOperation:
+    """Its key keeps several machines from ordering it twice."""
+    order = ErasureOrder(
+        camera=lost.camera,
+        start_us=lost.start_us,
+        end_us=lost.end_us,
+        reason=_REPEATED,
+        origin="restore",
+        repeats=lost.id,
+    )
+    key = f"erasure/restore/{lost.id}"
+    return replace(order.new_operation(), key=key, actor=_KILOCAM, is_final=True)
 
 
 def _audit_entry(run: OperationRun, order: ErasureOrder) -> AuditEntry:

@@ -1,0 +1,47 @@
+"""Erasures that the machine knows, and that a restored database has lost."""
+
+import asyncio
+from dataclasses import replace
+from uuid import uuid4
+
+import pytest
+from bench.harness.sample_windows import T0
+from tests.fakes.disk_erasures import erasure
+from tests.fakes.erasing import erase, plant, span, tables_with
+from tests.fakes.linked_sites import until
+from tests.fakes.whole_api import ok
+
+from kilocam.core.failures import current_failures
+
+pytestmark = pytest.mark.asyncio
+
+
+async def repeat(api) -> list[str]:
+    """The ids of the operations that are open afterwards."""
+    for _ in range(2):  # as by two API servers
+        await api.application.erasures.repeat_lost(api.stores.fleet.tenant_ids)
+    return [e.id for e in await api.stores.operations.store.newest("default") if e.is_open]
+
+
+async def test_lost_erasure_is_repeated_once_and_a_case_shows_in_health(api):
+    admin, lost = api.admin(), replace(erasure(2, 6, T0), id=str(uuid4()))
+    await plant(api)
+    case = ok(await admin.post("/v1/cases", json={"name": "Old", "cameras": ["gate"], **span()}))
+    ok(await erase(api, camera="yard"))
+    api.installation.erasures.add([lost, replace(lost, tenant="gone")])
+
+    def problems() -> list[str]:
+        return [each.detail for each in current_failures() if lost.id in each.subject]
+
+    [id_] = await repeat(api)
+    erasing = asyncio.create_task(api.stores.operations.worker.finish("default", id_))
+    await until(problems)
+    assert "“Old”" in problems()[0]
+    assert not await tables_with(api)
+    [entry] = await api.audit("after a restore")
+    assert (entry["actor_name"], entry["camera"]) == ("Kilocam", "gate")
+
+    ok(await admin.delete(f"/v1/cases/{case['id']}"))
+    assert (await erasing).result["events"]["car"] == 1
+    assert (problems(), await repeat(api)) == ([], [])
+    assert len(api.installation.erasures.current().erasures) == 3
