@@ -63,9 +63,18 @@ def is_unrecorded(found: Sequence[CameraCoverage], cameras: int) -> bool:
     return 0 < len(found) == cameras and all(map(_has_no_footage, found))
 
 
-def has_erased_time(found: Sequence[CameraCoverage]) -> bool:
-    """However short it is, it may have held just what was asked for."""
-    return any(gap.cause == GapCause.ERASED for each in found for gap in each.gaps)
+def is_mostly_erased(found: Sequence[CameraCoverage]) -> bool:
+    """Whether erasures have taken over half of the footage. Less than that is a gap like others."""
+    return 2 * sum(map(_erased_share, found)) > len(found)
+
+
+def _erased_us(each: CameraCoverage) -> int:
+    return sum(_length_us(gap) for gap in each.gaps if gap.cause == GapCause.ERASED)
+
+
+def _erased_share(each: CameraCoverage) -> float:
+    left_us = max(0, each.end_us - each.start_us - sum(map(_length_us, each.gaps)))
+    return _erased_us(each) / max(1, _erased_us(each) + left_us)
 
 
 def is_mostly_unseen(found: Sequence[CameraCoverage]) -> bool:
@@ -98,7 +107,7 @@ def _describe_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
     starts = {_describe_start(each) for each in found}
     began_together = len(starts) == 1 and len(found) == cameras > 1
     cameras_by_text: dict[str, list[str]] = {}
-    for each in found:
+    for each in sorted(found, key=lambda each: -_erased_us(each)):
         for text in _missing_parts(each, began_together=began_together):
             cameras_by_text.setdefault(text, []).append(format_camera(each.camera))
     parts = [
@@ -165,7 +174,9 @@ def _missing_parts(each: CameraCoverage, *, began_together: bool) -> list[str]:
             )
         )
     if each.problem:
-        parts.append(translate("{cameras}: {problem}", cameras=_CAMERAS, problem=each.problem))
+        problem = translate("{cameras}: {problem}", cameras=_CAMERAS, problem=each.problem)
+        # An erasure is the first doubt: it may have taken just what was asked for.
+        parts.insert(0 if _erased_us(each) else len(parts), problem)
     if unanalysed_count := sum(_unanalysed(each).values()):
         parts.append(
             translate_count(

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from kilocam.ask.coverage import UnanalysedAudio
 from kilocam.ask.coverage_text import (
     describe_missing,
-    has_erased_time,
     is_complete,
+    is_mostly_erased,
     is_mostly_unseen,
     is_unrecorded,
 )
@@ -57,14 +57,14 @@ class PlanResult:
         return self.from_us is not None and is_unrecorded(self.coverage, self.cameras)
 
     @property
-    def has_erased_time(self) -> bool:
-        """Whether some of the time was erased."""
-        return has_erased_time(self.coverage)
+    def is_mostly_erased(self) -> bool:
+        """Whether too much was erased for a denial."""
+        return is_mostly_erased(self.coverage)
 
     @property
     def blind_text(self) -> str:
         """The sentence that comes before a denial if too little was seen for one; else empty."""
-        if self.has_erased_time:
+        if self.is_mostly_erased:
             return translate("Footage of that time was erased, so I can't tell.")
         if self.is_unrecorded:
             return translate(

@@ -26,7 +26,7 @@ from kilocam.ask.text_format import format_length, join_parts
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.event_text import describe_event, describe_subject
 from kilocam.ask.wording.match_text import describe_scope
-from kilocam.core import Span
+from kilocam.core import GapCause, Span
 from kilocam.core.languages import translate
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.types.plates import PLATE_LABELS
@@ -149,7 +149,11 @@ def _end_us(event: Event, found: PlanResult) -> int:
 
 def _blind_times(found: PlanResult, unclear: Sequence[Event]) -> list[Span]:
     gaps = (gap for each in found.coverage for gap in join_gaps(each.gaps))
-    times = [(e.start_us, e.end_us) for e in gaps if e.end_us - e.start_us > MAX_UNSEEN_US]
+    times = [
+        (each.start_us, each.end_us)
+        for each in gaps
+        if each.end_us - each.start_us > MAX_UNSEEN_US or each.cause == GapCause.ERASED
+    ]
     times += [(each.start_us, _end_us(each, found) + 1) for each in unclear]
     return [Span(start_us=start_us, end_us=end_us) for start_us, end_us in times]
 

@@ -148,7 +148,7 @@ def _answer_none(found: PlanResult) -> str:
         return translate("I can't tell.")
     if found.is_unrecorded and not found.events:
         return found.blind_text
-    if found.has_erased_time:
+    if found.is_mostly_erased:
         has_rest = found.has_all and any(each.recorded for each in found.coverage)
         rest = translate("I found no match in the remaining footage.") if has_rest else ""
         return _with_missing(found, found.blind_text, rest)
