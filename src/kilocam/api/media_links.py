@@ -142,4 +142,7 @@ class MediaLinks:
         ) -> Response:
             path, _, viewer = link.partition(_QUERY)
             await self._check(request, path, viewer.partition("&")[0])
+            _, tenant, camera, name = path.removeprefix(MEDIA_PATH).split("/", 3)
+            if not name.startswith("site/"):  # those are not shared, and the site checks them
+                playback.check_segment(CameraKey(tenant, camera), name)
             return Response(status_code=204)

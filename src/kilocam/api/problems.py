@@ -15,8 +15,9 @@ from starlette.exceptions import HTTPException
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Match
 
-from kilocam.core import ConfigError, KilocamError
+from kilocam.core import ConfigError, KilocamError, format_time, redact_url_paths
 from kilocam.fleet import InvalidField
+from kilocam.playback import NoFootage
 
 log = logging.getLogger(__name__)
 
@@ -83,6 +84,11 @@ class ProblemTranslator:
         if isinstance(error, InvalidField):
             errors = [{"field": error.field, "message": str(error)}]
             return Problem(422, "invalid", str(error), errors=errors)
+        if isinstance(error, NoFootage):  # the caller may be one who must not see addresses
+            gap, text = error.gap, redact_url_paths(str(error))
+            times = {"start": format_time(gap.start_us), "end": format_time(gap.end_us)}
+            shown = times | {"cause": gap.cause, "detail": redact_url_paths(gap.detail)}
+            return Problem(404, "no-footage", text, gaps=[shown])
         for base in type(error).__mro__:
             if base in self._known:
                 status, kind = self._known[base]

@@ -5,16 +5,18 @@ Reading, muxing and decoding run in worker threads (`worker_threads.py`).
 
 import asyncio
 import hashlib
+import sys
 import time
-from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Hashable, Sequence
 from contextlib import aclosing
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import ParamSpec, TypeVar
 
-from kilocam.core import CameraKey, Clock, Span, SystemClock
+from kilocam.core import CameraKey, Clock, Span, SystemClock, format_time
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.corrections import PatternGrid, PlacePattern
+from kilocam.core.types.erasures import erased_gap
 from kilocam.core.types.geometry import Box
 from kilocam.core.units import HOUR_US, MINUTE_US
 from kilocam.media import (
@@ -31,7 +33,7 @@ from kilocam.playback.browser_transcoding import TranscoderPool
 from kilocam.playback.clip import Clip, ClipProgress, clip
 from kilocam.playback.clip_file import ClipFile, ClipFileCache, write_clip
 from kilocam.playback.clip_layout import check_playable
-from kilocam.playback.errors import NoSuchSegment, PlaybackError
+from kilocam.playback.errors import NoFootage, NoSuchSegment, PlaybackError
 from kilocam.playback.export import ExportResult, export
 from kilocam.playback.footage_cache import FootageCache, FootageRange
 from kilocam.playback.footage_source import FootageSource, LiveFootageSource
@@ -51,6 +53,7 @@ from kilocam.playback.timelapse import timelapse
 from kilocam.playback.timeline import FootageTimeline, footage, newest_moment
 from kilocam.playback.webrtc_sessions import AccessCheck, WebRtcSessions
 from kilocam.playback.worker_threads import PlaybackLimits, WorkerThreads
+from kilocam.record.gop_tracker import MAX_PLAYED_GOP_US
 
 MaskLookup = Callable[[CameraKey], Awaitable[Redactions]]
 """Gives a camera's current masks and redactions."""
@@ -141,8 +144,36 @@ class Playback:
         return await self._read(footage, source, key, from_us, to_us, now_us)
 
     def erased(self, key: CameraKey, from_us: int, to_us: int) -> Sequence[Span]:
-        """The erased times in a range. As a part of a cache's key, they outdate its entries."""
+        """The erased times in a range."""
         return self._cache.erasures.current().within(key, from_us, to_us)
+
+    def erasure_version(self, key: CameraKey) -> Hashable:
+        """For the keys of cached pictures, which may be older than their moment."""
+        return self.erased(key, 0, sys.maxsize)
+
+    def _refuse_erased(self, key: CameraKey, at_us: int) -> None:
+        """For a picture that was read before an erasure, and decoded after it."""
+        for span in self.erased(key, at_us, at_us):
+            text = f"camera {key.camera!r} has no footage at {format_time(at_us)} (erased)"
+            raise NoFootage(text, erased_gap(span.start_us, span.end_us))
+
+    def check_segment(self, key: CameraKey, name: str) -> None:
+        """Raise `NoSuchSegment` if a time of it was erased."""
+        if not name.startswith("init."):
+            segment = SegmentName.parse(name)
+            if self.erased(key, segment.start_us, segment.end_us):
+                raise NoSuchSegment(f"camera {key}: footage was erased; load the playlist again")
+
+    def erasure_check(self, key: CameraKey, from_us: int, to_us: int) -> Callable[[], None]:
+        """For a download: a function that raises once more of the range has been erased."""
+        scope = key, from_us - MAX_PLAYED_GOP_US, to_us
+        before = self.erased(*scope)
+
+        def check() -> None:
+            if self.erased(*scope) != before:
+                raise NoSuchSegment(f"camera {key}: footage was erased; ask for the file again")
+
+        return check
 
     def _erased_near(self, wanted: FootageRange) -> Sequence[Span]:
         """A clip begins at the key frame before its range."""
@@ -203,14 +234,14 @@ class Playback:
         if name.startswith("init."):
             return make_init(name)
         segment = SegmentName.parse(name)
-        if self.erased(key, segment.start_us, segment.end_us):
-            raise NoSuchSegment(f"camera {key}: footage was erased; load the playlist again")
+        self.check_segment(key, name)
         view = await self._view(key, segment)
         # Altered views take CPU time; unaltered segments must not wait for them.
         limit = self._threads.encoding if view.alters else self._threads.reading
         make = self._cache.segments.make
         made = await self._threads.run_patiently(limit, make, key, segment, view)
         await self._view(key, segment)  # masks may have changed while the segment was made
+        self.check_segment(key, name)
         return made
 
     def check_link(self, token: str, key: CameraKey, name: str) -> int:
@@ -281,7 +312,9 @@ class Playback:
             jpeg = taken.picture.jpeg(max_width=max_width, part=part)
             return Jpeg(data=jpeg, taken_us=taken.taken_us, cpu_s=time.thread_time() - begun_s)
 
-        return await threads.run(threads.decoding if is_newest else threads.previewing, make)
+        made = await threads.run(threads.decoding if is_newest else threads.previewing, make)
+        self._refuse_erased(key, made.taken_us)
+        return made
 
     async def crop(
         self, key: CameraKey, at_us: int | None, box: PictureRegion, view: ViewOptions
@@ -309,9 +342,14 @@ class Playback:
     ) -> _T:
         if at_us is None:
             at_us = await self._read(newest_moment, self._cache.source, key, self._clock.wall_us())
-        return await self._threads.run(
-            self._threads.decoding, lambda: encode(snapshot(self._cache, key, at_us, view))
-        )
+
+        def make() -> tuple[_T, int]:
+            taken = snapshot(self._cache, key, at_us, view)
+            return encode(taken), taken.taken_us
+
+        made, taken_us = await self._threads.run(self._threads.decoding, make)
+        self._refuse_erased(key, taken_us)
+        return made
 
     async def clip(
         self, key: CameraKey, from_us: int, to_us: int, view: ViewOptions = UNALTERED_VIEW

@@ -28,9 +28,22 @@ from tests.integration.playback.test_thinned_footage import (
     thinned,
 )
 
+from kilocam.api.catalogue import Caller
+from kilocam.api.operations.footage.footage import ClipIn
+from kilocam.api.operations.health.wall import WallOperations
 from kilocam.core import format_time
 from kilocam.core.erasure_list import ErasureList
-from kilocam.playback import FootageCache, LiveBroadcaster, LiveFragment, NoFootage, snapshot
+from kilocam.fleet import Principal, Role
+from kilocam.media import DecodedPicture
+from kilocam.playback import (
+    FootageCache,
+    LiveBroadcaster,
+    LiveFragment,
+    NoFootage,
+    NoSuchSegment,
+    Playback,
+    snapshot,
+)
 from kilocam.record import Archive
 from kilocam.roles.restream.streams import SharedStreams
 
@@ -79,7 +92,11 @@ def test_stills_go(plain: PlayableLog, tmp_path: Path) -> None:
 
 
 @pytest.mark.asyncio
-async def test_api_serves_nothing_from_its_caches(postgres, tmp_path: Path) -> None:
+async def test_api_serves_nothing_from_its_caches(postgres, tmp_path: Path, monkeypatch) -> None:
+    async def offline_since(*_) -> int:
+        return T0 + 2_500_000
+
+    monkeypatch.setattr(WallOperations, "_offline_since", offline_since)
     store_playable_log(tmp_path / "log", FootageSpec(start_us=T0, seconds=8))
     async with whole_api(postgres, tmp_path / "data", tmp_path / "log") as api:
         http, camera = api.admin(), "/v1/cameras/gate"
@@ -87,17 +104,46 @@ async def test_api_serves_nothing_from_its_caches(postgres, tmp_path: Path) -> N
         playlist = await http.get(f"{camera}/hls/index.m3u8?from={start}&to={end}")
         links = [
             playlist.url.join(next(e for e in playlist.text.split() if not e.startswith("#"))),
+            f"{camera}/still.jpg",
             f"{camera}/crop.jpg?at={start}",
             f"{camera}/snapshot.jpg?at={start}",
             f"{camera}/clip.mp4?from={start}&to={end}",
         ]
 
-        async def served() -> list[bool]:
-            return [(await http.get(e, headers={"Range": "bytes=0-"})).is_success for e in links]
+        links.append("/v1/media/check")  # a proxy asks this before it serves its copy
+        headers = {"Range": "bytes=0-", "X-Original-URI": links[0].raw_path.decode()}
 
-        assert await served() == [True] * 4
+        async def statuses() -> list[int]:
+            return [(await http.get(each, headers=headers)).status_code for each in links]
+
+        assert await statuses() == [200, 200, 200, 200, 206, 204]
+        admin = Principal(tenant="default", role=Role.ADMIN, subject="link/administrator")
+        given = ClipIn.model_validate({"id": "gate", "from": start, "to": end})
+        clip = await api.application.catalogue["get_clip"].call(
+            Caller(tenant="default", principal=admin), given
+        )
+        downloads = [clip.body, (await clip.sized()).read(0, 100)]
+        await anext(clip.body)
         ErasureList(tmp_path / "data" / "erasures.json").add([erasure(0, 6, T0)])
-        assert await served() == [False] * 4
+        assert await statuses() == [404] * 6
+        assert (await http.get(links[2])).json()["gaps"][0]["cause"] == "erased"
+        for each in downloads:
+            with pytest.raises(NoSuchSegment, match="erased"):
+                await anext(each)
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("method", ["snapshot", "preview"])
+async def test_picture_erased_while_it_is_decoded(plain, tmp_path, monkeypatch, method) -> None:
+    archive, jpeg = opened(plain, tmp_path).archive, DecodedPicture.jpeg
+
+    def erase_first(picture, **options):
+        archive.erasures.add([erasure(0, 6, FIRST_US)])
+        return jpeg(picture, **options)
+
+    monkeypatch.setattr(DecodedPicture, "jpeg", erase_first)
+    with pytest.raises(NoFootage, match="erased"):
+        await getattr(Playback(archive, None, None), method)(GATE, at(3))
 
 
 @pytest.mark.asyncio

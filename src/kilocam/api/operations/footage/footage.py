@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import asynccontextmanager
+from contextlib import aclosing, asynccontextmanager
 from datetime import UTC, datetime, tzinfo
 from typing import Annotated, TypeVar
 
@@ -169,6 +169,7 @@ class FootageOut(ApiModel):
 
 
 _In = TypeVar("_In", bound=ClipIn | TimelapseIn)
+_Guard = Callable[[AsyncGenerator[bytes, None]], AsyncGenerator[bytes, None]]
 
 
 class FootageOperations(OperationSet):
@@ -292,16 +293,17 @@ class FootageOperations(OperationSet):
         check_range(given.start, given.end, MAX_PLAYLIST_US)
         key, view = await self._cameras.view(caller, given.id)
         stream, shown = await self._stream(key, view, given, given.end)
+        guard = self._guard(caller, key, view, given)
         async with self._explain_gaps(caller, stream, given.start, given.end):
             made = await self._playback.clip(stream, given.start, given.end, shown)
         headers = file_headers(given.id, given.start, self._zone_of(caller.tenant))
         if made.left_out:
             headers["Kilocam-Left-Out"] = header_text("; ".join(made.left_out))
-        body = while_masks_hold(self._cameras, caller, key, view, made.chunks)
+        body = guard(made.chunks)
 
         async def sized() -> SizedBody | None:
             file = await self._playback.clip_file(stream, given.start, given.end, shown)
-            return self._sized(caller, key, view, file)
+            return _sized(file, guard)
 
         return ExportAnswer(
             content_type=made.mime, body=body, headers=headers, sized=sized, masks=view.masks,
@@ -320,20 +322,21 @@ class FootageOperations(OperationSet):
         """An MP4 file, written while it is sent."""
         check_range(given.start, given.end, MAX_TIMELAPSE_US)
         key, view = await self._cameras.view(caller, given.id)
+        guard = self._guard(caller, key, view, given)
         async with self._explain_gaps(
             caller, key, max(given.start, given.end - MAX_FOOTAGE_US), given.end
         ):
             made = await self._playback.timelapse(
                 key, given.start, given.end, given.seconds, given.shown(view)
             )
-        body = while_masks_hold(self._cameras, caller, key, view, made.chunks)
+        body = guard(made.chunks)
         headers = file_headers(f"{given.id}_timelapse", given.start, self._zone_of(caller.tenant))
 
         async def sized() -> SizedBody | None:
             file = await self._playback.timelapse_file(
                 key, given.start, given.end, given.seconds, given.shown(view)
             )
-            return self._sized(caller, key, view, file)
+            return _sized(file, guard)
 
         return ExportAnswer(
             content_type=made.mime, body=body, headers=headers, sized=sized, masks=view.masks,
@@ -349,16 +352,17 @@ class FootageOperations(OperationSet):
             StreamRequest(key=key, view=given.shown(view), stream=given.stream, span=span)
         )
 
-    def _sized(
-        self, caller: Caller, key: CameraKey, view: ViewOptions, file: ClipFile | None
-    ) -> SizedBody | None:
-        if file is None:
-            return None
+    def _guard(self, caller: Caller, key: CameraKey, view: ViewOptions, given: RangeIn) -> _Guard:
+        """Ends a download when its masks change, or when some of its time is erased."""
+        check = self._playback.erasure_check(key, given.start, given.end)
 
-        def read(start: int, end: int) -> AsyncGenerator[bytes, None]:
-            return while_masks_hold(self._cameras, caller, key, view, file.chunks(start, end))
+        async def guard(chunks: AsyncGenerator[bytes, None]) -> AsyncGenerator[bytes, None]:
+            async with aclosing(while_masks_hold(self._cameras, caller, key, view, chunks)) as held:
+                async for chunk in held:
+                    check()
+                    yield chunk
 
-        return SizedBody(size=file.size, etag=file.etag, read=read)
+        return guard
 
     @asynccontextmanager
     async def _explain_gaps(
@@ -381,6 +385,12 @@ class FootageOperations(OperationSet):
             if found.away:
                 reason = f": it was recorded, but {found.away[0].detail}"
             raise _no_footage(caller, f"{error}{reason}", gaps) from None
+
+
+def _sized(file: ClipFile | None, guard: _Guard) -> SizedBody | None:
+    if file is None:
+        return None
+    return SizedBody(size=file.size, etag=file.etag, read=lambda *part: guard(file.chunks(*part)))
 
 
 def file_headers(what: str, from_us: int, zone: tzinfo = UTC) -> dict[str, str]:

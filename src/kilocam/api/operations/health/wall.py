@@ -108,10 +108,9 @@ class WallOperations(OperationSet):
             view=shown,
             until_us=until_us,
         )
+        name = stream, until_us, given.width, shown, self._playback.erasure_version(stream)
         try:
-            picture = await self._stills.get(
-                (stream, until_us, given.width, shown), MINUTE_US if until_us else _FRESH_US, take
-            )
+            picture = await self._stills.get(name, MINUTE_US if until_us else _FRESH_US, take)
         except NoFootage:  # its text may have the camera's address
             text = f"camera {given.id!r} has no recent picture: see its state"
             raise Problem(404, "no-footage", text, gaps=[]) from None

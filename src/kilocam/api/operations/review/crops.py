@@ -1,5 +1,6 @@
 """Cropped pictures for cards. Unlike snapshots they are cached, here and in the browser."""
 
+from collections.abc import Hashable
 from typing import Annotated
 
 from pydantic import Field
@@ -9,12 +10,11 @@ from kilocam.api.catalogue import BinaryAnswer, Caller, OperationSet, Reach, ope
 from kilocam.api.operations.cameras.cameras import CameraId
 from kilocam.api.operations.footage.footage import Moment, parse_picture_part
 from kilocam.api.stream_choice import STORED_AFTER_US
-from kilocam.core import CameraKey, now_us
+from kilocam.core import now_us
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.geometry import Box
 from kilocam.fleet import InvalidField, Role
-from kilocam.playback import Playback, ViewOptions
+from kilocam.playback import Playback
 
 _MAX_WIDTH = 640
 _CACHE_BYTES = 16 << 20
@@ -39,7 +39,7 @@ class CropOperations(OperationSet):
     def __init__(self, playback: Playback, cameras: CameraLookup) -> None:
         self._playback = playback
         self._cameras = cameras
-        self._cache = Cache[tuple[CameraKey, int, Box, ViewOptions], bytes](_CACHE_BYTES)
+        self._cache = Cache[Hashable, bytes](_CACHE_BYTES)
 
     @operation(
         name="get_crop", summary="Get a part of a past picture, up to 640 pixels wide; cached.",
@@ -52,10 +52,8 @@ class CropOperations(OperationSet):
         if part is None:
             raise InvalidField("part", "give x,y,width,height as fractions, such as 0.5,0,0.5,1")
         key, view = await self._cameras.view(caller, given.id)
-        name = key, given.at, part, view
-        if (data := self._cache.get(name)) is None or self._playback.erased(
-            key, given.at, given.at
-        ):
+        name = key, given.at, part, view, self._playback.erasure_version(key)
+        if (data := self._cache.get(name)) is None:
             picture = await self._playback.snapshot(
                 key, given.at, max_width=_MAX_WIDTH, part=part, view=view
             )
