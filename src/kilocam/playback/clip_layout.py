@@ -1,7 +1,9 @@
 """Formats and tracks of a clip, found before its first byte is written."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from itertools import takewhile
+from itertools import groupby, pairwise, takewhile
+from operator import attrgetter
 
 from kilocam.core.types.footage import MAX_PAUSE_US
 from kilocam.core.types.late_footage import IMPORT_EPOCH
@@ -25,6 +27,7 @@ from kilocam.playback.playable_tracks import (
     playable_tracks,
     reorder_depth,
 )
+from kilocam.record.read.archive import LISTED_US
 
 _REORDER_US = 1_000_000
 _ONCE_UNMARKED = frozenset({"jpeg", "mp4v-es"})
@@ -70,7 +73,10 @@ def find_clip_layout(
         NotPlayable: the camera's codec cannot be played.
         PlaybackError: the range has no playable footage.
     """
-    keys, end_us = _keys(library.keys, wanted)
+    parts = _hours(library.source, wanted)
+    # An export is evidence, and nobody waits for its first byte.
+    sampled = wanted.to_us - wanted.from_us > LISTED_US and use is not AudioUse.EXPORTED
+    keys, end_us = _keys(library.keys, parts, sampled=sampled)
     keys = keys or _unmarked_key(library.source, wanted)
     if not keys:
         check_playable(library.source, wanted)
@@ -90,8 +96,9 @@ def find_clip_layout(
     delay = max(decoding_delay(entry, rate) for entry in set(formats))
     if delay and any(k.session.epoch == IMPORT_EPOCH for k in keys):
         # The rate of a file may change, but no B-frame is later than a piece is long.
-        marks = library.source.marks(wanted.key, keys[0].at_us, wanted.to_us)
-        delay = max([delay, *(mark.entry.duration_us * rate // 1_000_000 for mark in marks)])
+        for part in (replace(parts[0], from_us=keys[0].at_us), *parts[1:]):
+            marks = library.source.marks(part.key, part.from_us, part.to_us)
+            delay = max([delay, *(mark.entry.duration_us * rate // 1_000_000 for mark in marks)])
     return ClipLayout(
         start_us=min(keys[0].at_us, wanted.from_us),
         end_us=min(end_us, wanted.to_us),
@@ -136,17 +143,31 @@ def check_playable(source: FootageSource, wanted: FootageRange) -> None:
         playable_tracks(session)
 
 
-def _keys(index: KeyframeIndex, wanted: FootageRange) -> tuple[list[Keyframe], int]:
-    """Key frames from the last one before the range on, and the end of the last run."""
+def _hours(source: FootageSource, wanted: FootageRange) -> list[FootageRange]:
+    """A long range in parts, without the time before and after its footage."""
+    from_us, to_us = wanted.from_us, wanted.to_us
+    spans = source.coverage(wanted.key, from_us, to_us)[0] if to_us - from_us > LISTED_US else ()
+    seams = range(spans[0].start_us, spans[-1].end_us, LISTED_US)[1:] if spans else ()
+    return [replace(wanted, from_us=a, to_us=b) for a, b in pairwise([from_us, *seams, to_us])]
+
+
+def _keys(
+    index: KeyframeIndex, parts: Sequence[FootageRange], *, sampled: bool
+) -> tuple[list[Keyframe], int]:
+    """Key frames from the last one before the range on, and the end of the last run.
+
+    Of equal ones in a row, only the first is listed.
+    """
     found: list[Keyframe] = []
-    end_us = wanted.from_us
-    key, from_us, to_us = wanted.key, wanted.from_us, wanted.to_us
-    for run in index.runs_from_key(key, from_us, to_us):
-        in_run = [k for k in index.keys(run) if k.at_us < to_us]
-        before = [k for k in in_run if k.at_us <= from_us][-1:]
-        connected = before if run.end_us > from_us else []
-        found += [*connected, *(k for k in in_run if k.at_us > from_us)]
-        end_us = max(end_us, run.end_us)
+    end_us = parts[0].from_us
+    for part in parts:
+        for run in index.runs_from_key(part.key, part.from_us, part.to_us):
+            in_run = [k for k in index.keys(run, sampled=sampled) if k.at_us < part.to_us]
+            before = [k for k in in_run if k.at_us <= part.from_us][-1:]
+            connected = before if run.end_us > part.from_us else []
+            shown = [*connected, *(k for k in in_run if k.at_us > part.from_us)]
+            found += [next(equal) for _, equal in groupby(shown, attrgetter("format", "idr"))]
+            end_us = max(end_us, run.end_us)
     return found, end_us
 
 

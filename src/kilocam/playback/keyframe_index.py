@@ -4,8 +4,8 @@
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
-from itertools import chain, islice, pairwise
+from dataclasses import dataclass, replace
+from itertools import chain, groupby, islice, pairwise
 
 from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag
 from kilocam.core.cache import Cache
@@ -37,6 +37,7 @@ GOP_SEARCH_US = 90_000_000
 SLOT_US = 4_000_000
 """The first key frame in each such time begins a segment."""
 _SEARCHES_US = (GOP_SEARCH_US, 4 * GOP_SEARCH_US, 2 * MAX_PLAYED_GOP_US)
+_BLOCK_US = 120_000_000
 _MAX_CACHED = 50_000
 _PEEK = 4096
 """Bytes of a key frame that hold its parameter sets, besides its first packet."""
@@ -147,19 +148,25 @@ class KeyframeIndex:
                 break
         return runs
 
-    def keys(self, run: ContinuousFootage, *, settled: bool = False) -> Iterator[Keyframe]:
+    def keys(
+        self, run: ContinuousFootage, *, settled: bool = False, sampled: bool = False
+    ) -> Iterator[Keyframe]:
         """The intact key frames of a run in order, read as the iterator advances.
 
         Args:
             run: the run to search.
             settled: leave out the newest key frames, which may turn out to be damaged.
+            sampled: read only some of them, as those of a day are gigabytes; see `_infer`.
         """
+        inferred = dict(self._infer(run)) if sampled else {}
         starts, read_ahead = StartPoints(), _ReadAhead(self._source, run.marks, self._is_known)
         for number, mark in enumerate(run.marks):
             certain = run.ends or number + _NEAR <= len(run.marks)
             if not mark.entry.key_us or (settled and not certain):
                 continue
-            found = self._keyframe(run.marks, number, read_ahead, certain=certain)
+            found = inferred.get(number) or self._keyframe(
+                run.marks, number, read_ahead, certain=certain
+            )
             if found is not None and starts.accepts(found.at_us, idr=found.idr):
                 yield found
 
@@ -170,6 +177,32 @@ class KeyframeIndex:
             return None
         found = [k for k in self.keys(runs[-1]) if k.at_us <= at_us]
         return found[-1] if found else None
+
+    def _infer(self, run: ContinuousFootage) -> Iterator[tuple[int, Keyframe]]:
+        """Key frames by their number in the run, without reading them.
+
+        If the first two and the last of a block are equal IDR pictures, so are those between them.
+        Those near lost packets are left out.
+        """
+        marks = run.marks
+        keyed = (n for n, mark in enumerate(marks[:-_NEAR]) if mark.entry.key_us)
+        grouped = (list(e) for _, e in groupby(keyed, lambda n: marks[n].entry.key_us // _BLOCK_US))
+        blocks = [((*each[:2], each[-1]), each[2:-1]) for each in grouped if each[3:]]
+        wanted = {marks[n].sequence for samples, _ in blocks for n in samples}
+        pieces = _ReadAhead(
+            self._source, marks, lambda mark: mark.sequence not in wanted or self._is_known(mark)
+        )
+        lossy = {n for n, mark in enumerate(marks) if mark.entry.flags & int(_LOSSY)}
+        for samples, between in blocks:
+            found = [self._keyframe(marks, n, pieces, certain=True) for n in samples]
+            if not (first := found[0]) or not all(
+                each and each.idr and each.format == first.format for each in found
+            ):
+                continue
+            sound = all(each and each.sound for each in found)
+            for n in between:
+                if lossy.isdisjoint(range(n, n + _NEAR)) and not self._is_known(marks[n]):
+                    yield n, replace(first, at_us=marks[n].entry.key_us, sound=sound)
 
     def _is_known(self, mark: PieceRef) -> bool:
         return _name(mark) in self._known

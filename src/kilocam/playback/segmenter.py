@@ -26,6 +26,7 @@ from kilocam.playback.keyframe_index import (
 )
 from kilocam.playback.playable_tracks import playable_tracks, session_audio_format
 from kilocam.record.gop_tracker import MAX_PLAYED_GOP_US
+from kilocam.record.read.archive import LISTED_US
 
 CLOSED_US = 15_000_000
 """A run has ended if no piece came for this time."""
@@ -146,12 +147,38 @@ class Segmenter:
                 only if it would otherwise be empty.
         """
         segments: list[Segment] = []
+        end_us, seam_us = min(to_us, now_us), from_us
+        sampled = end_us - from_us > LISTED_US
+        while True:
+            is_last = end_us - seam_us < 1.5 * LISTED_US  # it has all that may still grow
+            # Each part begins with the last segment of the one before, which decides `follows`.
+            times = max(from_us, seam_us - 1), to_us if is_last else seam_us + LISTED_US
+            part = self._plan_part(
+                key, *times, now_us, view, grows=grows and is_last, sampled=sampled
+            )
+            segments += [e for e in part.segments if not segments or e.name.start_us >= seam_us]
+            if is_last:
+                return replace(part, segments=tuple(segments))
+            seam_us += LISTED_US
+
+    def _plan_part(
+        self,
+        key: CameraKey,
+        from_us: int,
+        to_us: int,
+        now_us: int,
+        view: ViewOptions,
+        *,
+        grows: bool,
+        sampled: bool,
+    ) -> SegmentPlan:
+        segments: list[Segment] = []
         runs, searched_us = self._runs(key, from_us, to_us)
         high_us = min(searched_us, now_us)
         complete = to_us <= now_us
         for run in runs:
             follows = False
-            for cut in self._cuts(self._near(run, from_us), high_us):
+            for cut in self._cuts(self._near(run, from_us), high_us, sampled=sampled):
                 if cut.key.at_us >= to_us:
                     break
                 if cut.end_us is None:
@@ -204,12 +231,14 @@ class Segmenter:
         is_enough = [each.at_us for each in found if each.idr] == [at_us for _, at_us in needed]
         return near if is_enough else run
 
-    def _cuts(self, run: ContinuousFootage, high_us: int) -> Iterator[_SegmentBounds]:
+    def _cuts(
+        self, run: ContinuousFootage, high_us: int, *, sampled: bool
+    ) -> Iterator[_SegmentBounds]:
         """The cuts of a run; footage before the first certain cut is left out."""
         start: Keyframe | None = None
         before: Keyframe | None = None
         closed = run.ends or run.end_us + CLOSED_US < high_us
-        for current in self._keys.keys(run, settled=not closed):
+        for current in self._keys.keys(run, settled=not closed, sampled=sampled):
             certain = before is not None or run.begins
             if certain and (before is None or _cut_between(before, current)):
                 if start is not None:

@@ -9,6 +9,7 @@ from pathlib import Path
 from kilocam.core import CameraKey, CameraSession, Gap, Piece, PieceFlag, Span
 from kilocam.core.erasure_list import NO_ERASURES, ErasureList
 from kilocam.core.types.sub_streams import is_sub_stream
+from kilocam.core.units import HOUR_US
 from kilocam.record.encryption import NO_KEYS, RecordCipher
 from kilocam.record.format import RecordKind
 from kilocam.record.gop_tracker import MAX_GOP_US
@@ -26,6 +27,11 @@ from kilocam.record.read.stills import mark_stills
 from kilocam.record.unsealed_files import UnsealedFileLookup
 
 __all__ = ["Archive", "PieceRef"]
+
+LISTED_US = HOUR_US
+"""The pieces of a longer range are listed in parts of this length."""
+_DISORDER_US = 10_000_000
+"""With B-frames, a piece may begin before the pieces that precede it."""
 
 
 class Archive:
@@ -178,8 +184,29 @@ class Archive:
 
     def _piece_refs_from(
         self, key: CameraKey, from_us: int, to_us: int, *, exact: bool
+    ) -> Iterator[PieceRef]:
+        """Positions for `pieces`, an hour at a time: those of a day would take 80 MB."""
+        seam_us, step_us = from_us + LISTED_US, LISTED_US
+        refs = self._first_refs(key, from_us, min(to_us, seam_us + _DISORDER_US), exact=exact)
+        while seam_us < to_us:
+            while refs and refs[-1].entry.wall_us >= seam_us:
+                refs.pop()
+            yield from refs
+            given = {(each.epoch, each.sequence, each.part) for each in refs}
+            step_us = LISTED_US if refs else 2 * step_us
+            start_us, seam_us = seam_us, seam_us + step_us
+            refs = [
+                each
+                for each in self._piece_refs(key, start_us, min(to_us, seam_us + _DISORDER_US))
+                if each.entry.wall_us >= start_us
+                and (each.epoch, each.sequence, each.part) not in given
+            ]
+        yield from refs
+
+    def _first_refs(
+        self, key: CameraKey, from_us: int, to_us: int, *, exact: bool
     ) -> list[PieceRef]:
-        """Positions for `pieces`; most requests begin at a key frame and need no search."""
+        """Most requests begin at a key frame and need no search."""
         parts = self._piece_refs(key, from_us, to_us)
         first = _first_ending_after(parts, from_us)
         if exact or (first < len(parts) and 0 < parts[first].entry.key_us <= from_us):
@@ -239,13 +266,14 @@ class Archive:
                 before[group] = log_file
             else:
                 after.setdefault(group, log_file)
-        for log_file in (*before.values(), *after.values()):
+        near = [*before.values(), *after.values()]
+        for log_file in near:
             record = self._files.first_record(log_file)
             if record is not None and record.last.get(key, moment) < moment:
                 return True
-            if self._spans_of(log_file, key)[0] < moment:
+            if log_file.name.sealed and self._spans_of(log_file, key)[0] < moment:
                 return True
-        return False
+        return any(entry.wall_us < moment for entry in self._active(near, key, 0, moment))
 
     def _known_after(self, key: CameraKey, moment: int) -> bool:
         """Whether footage or gaps of the camera are stored at or after `moment`."""
@@ -256,12 +284,17 @@ class Archive:
                 return True
             if log_file.name.sealed and self._spans_of(log_file, key)[1] >= moment:
                 return True
-        active = [log_file for log_file in newest if not log_file.name.sealed]
-        return bool(active) and any(
-            entry.kind != RecordKind.SESSION and entry.end_us >= moment
-            for found in self._files.active_entries(active, key, moment - 1, _FOREVER)
-            for entry in found.entries
+        return any(
+            each.end_us >= moment for each in self._active(newest, key, moment - 1, _FOREVER)
         )
+
+    def _active(
+        self, files: Sequence[LogFile], key: CameraKey, from_us: int, to_us: int
+    ) -> Iterator[IndexEntry]:
+        """Pieces and gaps in the active ones of some files; the recorder saves scanning them."""
+        if active := [each for each in files if not each.name.sealed]:
+            for found in self._files.active_entries(active, key, from_us, to_us):
+                yield from (each for each in found.entries if each.kind != RecordKind.SESSION)
 
     def _spans_of(self, log_file: LogFile, key: CameraKey) -> tuple[int, int]:
         """First and last moment of a camera in a file; an empty range if it has no records."""
