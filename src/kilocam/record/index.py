@@ -238,9 +238,7 @@ def entry_of(offset: int, header: RecordHeader) -> IndexEntry:
 
 def _row(digest: bytes, key: CameraKey, start: int, name_at: int, data: bytes) -> bytes:
     """The row of a camera with the entries `data`."""
-    compiled = compiled_records()
-    summary = compiled.summarise(data, JITTER_TOLERANCE_US) if compiled else None
-    first_us, last_us, is_whole = summary or _summarise(data)
+    first_us, last_us, is_whole = summarise_entries(data)
     return _ROW.pack(
         digest,
         first_us,
@@ -254,11 +252,14 @@ def _row(digest: bytes, key: CameraKey, start: int, name_at: int, data: bytes) -
     )
 
 
-def _summarise(data: bytes) -> tuple[int, int, bool]:
-    """Start and end of entries, and whether they are only pieces without a hole.
+def summarise_entries(data: bytes) -> tuple[int, int, bool]:
+    """Start and end of stored entries, and whether they are only pieces without a hole."""
+    compiled = compiled_records()
+    return (compiled and compiled.summarise(data, JITTER_TOLERANCE_US)) or _summarise(data)
 
-    One pass over plain tuples: a file of 20,000 entries is sealed while others are written.
-    """
+
+def _summarise(data: bytes) -> tuple[int, int, bool]:
+    """One pass over plain tuples: a file of 20,000 entries is sealed while others are written."""
     spans = list(_SPAN.iter_unpack(data))
     timed = [span for span in spans if span[3] != _SESSION] or spans
     first = last = timed[0][0]

@@ -17,16 +17,19 @@ from kilocam.record.format import (
 )
 from kilocam.record.index import (
     FOOTER_LENGTH,
+    ROW_HAS_NO_GAP,
     CameraRow,
     FileFooter,
     IndexBuilder,
     IndexEntry,
     IndexHead,
     footer_of,
+    summarise_entries,
     unpack_entries,
 )
 from kilocam.record.scan import ScannedRecord, read_at, read_record, scan
 
+_REMEMBERED_ROWS = 32
 _log = logging.getLogger(__name__)
 
 
@@ -76,7 +79,7 @@ class SealedFile:
     No length that exceeds the file is used, so damaged files cost no memory.
     """
 
-    __slots__ = ("_entries_at", "_index", "epoch", "footer", "index_head", "path")
+    __slots__ = ("_entries_at", "_index", "_whole", "epoch", "footer", "index_head", "path")
 
     def __init__(self, fd: int, path: Path, *, check: bool = True) -> None:
         """Read the footer and the head of the index; the caller closes `fd`.
@@ -90,6 +93,7 @@ class SealedFile:
             FormatError: footer or index are damaged.
         """
         self.path = path
+        self._whole: tuple[CameraRow, ...] = ()
         size = os.fstat(fd).st_size
         if size < FOOTER_LENGTH:
             raise FormatError("the file is too short to be sealed", path, 0)
@@ -149,17 +153,39 @@ class SealedFile:
         Raises:
             FormatError: the row or an entry points outside of the records.
         """
+        entries = unpack_entries(self._entry_bytes(fd, row))
+        end = self.footer.index_offset
+        if any(entry.offset + entry.length > end for entry in entries):
+            raise self._damaged("an entry points beyond the records")
+        return entries
+
+    def is_whole(self, row: CameraRow) -> bool:
+        """Whether a camera has footage without a hole, by its row and also by its entries.
+
+        One changed bit cannot make both agree, so the rest of the index need not be read.
+
+        Raises:
+            FormatError: the row points outside of the index.
+            FileNotFoundError: the file was deleted.
+        """
+        if row.flags != ROW_HAS_NO_GAP or not row.entries:
+            return False
+        if row not in self._whole:
+            with self.path.open("rb") as opened:
+                data = self._entry_bytes(opened.fileno(), row)
+            if summarise_entries(data) != (row.first_us, row.last_us, True):
+                return False
+            self._whole = (row, *self._whole[:_REMEMBERED_ROWS])
+        return True
+
+    def _entry_bytes(self, fd: int, row: CameraRow) -> bytes:
         if row.first_entry + row.entries > self.index_head.entries:
             raise self._damaged("a row has more entries than the index")
         at = self._entries_at + row.first_entry * IndexHead.ENTRY_LENGTH
         data = read_at(fd, row.entries * IndexHead.ENTRY_LENGTH, at)
         if len(data) < row.entries * IndexHead.ENTRY_LENGTH:
             raise self._damaged("it is incomplete")
-        entries = unpack_entries(data)
-        end = self.footer.index_offset
-        if any(entry.offset + entry.length > end for entry in entries):
-            raise self._damaged("an entry points beyond the records")
-        return entries
+        return data
 
     def _damaged(self, reason: str) -> FormatError:
         return FormatError(f"the index is damaged: {reason}", self.path, self.footer.index_offset)

@@ -3,6 +3,7 @@
 import logging
 import struct
 from collections.abc import Callable
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -226,3 +227,29 @@ def test_payload_that_looks_like_a_record_is_ignored(
     assert list(Archive([cut]).pieces(YARD, START_US, START_US + 100 * S)) == []
     recover(cut, "r0", Disk(), START_US, RecoveryResult())
     assert list(Archive([cut]).pieces(YARD, START_US, START_US + 100 * S)) == []
+
+
+@pytest.mark.parametrize("has_gap", [False, True])
+def test_no_changed_bit_of_a_row_changes_the_timeline(
+    tmp_path: Path, open_log: OpenLog, has_gap: bool
+) -> None:
+    writer = open_log()
+    for key, start_us in ((YARD, START_US - 60 * S), (GATE, START_US), (YARD, START_US + 60 * S)):
+        writer.open_session(session(key, 1, writer.epoch))
+        for made in stretch(key, start_us=start_us):
+            writer.append(made)
+    if has_gap:
+        for made in stretch(start_us=START_US + 20 * S):
+            writer.append(made)
+    writer.close()
+    [file] = log_files([tmp_path / "log"])
+
+    def timeline():
+        return Archive([file.parent]).coverage(GATE, START_US - 99 * S, START_US + 99 * S)
+
+    right, content, line = timeline(), file.read_bytes(), line_of(file, "index")
+    assert len(right[0]) == 1 + has_gap
+    rows = line.offset + line.header.header_length + 12
+    for at, bit in product(range(rows, rows + 80), (1, 128)):
+        file.write_bytes(content[:at] + bytes([content[at] ^ bit]) + content[at + 1 :])
+        assert timeline() == right, (at - rows, bit)

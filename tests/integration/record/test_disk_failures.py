@@ -507,3 +507,75 @@ def test_file_left_open_by_a_full_disk_is_sealed_later(tmp_path: Path, open_log:
     assert stored(copy) == made
     assert whole(copy)
     assert again.status().disks[0].error == ""
+
+
+class LosingDisk(FaultyDisk):
+    """The syncs of one directory fail or hang, and lose what they should have stored."""
+
+    losing: Path | None = None
+    hangs = False
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.synced: dict[int, int] = {}
+
+    def sync(self, fd: int) -> None:
+        file = Path(f"/proc/self/fd/{fd}")
+        if file.readlink().parent != self.losing:
+            self.synced[os.fstat(fd).st_ino] = os.fstat(fd).st_size
+            return
+        self.losing = None
+        os.ftruncate(fd, self.synced.get(os.fstat(fd).st_ino, 0))
+        if self.hangs:
+            self.released.wait(60)
+        raise OSError(errno.EIO, os.strerror(errno.EIO))
+
+
+@pytest.mark.parametrize(
+    ("disk_count", "failure"), [(1, "sync"), (2, "sync"), (1, "seal"), (2, "seal"), (2, "hang")]
+)
+def test_second_that_a_failed_disk_had_accepted_is_a_gap(
+    tmp_path: Path, open_log: OpenLog, disk_count: int, failure: str
+) -> None:
+    paths, disk = [tmp_path / str(n) for n in range(disk_count)], LosingDisk()
+    hang_us = S if failure == "hang" else 60 * S
+    options = LogOptions(reserve=0, gather_us=1000, sync_us=600 * S, hang_us=hang_us)
+    writer, made = opened(open_log(*paths, disk=disk, options=options)), stretch(pieces=10)
+    record(writer, made[:4])
+    assert writer.flush()
+    record(writer, made[4:6])
+    written = LogPosition(recorder=writer.recorder, sequence=writer.status().accepted)
+    eventually(lambda: writer.is_readable(written))
+    disk.hangs = failure == "hang"
+    disk.losing = next(each for each in paths if list(each.glob("*.open")))
+    writer.seal_soon() if failure == "seal" else writer.flush(0.05)
+    eventually(lambda: bool(writer.trouble()))
+    eventually(lambda: disk_count == 1 or len(gaps(*paths)) == 1)
+    record(writer, made[6:])
+    disk.released.set()
+    eventually(writer.flush)
+    writer.close()
+    assert stored(*paths) == made[:4] + made[6:]
+    assert [(each.start_us, each.end_us, each.cause) for each in gaps(*paths)] == [
+        (made[4].wall_us, made[6].wall_us, GapCause.DISK_FAILED)
+    ]
+    assert whole(*paths)
+
+
+def test_recording_goes_on_within_a_quota(tmp_path: Path, open_log: OpenLog) -> None:
+    class QuotaDisk(FaultyDisk):
+        def write(self, fd: int, buffers: Sequence[bytes], offset: int) -> int:
+            if oldest and oldest[0].exists():
+                raise OSError(errno.EDQUOT, os.strerror(errno.EDQUOT))
+            return super().write(fd, buffers, offset)
+
+    oldest: list[Path] = []
+    writer, made = opened(open_log(disk=QuotaDisk())), stretch(pieces=8)
+    record(writer, made[:4])
+    assert writer.flush()
+    writer.seal_soon()
+    eventually(lambda: bool(list((tmp_path / "log").glob("*.kcw"))))
+    oldest += (tmp_path / "log").glob("*.kcw")
+    record(writer, made[4:])
+    eventually(writer.flush)
+    assert stored(tmp_path / "log") == made[4:]

@@ -25,6 +25,9 @@ class PathRetention:
         self.lock = -1
         self.requested_bytes = 0
         """Free bytes that a writer with a full disk requested; 0 without a request."""
+        self.has_hit_quota = False
+        self.quota_bytes = self.quota_until_us = 0
+        """The footage that fitted into a quota, and the monotonic time until which that counts."""
         self.error = ""
         """Why the rest of this pass skips the path."""
         self.reported_error = ""

@@ -7,6 +7,7 @@ hang or fail. Footage goes here when the longest part of its rule ends; `thinner
 """
 
 import contextlib
+import errno
 import logging
 import os
 import threading
@@ -43,6 +44,8 @@ _MEASURE_EVERY = 6
 _FILES_A_PASS = 1000
 """Files checked by age in a pass; a changed `keep` may affect tens of thousands."""
 _WARN_AHEAD_US = DAY_US
+_QUOTA_VALID_US = DAY_US
+"""Only a failed write shows a quota, so a raised one is noticed by trying again."""
 _GIB = 1 << 30
 _MEMORY = 64
 """Bytes of the stored `RetentionClock` state."""
@@ -101,10 +104,11 @@ class Retention:
         rules = {keep_us: RetentionRule(keep_us=keep_us) for keep_us in set(retentions.values())}
         self._policy = RetentionPolicy({key: rules[keep_us] for key, keep_us in retentions.items()})
 
-    def request_space(self, path: Path) -> None:
+    def request_space(self, path: Path, error: OSError | None = None) -> None:
         """Free space on a full disk now, enough for its write buffer."""
         for storage in self._paths:
             if storage.path == path:
+                storage.has_hit_quota |= error is not None and error.errno == errno.EDQUOT
                 storage.requested_bytes = 2 * self._options.ring_bytes
         self._space_requested.set()
 
@@ -177,10 +181,17 @@ class Retention:
         """The device of a path, as several may share one, and its free bytes above the reserve."""
 
         def measure() -> tuple[int, int]:
-            free, total = self._disk.free(storage.path)
+            free, total = self._free(storage)
             return storage.path.stat().st_dev, max(0, free - self._reserve(total))
 
         return self._run_on_disk(storage, measure)
+
+    def _free(self, storage: PathRetention) -> tuple[int, int]:
+        """Free and total bytes; the file system's figures leave out quotas of users and groups."""
+        free, total = self._disk.free(storage.path)
+        if self._clock.monotonic_us() >= storage.quota_until_us:
+            return free, total
+        return min(free, storage.quota_bytes - storage.files.total), min(total, storage.quota_bytes)
 
     def _reserve(self, total: int) -> int:
         reserve = self._options.reserve
@@ -302,8 +313,11 @@ class Retention:
     def _make_room(self, storage: PathRetention) -> list[Path]:
         """Keep the reserve. New footage counts more than old footage without a copy."""
         deleted: list[Path] = []
+        if storage.has_hit_quota:
+            storage.has_hit_quota, storage.quota_bytes = False, storage.files.total
+            storage.quota_until_us = self._clock.monotonic_us() + _QUOTA_VALID_US
         while (name := storage.files.oldest()) is not None:
-            space = self._run_on_disk(storage, lambda: self._disk.free(storage.path))
+            space = self._run_on_disk(storage, partial(self._free, storage))
             if space is None:
                 return deleted  # the request remains
             free, total = space

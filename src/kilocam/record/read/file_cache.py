@@ -15,7 +15,7 @@ from kilocam.core import CameraKey
 from kilocam.core.cache import Cache
 from kilocam.record.errors import FormatError
 from kilocam.record.format import RecordKind
-from kilocam.record.index import ROW_HAS_NO_GAP, IndexEntry
+from kilocam.record.index import IndexEntry
 from kilocam.record.read.file_listing import FileIdentity, JoinedListing, LogFile, StorageDirectory
 from kilocam.record.read.sources import CameraEntries
 from kilocam.record.sealed_file import (
@@ -77,7 +77,7 @@ class FileCache:
         """Entries of a camera in all files that overlap [from_us, to_us), including sessions.
 
         With `outline` a sealed file in which the camera has no hole gives a single entry. So the
-        timeline of a day with 10,000 files needs no entries of these files.
+        timeline of a day with 10,000 files unpacks no entries of these files.
         """
         listing = self.current_listing(from_us)
         sealed, may_be_replaced = listing.sealed(from_us, to_us), False
@@ -244,17 +244,14 @@ class FileCache:
         """A single entry for a camera without a hole in a sealed file; None for others.
 
         The index is not compared with its hash here, as a day's timeline would read 1 MB for each
-        file. At worst a damaged index hides a hole within one file.
+        file.
         """
         with self._lock:
             if path in self._reported:
                 return None
         with contextlib.suppress(FileNotFoundError, FormatError):
             sealed = self._read_footer(path)
-            row, footer = sealed.row(key), sealed.footer
-            if row is None or row.flags != ROW_HAS_NO_GAP:
-                return None
-            if footer.first_us <= row.first_us <= row.last_us <= footer.last_us:
+            if (row := sealed.row(key)) and sealed.is_whole(row):
                 length = row.last_us - row.first_us
                 return sealed.epoch, [
                     IndexEntry(0, 0, row.first_us, length, 0, 0, 0, 0, RecordKind.PIECE)

@@ -41,6 +41,7 @@ from kilocam.record.write.page_cache import PageCacheLimit
 from kilocam.record.write.recovery import RecoveryResult, recover_file
 from kilocam.record.write.write_buffer import (
     BufferedCamera,
+    BufferedGap,
     BufferedRecord,
     BufferPosition,
     DraftRecord,
@@ -63,6 +64,8 @@ class WriteBatch:
         self.entries: list[tuple[BufferedCamera, EntryFields | bytes]] = []
         """The index entry of each record of a camera; compiled code packs it at once."""
         self.sessions: dict[BufferedCamera, int] = {}
+        self.gaps: list[tuple[int, BufferedGap]] = []
+        """Each with its offset."""
 
 
 class ActiveFile:
@@ -94,6 +97,7 @@ class ActiveFile:
         self._file_header = HeaderTemplate(None, epoch, 0)
         self._marked = 0
         self._sessions: dict[BufferedCamera, int] = {}
+        self._gaps: list[tuple[int, BufferedGap]] = []
 
     def open(self, last_moments: dict[str, int]) -> None:
         """Create the file with its first record: recorder and last moment of each camera (I4)."""
@@ -112,7 +116,24 @@ class ActiveFile:
         self._pack(batch, records)
         self._write(batch)
         self._sessions.update(batch.sessions)
+        self._gaps += batch.gaps
         self._index(batch.entries)
+
+    def unsynced_gaps(self) -> list[BufferedGap]:
+        """The gaps that stand for all that the disk may have lost (P2); for any thread."""
+        durable = self.durable
+        gaps = [gap for offset, gap in self._gaps if offset >= durable]
+        for camera in list(self._sessions):
+            for each in self.index.entries(camera.key):
+                if each.offset >= durable and each.kind == _PIECE:
+                    gap = Gap(
+                        start_us=each.wall_us,
+                        end_us=each.end_us,
+                        cause=GapCause.DISK_FAILED,
+                        detail="the disk failed before it had stored this",
+                    )
+                    gaps.append((camera, each.sequence, gap))
+        return gaps
 
     def _pack(self, batch: WriteBatch, records: list[BufferedRecord]) -> None:
         compiled = compiled_records() if self._encrypt is None else None
@@ -162,6 +183,7 @@ class ActiveFile:
                 header, payload = self._encrypt(header, payload)
             length = len(header) + len(payload)
             entry = (offset, sequence, wall, duration, 0, number, length, 0, _GAP)
+            batch.gaps.append((offset, (camera, sequence, content)))
         else:
             assert packed is not None
             _, _, number, wall, duration, _, _, key_us, flags, _, _, _, _, payload, _ = content
@@ -282,7 +304,7 @@ class GroupCommitter:
         options: LogOptions,
         disk: Disk,
         clock: Clock,
-        on_disk_full: Callable[[Path], None],
+        on_disk_full: Callable[[Path, OSError], None],
     ) -> None:
         self.files: dict[int, ActiveFile] = {}
         """Files that are being written, by retention."""
@@ -300,6 +322,8 @@ class GroupCommitter:
         self._clock = clock
         self._on_disk_full = on_disk_full
         self._to_seal: list[ActiveFile] = []
+        self._unsealable: list[ActiveFile] = []
+        """Files whose seal has failed, until `replace_unsynced` has seen them."""
         self._wake = threading.Event()
         self._finished = threading.Event()
         self._thread = threading.Thread(target=self._loop, name="log-commit", daemon=True)
@@ -323,6 +347,16 @@ class GroupCommitter:
         """Unsealed files that can be read; for any thread."""
         return [file for file in (*self._to_seal, *self.files.values()) if not file.disk_failed]
 
+    def replace_unsynced(self) -> None:
+        """Put gaps into the buffer for all that is not synced; footage that survives hides them.
+
+        Call it before the next file of these cameras begins, whose records must be in order.
+        """
+        # In the order in which a file passes through these lists, so that none is missed.
+        files = [*self.files.values(), *self._to_seal, *self._unsealable]
+        self._unsealable = [each for each in self._unsealable if each not in files]
+        self._buffer.add_gaps([gap for file in files for gap in file.unsynced_gaps()])
+
     # -- called by the writer thread ---------------------------------------------------------
 
     def seal_where(self, due: Callable[[ActiveFile], bool]) -> None:
@@ -336,6 +370,7 @@ class GroupCommitter:
     def give_up_files(self) -> None:
         """Stop writing to all files after a disk error; `DeferredSealer` seals them."""
         self.failure = None
+        self.replace_unsynced()
         for file in list(self.files.values()):
             file.disk_failed = True
         self.seal_where(lambda _: True)
@@ -401,9 +436,10 @@ class GroupCommitter:
                     and error.errno in DISK_FULL_ERRNOS
                     and not file.disk_failed
                 ):
-                    self._on_disk_full(self._path)
+                    self._on_disk_full(self._path, error)
                     return False
                 _log.warning("log file %s: cannot be sealed: %r", file.path, error)
+                self._unsealable.append(file)
                 file.disk_failed, self.failure = True, error
         self._to_seal.remove(file)
         try:

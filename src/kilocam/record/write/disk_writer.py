@@ -45,7 +45,7 @@ class DiskWriter:
         clock: Clock,
         last_moments: Callable[[], dict[str, int]],
         on_failure: Callable[["DiskWriter"], bool],
-        on_disk_full: Callable[[Path], None],
+        on_disk_full: Callable[[Path, OSError], None],
         on_late_recovery: Callable[[RecoveryResult], None],
         marks: DiskIdentities | None = None,
     ) -> None:
@@ -155,6 +155,11 @@ class DiskWriter:
     def files(self) -> list[ActiveFile]:
         """Unsealed files. Any thread may read their indexes."""
         return self._committer.unsealed()
+
+    def hand_over_to(self, other: "DiskWriter") -> None:
+        """Move the buffer to another disk, with gaps for what this one has not synced (P9)."""
+        self._committer.replace_unsynced()
+        self.buffer.hand_over_to(other.buffer)
 
     @property
     def can_take_over(self) -> bool:
@@ -369,7 +374,7 @@ class DiskWriter:
         if isinstance(error, OSError) and error.errno in DISK_FULL_ERRNOS:
             self.error = reason
             self.buffer.cause = GapCause.DISK_FULL
-            self._on_disk_full(self.path)
+            self._on_disk_full(self.path, error)
         else:
             self._give_up(reason)
         self.buffer.return_in_flight()

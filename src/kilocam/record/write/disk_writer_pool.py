@@ -106,7 +106,7 @@ class DiskWriterPool:
             ]
             if not others:
                 return False
-            writer.buffer.hand_over_to(others[0].buffer)
+            writer.hand_over_to(others[0])
         _log.warning(
             "storage path %s failed; its cameras are recorded on %s", writer.path, others[0].path
         )

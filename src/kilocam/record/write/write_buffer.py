@@ -7,6 +7,7 @@ durable position, because both move to another disk at the same moment if this o
 import threading
 from collections import deque
 from dataclasses import dataclass, replace
+from operator import itemgetter
 from typing import NamedTuple
 
 from kilocam.core import CameraKey, Gap, GapCause, Piece
@@ -71,6 +72,8 @@ class DraftRecord(NamedTuple):
 
 
 BufferedRecord = PendingRecord | DraftRecord
+BufferedGap = tuple[BufferedCamera, int, Gap]
+"""With its sequence number."""
 
 
 class BufferPosition(NamedTuple):
@@ -157,6 +160,16 @@ class WriteBuffer:
             if not self.closed:  # `hand_over_to` has moved them already
                 self._put_first(self.in_flight)
             self.in_flight = []
+
+    def add_gaps(self, gaps: list[BufferedGap]) -> None:
+        """Add gaps from before all records of the buffer; a closed one has handed them over."""
+        with self.lock:
+            if gaps and not self.closed:
+                newer = [(e, *gap) for e, own in self._gaps.items() for gap in own]
+                self._gaps.clear()
+                for each in sorted([*gaps, *newer], key=itemgetter(1)):
+                    self._add_gap(*each)
+                self.filled.set()
 
     def set_durable(self, position: BufferPosition) -> None:
         """Everything up to `position` is on stable storage."""

@@ -1,3 +1,4 @@
+import errno
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
@@ -106,6 +107,21 @@ def test_request_space_frees_enough_for_the_write_buffer(tmp_path: Path, put: Pu
     assert retention.run_once() == []
     retention.request_space(tmp_path)
     assert retention.run_once() == [first]
+    retention.release()
+
+
+def test_quota_counts_as_the_size_of_the_disk_for_a_day(tmp_path: Path, put: Put) -> None:
+    files = [put(n, n + 1, size=300, keep_s=9 * DAY_S) for n in range(4)]
+    options, clock = LogOptions(reserve=100, ring_bytes=200), FakeClock(START_US)
+    retention = retention_of([tmp_path], clock, options, SmallDisk(10**9))
+    retention.request_space(tmp_path, OSError(errno.EDQUOT, "Disk quota exceeded"))
+    assert retention.run_once() == files[:2]
+    assert retention.measure_usage().free_bytes == 500
+    put(5, 6, size=550, keep_s=9 * DAY_S)
+    assert retention.run_once() == files[2:3]
+    clock.advance(DAY_S * S)
+    put(6, 7, size=5000, keep_s=9 * DAY_S)
+    assert retention.run_once() == []
     retention.release()
 
 
