@@ -39,7 +39,7 @@ from kilocam.installation.message_schemas import create_bus
 from kilocam.media.hwaccel import DecoderSelector, try_devices
 from kilocam.roles.api.application import build_application
 from kilocam.roles.api.digest_mail import regional_digest_mailer
-from kilocam.roles.api.known_people import forbids_copies
+from kilocam.roles.api.known_people import watch_central_link
 from kilocam.roles.api.server import ApiServer, copy_remaining_clips
 from kilocam.roles.api.shared_state import SharedApiState
 from kilocam.roles.api.stores import ApiStores, open_stores
@@ -132,8 +132,7 @@ async def main(child: RoleProcess) -> None:
             work.append(report_stray_clips(installation.data.evidence, stores.fleet.documents))
             edge, path = installation.settings.edge, installation.data.tunnel_socket
             await stack.enter_async_context(serve_tunnel_socket(application.app, edge, path))
-            if forbids_copies(edge, is_shared=installation.is_shared):
-                work.append(application.site_people.drop_copies(edge.tenant))
+            work.append(watch_central_link(installation, stores, application.site_people))
             if installation.settings.mail.host:
                 work.append(regional_digest_mailer(installation.settings, stores).run())
         if shared:
