@@ -1,10 +1,10 @@
 // The cameras whose events notify nobody. Home Assistant can switch them, too.
 import { BellOff } from "lucide-preact";
-import { api } from "../api";
+import { api, iso } from "../api";
 import { announce, openDialog } from "../ui/Dialog";
 import { cameraOptions, Choices, Field, Form, Option, Trouble, Values } from "../ui/Form";
 import { IconButton } from "../ui/IconButton";
-import { formatWhen, iso } from "../format";
+import { formatWhen } from "../format";
 import { isOperator, useCameraName, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
