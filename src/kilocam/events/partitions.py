@@ -27,6 +27,7 @@ from kilocam.database import (
     delete_in_batches,
 )
 from kilocam.events.columns import load_event_queries
+from kilocam.events.state_boxes.expiry import cut_states
 
 _SQL = load_event_queries()
 _IMPORT_SQL = load_event_queries(file="imported_days.sql")
@@ -161,6 +162,7 @@ async def drop_partitions(
     Raises:
         StatementTimeout: some tables are in use. The others are dropped; try again later.
     """
+    await cut_states(control, before_us)
     dropped = await _drop_days(
         control, PARTITIONED_TABLES, before_us, {} if cleared is None else cleared
     )

@@ -19,7 +19,7 @@ MAX_UNKNOWN_US = 2 * MINUTE_US
 MIN_GAP_US = 15 * SECOND_US
 """No event covers a gap in the recordings of this length. A reconnect is shorter."""
 MAX_PERIOD_US = 25 * HOUR_US
-"""Then another event begins, because an event is deleted with the day of its start."""
+"""Then another event begins, because queries look only so far back for the start of one."""
 _CHANGE, _HISTORY = 1, 2
 _CONTEXT = "kilocam 2026 state event id"
 
