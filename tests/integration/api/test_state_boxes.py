@@ -14,6 +14,8 @@ from tests.fakes.text_image_model import install_joint_model
 from tests.fakes.whole_api import YARD, ok, refused_field, whole_api
 
 from kilocam.analysis import models_directory
+from kilocam.api.operations.people.site_copies import _server
+from kilocam.api.regions.state_boxes import StateBoxLookup
 from kilocam.core import format_time, now_us, parse_time
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.state_boxes import HISTORY_KIND, STALE_US, PresentState, StateDoubt
@@ -214,3 +216,7 @@ async def test_box_of_a_site_is_taught_and_stored_there(postgres, tmp_path, foot
         away = ok(await admin.get("/v1/state-boxes"))
         assert away["silent_regions"] == ["north"]
         assert [each["state"] for each in away["items"]] == ["unknown"] * (events == "send")
+        stores = linked.centre.stores
+        other_process = StateBoxLookup(stores.state_boxes.store, stores.fleet, stores.regions)
+        known = await other_process.boxes(_server("default"))
+        assert [each.id for each in known] == [each["id"] for each in away["items"]]

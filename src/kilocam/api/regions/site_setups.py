@@ -4,7 +4,7 @@ A site that sends its events is otherwise not needed for a question.
 """
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from typing import Generic, Protocol, TypeVar
 
@@ -28,10 +28,18 @@ _Item = TypeVar("_Item", bound=_OfCamera)
 
 
 class SiteSetups(Generic[_Item]):
-    """One call that lists something of each camera, with the last answers of sites."""
+    """One call that lists something of each camera, with the last answers of sites.
 
-    def __init__(self, call: RegionCall[Nothing, list[_Item]]) -> None:
+    These are kept in memory, or else by `save`.
+    """
+
+    def __init__(
+        self,
+        call: RegionCall[Nothing, list[_Item]],
+        save: Callable[[Caller, LinkedSite, list[_Item]], Awaitable[None]] | None = None,
+    ) -> None:
         self._call = call
+        self._save = save or self._remember
         self._last_known = Cache[tuple[str, str], list[_Item]](_MAX_SITES)
         self._late: dict[tuple[str, str], asyncio.Task[list[_Item] | None]] = {}
         """A call to each site that was late; the deadline of the call ends it."""
@@ -48,10 +56,13 @@ class SiteSetups(Generic[_Item]):
             return None
         found = [each for each in found if each.camera in site.cameras]
         if site.events == "send":
-            known = self._last_known.get((site.tenant, site.name)) or []
-            others = [each for each in known if not caller.principal.sees(each.camera)]
-            self._last_known.put((site.tenant, site.name), found + others)
+            await self._save(caller, site, found)
         return found
+
+    async def _remember(self, caller: Caller, site: LinkedSite, found: list[_Item]) -> None:
+        known = self._last_known.get((site.tenant, site.name)) or []
+        others = [each for each in known if not caller.principal.sees(each.camera)]
+        self._last_known.put((site.tenant, site.name), found + others)
 
     async def ask_quickly(self, caller: Caller, site: LinkedSite) -> list[_Item] | None:
         """The same. A site that is no region and was late is not awaited until it has answered."""

@@ -2,15 +2,29 @@
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 
 from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.regions.site_setups import SiteSetups
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
+from kilocam.core import KilocamError, SystemClock
+from kilocam.core.cache import Cache
 from kilocam.core.types.state_boxes import PresentState, StateBox
+from kilocam.core.units import MINUTE_US
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import Fleet
+from kilocam.fleet.documents import Document
+
+
+class SiteBoxes(Document):
+    """The boxes that a site has last named, without their states; its id is the site's name."""
+
+    KIND = "state boxes of a site"
+    MAX_COUNT = 10_000
+
+    boxes: tuple[StateBox, ...] = ()
 
 
 class StateBoxLookup:
@@ -21,7 +35,10 @@ class StateBoxLookup:
         self._fleet = fleet
         self._regions = regions
         self._sites = SiteSetups(
-            regions.share("list_state_boxes", Nothing, list[StateBox], self._visible)
+            regions.share("list_state_boxes", Nothing, list[StateBox], self._visible), self._save
+        )
+        self._saved = Cache[tuple[str, str], tuple[StateBox, ...]](
+            SiteBoxes.MAX_COUNT, SystemClock()
         )
 
     async def boxes(
@@ -48,7 +65,25 @@ class StateBoxLookup:
         ask = self._sites.ask if is_awaited else self._sites.ask_quickly
         if (found := await ask(caller, site)) is not None:
             return found
-        return [replace(e, reported=PresentState()) for e in self._sites.last_known(caller, site)]
+        if site.events != "send":
+            return []
+        known = await self._fleet.documents.get_or(site.tenant, SiteBoxes(id=site.name))
+        return [
+            e for e in known.boxes if e.camera in site.cameras and caller.principal.sees(e.camera)
+        ]
+
+    async def _save(self, caller: Caller, site: LinkedSite, found: Sequence[StateBox]) -> None:
+        """Store the boxes that a site has named for the caller's cameras, if they have changed."""
+        boxes = tuple(replace(each, reported=PresentState(), doubt_count=0) for each in found)
+        key, documents = (site.tenant, site.name), self._fleet.documents
+        if self._saved.get(key) == boxes:
+            return
+        with suppress(KilocamError):  # the next answer is stored
+            known = await documents.get_or(site.tenant, SiteBoxes(id=site.name))
+            boxes += tuple(e for e in known.boxes if not caller.principal.sees(e.camera))
+            if {*boxes} != {*known.boxes}:
+                await documents.put(site.tenant, known.replace(boxes=boxes))
+            self._saved.put(key, boxes, lifetime_us=MINUTE_US)
 
     async def _visible(self, caller: Caller, _given: Nothing) -> list[StateBox]:
         """The boxes of a removed camera wait for it to be restored."""
