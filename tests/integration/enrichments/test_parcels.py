@@ -22,13 +22,16 @@ from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core import Window
 from kilocam.core.failures import current_failures
+from kilocam.core.ids import EventSource
 from kilocam.core.types.geometry import iou
+from kilocam.core.types.reported_events import ReportedEvent
 from kilocam.database import TenantDatabase
 from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
 from kilocam.enrichments.lasting_changes.stored_pictures import reduce_key_frame
 from kilocam.enrichments.parcels.service import ParcelService
 from kilocam.events import Event, EventFilter, EventQueries, RuleHitStore, WindowWriter
 from kilocam.events.corrections.store import CorrectionStore
+from kilocam.events.store.reported_events import ReportedEventStore
 from kilocam.fleet import CameraInput, Fleet, Keyring
 from kilocam.fleet.rules import CameraRuleStore, find_cameras_with_rules, load_camera_rules
 from kilocam.roles.analyst.corrections import CorrectionCache
@@ -129,6 +132,33 @@ async def test_delivery_and_removal_have_zone_picture_and_person(door: Porch) ->
         assert (each.best_us - T0) // (SCENE_S * S) == 1
     hits = await RuleHitStore(door.database, load_camera_rules).hits(*GATE)
     assert [each.rule for each in hits.items] == ["mat", "mat"]
+
+
+async def test_person_is_the_camera_s_own_until_the_backlog_has_one(door: Porch) -> None:
+    reported = [
+        ReportedEvent(
+            key=GATE,
+            source=EventSource.CAMERA,
+            label=label,
+            start_us=T0 + at_s * S,
+            end_us=T0 + (at_s + 2) * S,
+        )
+        for label, at_s in (("person", 9), ("person", 40), ("motion", 10))
+    ]
+    await ReportedEventStore(door.database).save(reported)
+    service = await door.watch()
+    assert [each.person_event for each in await door.events()] == [reported[0].id]
+
+    courier = seen(box_at(150), T0 + 11 * S, event_id=event_id(GATE, T0 + 10 * S, 0))
+    await WindowWriter(door.database, PIPELINE_VERSION).add_objects(window_at(10), [courier])
+    service.add_objects(window_at(10), [courier])
+    await service.run(await service.take())
+    (came,) = await door.events()
+    assert (came.person_event, came.zones, await service.take()) == (
+        courier.event_id,
+        ("mat",),
+        None,
+    )
 
 
 async def test_parcel_from_the_start_is_nudged_moved_joined_and_taken(door: Porch) -> None:

@@ -31,6 +31,10 @@ class CameraWatch:
     def __init__(self, first: AnalysisSummary, areas: Sequence[ParcelArea]) -> None:
         self.key, self.areas = first.key, areas
         self.waiting: list[LastingChange] = []
+        self.stored: dict[LastingChange, Contribution] = {}
+        """The newest events, whose people the analysis of a backlog may find later."""
+        self.unlinked: list[LastingChange] = []
+        """Those for which it has found somebody."""
         self.retry_us = self.failure_count = 0
         self._detector = LastingChangeDetector()
         self._live_us = now_us = first.window.start_us
@@ -47,6 +51,10 @@ class CameraWatch:
             return False
         is_late = self._detector.at_us - self.waiting[0].at_us >= MAX_HOLD_US
         return is_late or not any(self._detector.is_hidden(expand_box(e.box)) for e in self.waiting)
+
+    def note_event(self, place: LastingChange, event: Contribution) -> None:
+        """Remember an event that has been stored."""
+        self.stored = dict([*{**self.stored, place: event}.items()][-MAX_WAITING:])
 
     def add_live(self, summary: AnalysisSummary) -> int:
         """Add a live window; returns how many changes it has crowded out."""

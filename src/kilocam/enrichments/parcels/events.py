@@ -18,7 +18,7 @@ _ASPECT = 16 / 9
 
 
 def parcel_contribution(
-    key: CameraKey, verdict: ParcelVerdict, box: Box, objects: Iterable[Contribution]
+    key: CameraKey, verdict: ParcelVerdict, box: Box, person_event: str
 ) -> Contribution:
     """The whole event. Its best picture shows the parcel, also if that was taken."""
     place, is_delivered = verdict.place, verdict.state == DELIVERED
@@ -30,7 +30,7 @@ def parcel_contribution(
     return Contribution(
         event_id=event_id(key, boxes[0].at_us, int(place.cells.argmax()), verdict.state),
         opens=True, label=PACKAGE, still=False, boxes=boxes, state=verdict.state,
-        person_event=find_person(place, objects),
+        person_event=person_event,
     )  # fmt: skip
 
 

@@ -3,14 +3,14 @@
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any
+from typing import Any, Protocol
 
 from typing_extensions import override
 
 from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
-from kilocam.core import CameraKey, Detection
+from kilocam.core import CameraKey, Detection, Window
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.analysis_results import Contribution, EmbeddingOutcome
 from kilocam.core.types.camera_rules import ParcelArea, Redactions, touches_mask
@@ -18,14 +18,14 @@ from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.units import SECOND_US
-from kilocam.enrichments.declaration import EnrichmentService, Failure, PastWindows
+from kilocam.enrichments.declaration import DatabaseAway, EnrichmentService, Failure, PastWindows
 from kilocam.enrichments.embeddings.types import ObjectEmbeddingTask
 from kilocam.enrichments.lasting_changes.detector import LastingChange
 from kilocam.enrichments.lasting_changes.obstacles import STILL_US
 from kilocam.enrichments.lasting_changes.stored_pictures import GreyPictureOutcome, GreyPictureTask
 from kilocam.enrichments.parcels.camera_watch import CameraWatch
 from kilocam.enrichments.parcels.classifier import ParcelClassifier
-from kilocam.enrichments.parcels.events import PERSON_MARGIN_US, parcel_contribution
+from kilocam.enrichments.parcels.events import PERSON_MARGIN_US, find_person, parcel_contribution
 from kilocam.enrichments.parcels.places import box_in_area
 from kilocam.enrichments.parcels.verdicts import ParcelVerdict, judge_place, without_moves
 
@@ -36,6 +36,22 @@ _NO_MODEL = (
     f"the camera has a parcel area, but the model {DESCRIPTION_MODEL} is missing: add it under "
     f"Settings, or run `kilocam models add {DESCRIPTION_MODEL}`"
 )
+
+
+class ParcelStorage(Protocol):
+    """Implemented by `events.store.lasting_events.ParcelStore`."""
+
+    async def add(self, key: CameraKey, parcel: Contribution, before_us: int) -> bool:
+        """Store the event of a change since `before_us`; False if that change has one already."""
+        ...
+
+    async def replace(self, key: CameraKey, parcel: Contribution) -> None:
+        """Store such an event again."""
+        ...
+
+    async def find_reported_person(self, key: CameraKey, from_us: int, to_us: int) -> str:
+        """The id of the camera's own detection of a person in a range, if any."""
+        ...
 
 
 @dataclass(eq=False, kw_only=True)
@@ -54,8 +70,7 @@ class ParcelService(EnrichmentService[CameraWatch]):
     masks_of: Callable[[CameraKey], Awaitable[Redactions]]
     corrections_of: Callable[[CameraKey], Awaitable[CameraCorrections]]
     load_objects: Callable[[CameraKey, int, int], Awaitable[Sequence[Contribution]]]
-    add_parcel: Callable[[CameraKey, Contribution, int], Awaitable[bool]]
-    """See `events.store.lasting_events.ParcelStore.add`."""
+    sink: ParcelStorage
 
     def __post_init__(self) -> None:
         self._classifier = ParcelClassifier()
@@ -97,6 +112,13 @@ class ParcelService(EnrichmentService[CameraWatch]):
             self.wake.set()
 
     @override
+    def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
+        if watch := self._watches.get(window.key):
+            watch.unlinked += [
+                e for e in watch.stored if e not in watch.unlinked and find_person(e, objects)
+            ]
+
+    @override
     def dropped(self, partition: int) -> None:
         self._watches = {k: v for k, v in self._watches.items() if not k.is_in(partition)}
 
@@ -115,7 +137,7 @@ class ParcelService(EnrichmentService[CameraWatch]):
 
     @override
     async def take(self) -> CameraWatch | None:
-        return self._take_turn(lambda each: each.replay_us is not None)
+        return self._take_turn(lambda each: each.replay_us is not None or bool(each.unlinked))
 
     def _take_turn(self, has_work: Callable[[CameraWatch], bool]) -> CameraWatch | None:
         now_us = self.clock.monotonic_us()
@@ -129,11 +151,13 @@ class ParcelService(EnrichmentService[CameraWatch]):
     async def run(self, watch: CameraWatch) -> None:
         if watch.is_due:
             places = list(watch.waiting)
-            await self._judge(watch.key, await self._visible(watch, places))
+            await self._judge(watch, await self._visible(watch, places))
             watch.waiting = [each for each in watch.waiting if each not in places]
         elif watch.replay_us is not None:
             await self._replay(watch, watch.replay_us)
             watch.advance_replay()
+        else:
+            await self._link_again(watch)
         watch.failure_count = 0
 
     @override
@@ -148,7 +172,7 @@ class ParcelService(EnrichmentService[CameraWatch]):
             if watch.is_due:
                 del watch.waiting[0]
             else:
-                watch.replay_us = None
+                watch.replay_us, watch.unlinked = None, []
 
     async def _replay(self, watch: CameraWatch, at_us: int) -> None:
         key = watch.key
@@ -181,11 +205,11 @@ class ParcelService(EnrichmentService[CameraWatch]):
         self.counts["hidden"] += len(places) - len(visible)
         return visible
 
-    async def _judge(self, key: CameraKey, places: Mapping[LastingChange, Box]) -> None:
-        embed = partial(self._embed, key)
+    async def _judge(self, watch: CameraWatch, places: Mapping[LastingChange, Box]) -> None:
+        embed = partial(self._embed, watch.key)
         verdicts = [await judge_place(each, embed, self._classifier) for each in places]
         for each in without_moves([each for each in verdicts if each is not None]):
-            await self._store_event(key, each, places[each.place])
+            await self._store_event(watch, each, places[each.place])
         self.counts["judged"] += len(places)
 
     async def _embed(self, key: CameraKey, at_us: int, box: Box) -> EmbeddingOutcome:
@@ -193,15 +217,37 @@ class ParcelService(EnrichmentService[CameraWatch]):
         task = ObjectEmbeddingTask(key=key, at_us=at_us, box=box, footage=footage)
         return await self.compute(self.embedder, task)
 
-    async def _store_event(self, key: CameraKey, verdict: ParcelVerdict, box: Box) -> None:
-        before_us, since_us = verdict.place.before_us, verdict.place.since_us
-        margin_us = 2 * PERSON_MARGIN_US  # windows begin before their boxes
-        objects = await self._objects(key, before_us - margin_us, since_us + margin_us)
-        event = parcel_contribution(key, verdict, box, objects)
-        is_new = await self.store(
-            "storing a parcel", lambda: self.add_parcel(key, event, before_us)
-        )
+    async def _store_event(self, watch: CameraWatch, verdict: ParcelVerdict, box: Box) -> None:
+        key, place = watch.key, verdict.place
+        event = parcel_contribution(key, verdict, box, await self._find_person(key, place))
+        if is_new := await self.store(
+            "storing a parcel", partial(self.sink.add, key, event, place.before_us)
+        ):
+            watch.note_event(place, event)
         self.counts[verdict.state if is_new else "known"] += 1
+
+    async def _link_again(self, watch: CameraWatch) -> None:
+        place = watch.unlinked.pop(0)  # first, because more people may be found meanwhile
+        try:
+            person = await self._find_person(watch.key, place)
+            if (event := watch.stored.get(place)) and person != event.person_event:
+                event = replace(event, person_event=person)
+                await self.store("storing a parcel", partial(self.sink.replace, watch.key, event))
+                watch.note_event(place, event)
+        except DatabaseAway:
+            watch.unlinked.append(place)
+            raise
+
+    async def _find_person(self, key: CameraKey, place: LastingChange) -> str:
+        """A camera's own detection has no place, so it counts only if analysis has seen nobody."""
+        from_us, to_us = place.before_us - PERSON_MARGIN_US, place.since_us + PERSON_MARGIN_US
+        # Windows begin before their boxes.
+        objects = await self._objects(key, from_us - PERSON_MARGIN_US, to_us + PERSON_MARGIN_US)
+        if any(each.label == "person" for each in objects):
+            return find_person(place, objects)
+        return await self.load(
+            "loading objects", self.sink.find_reported_person(key, from_us, to_us)
+        )
 
     async def _objects(self, key: CameraKey, from_us: int, to_us: int) -> Sequence[Contribution]:
         return await self.load("loading objects", self.load_objects(key, from_us, to_us))

@@ -64,3 +64,14 @@ class ParcelStore:
             window = _window_of(key, parcel)
             await apply_rules(transaction, self._rules_of, window, [parcel.event_id])
         return True
+
+    async def replace(self, key: CameraKey, parcel: Contribution) -> None:
+        """Store an event of `add` again, with another person; raises as `add`."""
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            await put_lasting_contributions(transaction, key, [parcel], ContributionKind.DETECTION)
+
+    async def find_reported_person(self, key: CameraKey, from_us: int, to_us: int) -> str:
+        """The id of the camera's own detection of a person in a range, if any; raises as `add`."""
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            found = await transaction.fetchval(_OWN_SQL["reported_person"], *key, from_us, to_us)
+        return str(found or "")

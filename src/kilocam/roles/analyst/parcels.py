@@ -41,11 +41,12 @@ def parcel_enrichment(
         async with database.for_tenant(key.tenant) as transaction:
             return await load_objects(transaction, key, from_us, to_us)
 
+    store = ParcelStore(database, load_camera_rules)
     service = ParcelService(
         footage=footage, clock=clock, embedder=embedder, decoder=decoder, areas_of=areas_of,
         is_installed=partial(is_installed, DESCRIPTION_MODEL, models),
         masks_of=lambda key: rules.masks(*key), corrections_of=corrections_of,
-        load_objects=stored_objects, add_parcel=ParcelStore(database, load_camera_rules).add,
+        load_objects=stored_objects, sink=store,
     )  # fmt: skip
     # An area also applies to imported footage from before it was drawn. The worker names a missing
     # model.
