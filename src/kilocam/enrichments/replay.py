@@ -101,19 +101,28 @@ class Replay:
 
     async def run_event(self, event: StoredEvent) -> None:
         """Offer a whole event, or its track window by window."""
+        whole = event.contribution
+        self._clock.at_us = whole.first_us
+        if self.enrichment.feed != "tracks":
+            await self.make_up(StoredAnalysis(event.window.key, events=[event]))
+            return
 
         async def feed() -> None:
-            whole = event.contribution
-            self._clock.at_us = whole.first_us
-            if self.enrichment.feed == "tracks":
-                for _, boxes in groupby(whole.boxes, lambda each: each.at_us // _WINDOW_US):
-                    part = replace(whole, boxes=tuple(boxes), still=False)
-                    self._clock.at_us = part.last_us
-                    self.service.add_objects(event.window, [part])
-                    await self._drain()
-            else:
-                for _ in self.service.make_up(StoredAnalysis(event.window.key, events=[event])):
-                    await self._drain()
+            for _, boxes in groupby(whole.boxes, lambda each: each.at_us // _WINDOW_US):
+                part = replace(whole, boxes=tuple(boxes), still=False)
+                self._clock.at_us = part.last_us
+                self.service.add_objects(event.window, [part])
+                await self._drain()
+            await self._settle()
+
+        await self.attempt(feed)
+
+    async def make_up(self, stored: StoredAnalysis) -> None:
+        """Offer stored results, as after a crash."""
+
+        async def feed() -> None:
+            for _ in self.service.make_up(stored):
+                await self._drain()
             await self._settle()
 
         await self.attempt(feed)

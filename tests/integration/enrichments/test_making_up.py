@@ -28,13 +28,22 @@ from kilocam.core.background import in_background
 from kilocam.core.ids import subpartitions_of
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.settings import LlmSettings, Settings
+from kilocam.core.types.analysis_results import BackfillRange, BackfillResult
 from kilocam.core.types.plates import plate_key
 from kilocam.core.types.stored_analysis import MAX_AGE_US
 from kilocam.database import TenantDatabase, TenantUnavailable
 from kilocam.enrichments.plates.service import PlateService
 from kilocam.enrichments.runner import EnrichmentRunner
 from kilocam.enrichments.strong_look.service import StrongLookService
-from kilocam.events import EventFilter, EventQueries, WindowWriter, create_partitions
+from kilocam.events import (
+    BackfillQueue,
+    DisabledClassLog,
+    EventFilter,
+    EventQueries,
+    WindowWriter,
+    create_partitions,
+)
+from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.store.enrichment_progress import EnrichmentProgress
 from kilocam.fleet import Fleet, Keyring
 from kilocam.installation.installation import MIGRATION_PACKAGES
@@ -172,6 +181,37 @@ async def test_results_that_exist_and_old_footage_are_not_loaded_as_work(
     )
     assert await progress.load_analysis(PART, now_us + 1, now_us) == []
     assert await progress.load_analysis(PART, 0, now_us + MAX_AGE_US) == []
+
+
+async def test_objects_of_a_backfill_are_work_of_the_analyst_that_has_found_them(
+    database: TenantDatabase,
+) -> None:
+    clock, progress = FakeClock(T0 + 3 * MAX_AGE_US), EnrichmentProgress(database)
+    car, now_us = passing("car"), clock.wall_us()
+    await WindowWriter(database, PIPELINE_VERSION).write(live := result(FakeClock(T0)))
+    window = live.window
+    await DisabledClassLog(database, lambda _: {"car"}).save([window])
+    start_us = T0 // SPAN_US * SPAN_US
+    done = BackfillRange(
+        backfill=car.event_id,
+        key=GATE,
+        start_us=start_us,
+        end_us=start_us + SPAN_US,
+        labels=frozenset({"car"}),
+        windows=(window,),
+    )
+    found = BackfillResult(objects=((window, car),), looked=1, unreadable=0, cost_us=0)
+    assert await BackfillQueue(database, clock).save_result(done, found)
+
+    first, *others = subpartitions_of(GATE.partition)
+    for partition in (GATE.partition, first):
+        (stored,) = await progress.load_analysis(partition, now_us, now_us + S)
+        assert (stored.is_backfill, [e.contribution.boxes for e in stored.events]) == (
+            True,
+            [car.boxes],
+        )
+    assert await progress.load_analysis(others[0], now_us, now_us + S) == []
+    assert await progress.load_analysis(first, now_us + 1, now_us + S) == []
 
 
 async def test_work_of_a_tenant_that_is_away_at_the_takeover_is_made_up_later(

@@ -17,6 +17,7 @@ from tests.integration.enrichments.test_making_up import GATE, S, database, pass
 from tests.integration.enrichments.test_plugins import TAGGER, install
 
 from kilocam.analysis import PIPELINE_VERSION, AnalysisSummary, WindowResult, event_id
+from kilocam.analysis.backfill.service import BackfillOptions
 from kilocam.core import CameraKey, Span, Window
 from kilocam.core.settings import LlmSettings, Settings
 from kilocam.core.types.camera_options import CameraOptions
@@ -29,6 +30,7 @@ from kilocam.events.store.enrichments import SoundStore
 from kilocam.fleet import CameraInput, Fleet, Keyring
 from kilocam.importing.file_pieces import FilePieces
 from kilocam.roles.analyst.corrections import CorrectionCache
+from kilocam.roles.analyst.skipped_windows import SkippedWindowAnalysis
 from kilocam.roles.analyst.stored_enrichments import StoredEnrichments
 
 __all__ = ["database", "install"]
@@ -129,6 +131,18 @@ async def test_repeated_steps_give_each_result_once_and_leave_live_state(databas
     assert (car[1], sound[1], sign[1]) == (plate_key(PLATE), ALARM, SIGN)
     assert WORDS in speech[1].lower().replace(",", "")
     assert [await each.audio_progress(GATE) for each in stores] == positions
+
+
+async def test_skipped_windows_get_their_text_once(database, film) -> None:
+    async with analyst(database, film) as it:
+        backfill = SimpleNamespace(options=BackfillOptions(core_share=1))
+        late = SkippedWindowAnalysis(database, film, backfill, (), it.stored.read_texts)
+        for at_s in (0, 0, 10):
+            sign = SimpleNamespace(
+                window=window_at(GATE, at_s), changed=(0.3, 0.16, 0.4, 0.18), objects=()
+            )
+            await late._read_texts(GATE, [sign])
+        assert [each[:2] for each in await it.events(GATE)] == [("text", SIGN)]
 
 
 async def test_switches_apply_and_missing_models_are_named(

@@ -43,6 +43,8 @@ class StoredAnalysis:
     key: CameraKey
     windows: list[ChangedWindow] = field(default_factory=list)
     events: list[StoredEvent] = field(default_factory=list)
+    is_backfill: bool = False
+    """Such objects get only what `add_objects` gives them."""
 
     def since(self, looked_us: int) -> "StoredAnalysis":
         """The part that was analysed since a time."""

@@ -67,6 +67,8 @@ class AudioRequest:
     """It reaches the end of its range."""
     floor_db: float | None
     is_stored: bool = False
+    lasting: frozenset[str] = frozenset()
+    """Sounds that an earlier instance of the service has heard just before."""
 
     @property
     def key(self) -> CameraKey:

@@ -143,6 +143,10 @@ class AudioService(EnrichmentService[AudioRequest]):
         """Return the longest delay of a live range."""
         return self._queue.lag_us(self.clock.wall_us()) / 1e6
 
+    def lasting_sounds(self, key: CameraKey, at_us: int) -> frozenset[str]:
+        """The sounds whose events may go on at a time."""
+        return self._sound_events.lasting(key, at_us)
+
     def skipped_s(self) -> float:
         """Return the length of skipped audio: too old, too much or repeatedly unreadable."""
         return self._queue.skipped_us / 1e6
@@ -292,6 +296,7 @@ class AudioService(EnrichmentService[AudioRequest]):
                 footage=footage,
                 language=self.language,
                 is_stored=request.is_stored,
+                lasting=request.lasting | self.lasting_sounds(key, request.from_us),
             ),
         )
 

@@ -4,13 +4,16 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from kilocam.analysis.types import event_id
-from kilocam.core import CameraKey
+from kilocam.core import CameraKey, parse_timed_id
 from kilocam.core.types.analysis_results import SOUND, Contribution, TimedBox
 from kilocam.core.types.geometry import WHOLE_PICTURE
+from kilocam.core.units import HOUR_US
 from kilocam.enrichments.audio.types import DetectedSound, Transcript
 
 MAX_PAUSE_US = 5_000_000
 """The same sound after a longer pause is a new event."""
+MAX_EVENT_US = HOUR_US
+"""Then another event begins, because an event is computed from all its parts at each write."""
 
 
 @dataclass(slots=True)
@@ -28,11 +31,16 @@ class SoundEvents:
         for sound in sounds:
             id_, end_us = last.get(sound.label, ("", 0))
             opens = not (id_ and end_us < sound.to_us and sound.from_us - end_us <= MAX_PAUSE_US)
-            if opens:
+            if opens := opens or sound.from_us - (parse_timed_id(id_) or 0) >= MAX_EVENT_US:
                 id_ = event_id(key, sound.from_us, 0, sound.label)
             last[sound.label] = id_, sound.to_us
             events.append(audio_contribution(sound, id_, SOUND, sound.label, opens=opens))
         return tuple(events)
+
+    def lasting(self, key: CameraKey, at_us: int) -> frozenset[str]:
+        """The sounds whose events may go on at a time."""
+        last = self._last.get(key, {}).items()
+        return frozenset(name for name, (_, end_us) in last if abs(at_us - end_us) <= MAX_PAUSE_US)
 
     def mark_saved(self, key: CameraKey, events: Sequence[Contribution]) -> None:
         """Continue from these contributions, which are stored now."""

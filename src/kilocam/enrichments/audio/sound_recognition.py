@@ -33,6 +33,8 @@ from kilocam.enrichments.audio.types import (
 
 HOP_US = HOP_SAMPLES * SECOND_US // SAMPLE_RATE
 _MOMENT_SAMPLES = 3 * HOP_SAMPLES
+_CHECK_US = 4 * HOP_US
+"""Between two looks for a sound that has become the usual noise."""
 _SEAM_US = 100_000
 """So much is decoded again, because the times of two tasks differ by a few samples."""
 _MAX_AUDIO_DELAY_US = SECOND_US
@@ -75,13 +77,20 @@ class SoundRecogniser:
         floor_db = task.floor_db
         if parts:
             _, floor_db = is_loud(np.concatenate([each.pcm for each in parts]), floor_db)
-        ends = _loud_moments(audio.pcm, task.floor_db if task.floor_db is None else floor_db)
+        loud = _loud_moments(audio.pcm, task.floor_db if task.floor_db is None else floor_db)
+        times_us = {e: audio.at_us + e * SECOND_US // SAMPLE_RATE for e in _moments(audio.pcm)}
+        ends = [
+            e for e, at in times_us.items() if e in loud or (task.lasting and not at % _CHECK_US)
+        ]
         decoded_ns = time.process_time_ns()
         found = self._classifier.classify(audio.pcm, ends) if ends else ()
-        times_us = (audio.at_us + end * SECOND_US // SAMPLE_RATE for end in ends)
+        sounds = _join_moments(
+            (times_us[end], {k: v for k, v in scores.items() if end in loud or k in task.lasting})
+            for end, scores in zip(ends, found, strict=True)
+        )
         return AudioOutcome(
             until_us=until_us, transcripts=(), floor_db=floor_db, loud=bool(ends),
-            sounds=_join_moments(zip(times_us, found, strict=True)),
+            sounds=sounds,
             spent_us={
                 "decode": (decoded_ns - begun_ns) // 1000,
                 "sounds": (time.process_time_ns() - decoded_ns) // 1000,
@@ -113,13 +122,18 @@ def _assemble(parts: Iterable[AudioSegment], from_us: int, until_us: int) -> Aud
     return audio
 
 
-def _loud_moments(pcm: Waveform, floor_db: float | None) -> list[int]:
-    """Their last samples. One loud block is enough, because a pane breaks within it."""
-    return [
+def _moments(pcm: Waveform) -> range:
+    """Their last samples."""
+    return range(CONTEXT_SAMPLES + HOP_SAMPLES, len(pcm) + 1, HOP_SAMPLES)
+
+
+def _loud_moments(pcm: Waveform, floor_db: float | None) -> set[int]:
+    """One loud block is enough, because a pane breaks within it."""
+    return {
         end
-        for end in range(CONTEXT_SAMPLES + HOP_SAMPLES, len(pcm) + 1, HOP_SAMPLES)
+        for end in _moments(pcm)
         if loudness_db(pcm[end - _MOMENT_SAMPLES : end]).max() > loud_level_db(floor_db)
-    ]
+    }
 
 
 def _join_moments(moments: Iterable[tuple[int, Mapping[str, float]]]) -> tuple[DetectedSound, ...]:

@@ -27,6 +27,8 @@ class AudioTask:
     """Speech in another language gets no text."""
     is_stored: bool = False
     """The task neither uses nor changes what the worker remembers of the camera."""
+    lasting: frozenset[str] = frozenset()
+    """The sounds that were heard just before. They are looked for also in the usual noise."""
 
     @property
     def what(self) -> str:

@@ -131,7 +131,7 @@ class CaptionService(EnrichmentService[CaptionRequest]):
     @override
     def make_up(self, stored: StoredAnalysis) -> Iterator[None]:
         for each in stored.events[-self.options.queue.max_new_events :]:
-            if not each.has_caption and each.contribution.label != UNKNOWN:
+            if not (each.has_caption or stored.is_backfill) and each.contribution.label != UNKNOWN:
                 self._queue.add_event(stored.key, each.contribution, self.clock.monotonic_us())
                 yield
 

@@ -123,7 +123,7 @@ class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
     @override
     def make_up(self, stored: StoredAnalysis) -> Iterator[None]:
         objects = [each.contribution for each in stored.events]
-        for each in stored.events:
+        for each in () if stored.is_backfill else stored.events:
             if self._unknown.add(
                 each.window, [each.contribution], self.clock.monotonic_us(), objects
             ):

@@ -3,17 +3,25 @@
 import json
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from kilocam.core import CameraKey, Window
-from kilocam.core.ids import subpartitions_of, whole_partition
-from kilocam.core.types.analysis_results import Contribution, TimedBox
+from kilocam.core.ids import PARTITIONS, SUBPARTITIONS, subpartitions_of, whole_partition
+from kilocam.core.types.analysis_results import BackfillRange, Contribution, TimedBox
 from kilocam.core.types.stored_analysis import (
     MAX_AGE_US,
     ChangedWindow,
     StoredAnalysis,
     StoredEvent,
 )
-from kilocam.database import SYSTEM, Row, TenantDatabase, TenantUnavailable, UnknownTenant
+from kilocam.database import (
+    SYSTEM,
+    Row,
+    TenantDatabase,
+    TenantUnavailable,
+    Transaction,
+    UnknownTenant,
+)
 from kilocam.events.columns import load_event_queries
 from kilocam.events.store.window_writer import resume_position
 
@@ -24,6 +32,9 @@ MAX_ROWS = 2_000
 """Windows, and contributions, that are loaded for one tenant and partition: the newest."""
 _VERSION = "enrichments"
 """In the table of checkpoints, in place of the version of a pipeline."""
+_BACKFILLED = "backfilled"
+"""The same for a tenant's row with the ranges in which back-fill has last found objects."""
+_MAX_RANGES = 100
 
 
 class EnrichmentProgress:
@@ -71,13 +82,48 @@ class EnrichmentProgress:
                 async with self._database.for_tenant(tenant) as transaction:
                     windows = await transaction.fetch(_SQL["changed_windows"], *at)
                     objects = await transaction.fetch(_SQL["objects"], *at)
+                    late = await _load_backfilled(
+                        transaction, tenant, partition, since_us, before_us
+                    )
             except UnknownTenant:
                 continue
             except TenantUnavailable:  # the other tenants do not wait for it
                 away[tenant] = since_us
                 continue
-            cameras += _by_camera(tenant, windows[::-1], objects[::-1])
-        return [each for each in cameras if each.key.is_in(partition)]
+            live = _by_camera(tenant, windows[::-1], objects[::-1])
+            cameras += [each for each in live if each.key.is_in(partition)]
+            cameras += [replace(each, is_backfill=True) for each in _by_camera(tenant, (), late)]
+        return cameras
+
+
+async def note_backfilled(transaction: Transaction, done: BackfillRange, now_us: int) -> None:
+    """Note a range whose objects are about to get enrichments; the caller holds its partition."""
+    tenant, partition = done.key.tenant, done.key.partition
+    known = await _load_ranges(transaction, tenant, partition)
+    ranges = [(done.key.camera, done.start_us, done.end_us, now_us), *known][:_MAX_RANGES]
+    await transaction.execute(
+        _EVENT_SQL["put_checkpoint"], tenant, _BACKFILLED, [partition], [json.dumps(ranges)]
+    )
+
+
+async def _load_ranges(
+    transaction: Transaction, tenant: str, partition: int
+) -> list[tuple[str, int, int, int]]:
+    """Camera, start, end, and when it was stored; the newest first."""
+    rows = await transaction.fetch(_EVENT_SQL["checkpoint"], tenant, [partition], _BACKFILLED)
+    return [each for row in rows for each in json.loads(row["position"])]
+
+
+async def _load_backfilled(
+    transaction: Transaction, tenant: str, partition: int, since_us: int, before_us: int
+) -> list[Row]:
+    rows: list[Row] = []
+    if partition < SUBPARTITIONS + PARTITIONS:  # its holder back-fills the whole partition
+        for each in await _load_ranges(transaction, tenant, whole_partition(partition)):
+            if max(since_us, before_us - MAX_AGE_US) <= each[3] < before_us:
+                left = MAX_ROWS - len(rows)
+                rows[:0] = await transaction.fetch(_SQL["backfilled_objects"], tenant, *each, left)
+    return rows
 
 
 def _by_camera(tenant: str, windows: Sequence[Row], objects: Sequence[Row]) -> list[StoredAnalysis]:

@@ -7,7 +7,7 @@ from uuid import UUID
 from typing_extensions import override
 
 from kilocam.core import CameraKey, Span, Window
-from kilocam.core.types.analysis_results import Contribution
+from kilocam.core.types.analysis_results import SPEECH, Contribution
 from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.core.types.stored_analysis import StoredEvent
 from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
@@ -24,6 +24,8 @@ _EVENT_SQL = load_event_queries()
 _PAGE = 100
 MAX_PARTS = 300
 """Of a longer event, the first ten minutes and the best pictures are used."""
+_SEAM_US = SECOND_US
+"""The longest pause between two parts of a sentence."""
 
 
 class PastEnrichmentStore:
@@ -71,7 +73,8 @@ class PastEnrichmentStore:
 class PastAudioStore(EnrichmentStore):
     """Stores speech and sounds without a position: what is stored for their time stays.
 
-    A sound continues the event of an equal one that is at most `max_pause_us` away.
+    A sound continues the event of an equal one that is at most `max_pause_us` away. A sentence
+    that goes on in the footage of another import is joined with its other part.
     """
 
     def __init__(self, database: TenantDatabase, max_pause_us: int = 0) -> None:
@@ -92,20 +95,51 @@ class PastAudioStore(EnrichmentStore):
             for each in contributions:
                 # A sound begins a second before it is found, but no event before its footage.
                 boxes = [replace(box, at_us=max(box.at_us, start_us)) for box in each.boxes]
-                await self._add(transaction, key, replace(each, boxes=boxes))
+                await self._add(transaction, key, replace(each, boxes=boxes), start_us)
         return True
 
-    async def _add(self, transaction: Transaction, key: CameraKey, new: Contribution) -> None:
-        around = new.first_us - self._max_pause_us, new.last_us + self._max_pause_us
+    async def _add(
+        self, transaction: Transaction, key: CameraKey, new: Contribution, start_us: int
+    ) -> None:
+        pause_us = _SEAM_US if new.label == SPEECH else self._max_pause_us
+        around = new.first_us - pause_us, new.last_us + pause_us
         rows = await transaction.fetch(_SQL["audio_beside"], *key, new.label, new.sound, *around)
         if any(_is_same(new, each) for each in rows):
             return
         if new.sound and (near := [each["id"] for each in rows if each["is_imported"]]):
             new = replace(new, event_id=near[0], opens=False)
+        joined = []
+        is_at_start, first_us = new.first_us - start_us <= _SEAM_US, new.first_us
+        for each in rows:  # earlier speech of this recording has ended at a pause
+            is_outside = each["first_us"] > first_us or (
+                is_at_start and each["first_us"] < start_us
+            )
+            if new.label == SPEECH and is_outside and (whole := _join_speech(new, each)):
+                new = whole
+                joined.append(each["id"])
+                await transaction.execute(_SQL["drop_speech"], *key, each["start_us"], each["id"])
         window = Window(
             tenant=key.tenant, camera=key.camera, start_us=new.first_us, end_us=new.last_us
         )
-        await add_contributions(transaction, key.tenant, ContributionKind.AUDIO, [(window, new)])
+        await add_contributions(
+            transaction, key.tenant, ContributionKind.AUDIO, [(window, new)], joined
+        )
+
+
+def _join_speech(new: Contribution, stored: Row) -> Contribution | None:
+    """One sentence of both, with the stored id; None if they do not belong together."""
+    times_us = min(new.first_us, stored["first_us"]), max(new.last_us, stored["last_us"])
+    is_short = times_us[1] - times_us[0] < MINUTE_US - 2 * _SEAM_US
+    if not (stored["is_imported"] and is_short and bool(new.text) == bool(stored["text"])):
+        return None
+    texts = sorted([(new.first_us, new.text), (stored["first_us"], stored["text"])])
+    score = (new.score + stored["score"]) / 2
+    return replace(
+        new,
+        event_id=stored["id"],
+        text=" ".join(text for _, text in texts).strip(),
+        boxes=[replace(new.best, at_us=at_us, score=score) for at_us in times_us],
+    )
 
 
 def _is_same(new: Contribution, stored: Row) -> bool:

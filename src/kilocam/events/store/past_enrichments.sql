@@ -39,8 +39,8 @@ order by ends - start >= interval '5 minutes' desc, ends desc, id limit $5;
 
 -- name: audio_beside
 -- The speech, or the sounds of one name, that touch [$5, $6]. No part is longer than a minute.
-select event::text as id, start as start_us, first as first_us, last as last_us,
-  imported_at($1, $2, last - interval '1 ms') is not null as is_imported
+select event::text as id, start as start_us, first as first_us, last as last_us, text,
+  score, imported_at($1, $2, last - interval '1 ms') is not null as is_imported
 from contribution
 where tenant = $1 and camera = $2 and sense = 'heard' and label = $3 and sound = $4
   and start > $5::timestamptz - interval '1 minute' and start <= $6 and last >= $5
@@ -52,3 +52,8 @@ insert into sound_progress (tenant, camera, start, until, ends)
 select $1, $2, $3::timestamptz, $3, $3
 where not exists (select from sound_progress where tenant = $1 and camera = $2 and start <= $3)
 on conflict do nothing;
+
+-- name: drop_speech
+-- Deletes a sentence that is about to be stored in a longer form.
+delete from contribution
+where tenant = $1 and camera = $2 and start = $3 and event = $4::text::uuid;

@@ -6,7 +6,7 @@ and stores them together with the checkpoint.
 
 import asyncio
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
@@ -18,6 +18,7 @@ from kilocam.analysis.throttled_service import throttle
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.analysis_results import ResultDeferred
+from kilocam.core.types.stored_analysis import ChangedWindow, StoredAnalysis, StoredEvent
 from kilocam.core.units import HOUR_US
 from kilocam.database import NoPartition, Row, TenantDatabase
 from kilocam.events import OBJECT_LABELS, DisabledClassLog, enabled_labels
@@ -66,6 +67,8 @@ class SkippedWindowAnalysis:
     archive: Archive
     backfill: BackfillService
     classes: Sequence[str] = ()
+    read_texts: Callable[[StoredAnalysis], Awaitable[int]] | None = None
+    """See `StoredEnrichments.read_texts`."""
 
     async def step(self, run: OperationRun) -> NextStep | Finished:
         """Go on from the checkpoint, which is the time done so far, summed over the cameras."""
@@ -86,6 +89,7 @@ class SkippedWindowAnalysis:
         outcome = NextStep(counts, counts["done_us"] / (len(cameras) * (to_us - from_us)))
         try:
             if windows and (found := await self._analyse(key, windows, counts)):
+                await self._read_texts(key, found)  # first, so that a crash loses none
                 await self._store(run, outcome, found, rows)
         except ResultDeferred:
             return NextStep(run.checkpoint)
@@ -134,6 +138,23 @@ class SkippedWindowAnalysis:
         await disabled.save(each.window for each in found)
         counts.update(analysed=len(found), events=sum(o.opens for f in found for o in f.objects))
         return found
+
+    async def _read_texts(self, key: CameraKey, found: Sequence[WindowFindings]) -> None:
+        stored = StoredAnalysis(
+            key,
+            [
+                ChangedWindow(window=e.window, looked_us=0, changed=e.changed)
+                for e in found
+                if e.changed
+            ],
+            [
+                StoredEvent(window=e.window, looked_us=0, contribution=o)
+                for e in found
+                for o in e.objects
+            ],
+        )
+        if self.read_texts is not None:
+            await throttle(await self.read_texts(stored), self.backfill.options.core_share)
 
     async def _store(
         self, run: OperationRun, outcome: NextStep, found: list[WindowFindings], rows: list[Row]

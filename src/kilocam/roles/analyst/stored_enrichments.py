@@ -17,6 +17,7 @@ from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.types import has_supported_audio
 from kilocam.core import CameraKey, Span, merge_spans
 from kilocam.core.background import cancel_tasks
+from kilocam.core.types.stored_analysis import StoredAnalysis
 from kilocam.core.units import MINUTE_US
 from kilocam.database import TenantDatabase
 from kilocam.enrichments.audio.stored_audio import find_loud_parts, replay_audio
@@ -92,6 +93,14 @@ class StoredEnrichments:
             await _run_all(e.run_windows(past) for e in self._replays(key, states, "windows"))
         return {**checkpoint, "states": _dump_states(states)}
 
+    async def read_texts(self, stored: StoredAnalysis) -> int:
+        """Read the new text of changed windows between those of live analysis; returns CPU time."""
+        if not (stored.windows and self._runner.loops["ocr"].is_on):
+            return 0
+        replay = self._replay(stored.key, "ocr", ReplayState())
+        await replay.make_up(stored)
+        return replay.service.counts["cost_us"]
+
     async def enrich_time(
         self, key: CameraKey, spans: Sequence[Span], checkpoint: EnrichmentCheckpoint
     ) -> tuple[dict[str, Any], float]:
@@ -129,8 +138,8 @@ class StoredEnrichments:
             return
         search = self._replay(key, AUDIO, states[_LOUDNESS])
         assert search.enrichment.stored_workers is not None
-        if loud := await find_loud_parts(search, search.enrichment.stored_workers, key, part):
-            await _run_all(replay_audio(each, key, whole, loud) for each in replays)
+        loud = await find_loud_parts(search, search.enrichment.stored_workers, key, part)
+        await _run_all(replay_audio(each, key, whole, loud, part.end_us) for each in replays)
         if not (states[SOUNDS].is_stopped or search.state.problem):
             await self._store.note_sounds(key, part.start_us)
 
