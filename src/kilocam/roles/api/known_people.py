@@ -12,7 +12,6 @@ from kilocam.api.operations.people.people import NameCopies, PeopleOperations
 from kilocam.api.operations.people.site_copies import PeopleStores, SitePeople
 from kilocam.api.regions.event_lookup import EventLookup
 from kilocam.core import SystemClock
-from kilocam.core.settings import EdgeSettings
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import Keyring
 from kilocam.fleet.people.store import PeopleStore
@@ -54,8 +53,3 @@ async def watch_central_link(
         machine=installation.machine_name,
         is_shared=installation.is_shared,
     ).run()
-
-
-def forbids_copies(edge: EdgeSettings, *, is_shared: bool) -> bool:
-    """Whether the people of a central server must go. Of several machines only one has `[edge]`."""
-    return edge.allow != "admin" if edge.centre else not is_shared
