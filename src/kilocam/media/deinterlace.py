@@ -1,27 +1,22 @@
-"""Deinterlace pictures, which recorders of analogue cameras send.
+"""Deinterlace pictures, which camcorders and recorders of analogue cameras send.
 
 An interlaced picture holds two moments in alternate lines (fields), so moving edges look like
 combs. Only one field is shown, stretched to the full height.
 """
 
-import numpy as np
 from av.video.frame import VideoFrame
 
-YUV420_FORMATS = frozenset({"yuv420p", "yuvj420p"})
+from kilocam.media.rotation import copy_properties, plane_bytes
 
 
 def deinterlace(frame: VideoFrame) -> VideoFrame:
     """Deinterlace a picture; others are returned unchanged."""
-    if not frame.interlaced_frame or frame.format.name not in YUV420_FORMATS or frame.height % 4:
+    if not frame.interlaced_frame or frame.format.has_palette or frame.height < 2:
         return frame
+    field = VideoFrame(frame.width, frame.height // 2, frame.format.name)
     # The lines of the colour planes alternate between the fields, too.
-    planes = frame.to_ndarray().reshape(-1)
-    size = frame.width * frame.height
-    bright = planes[:size].reshape(frame.height, -1)[::2]
-    colours = planes[size:].reshape(frame.height, -1)[::2]
-    halves = np.concatenate([bright.reshape(-1), colours.reshape(-1)])
-    half = VideoFrame.from_ndarray(halves.reshape(-1, frame.width), format=frame.format.name)
-    made = half.reformat(frame.width, frame.height, interpolation="BILINEAR")
-    made.pts, made.time_base = frame.pts, frame.time_base
-    made.colorspace, made.color_range = frame.colorspace, frame.color_range
-    return made
+    for source, target in zip(frame.planes, field.planes, strict=True):
+        used = min(source.line_size, target.line_size)
+        plane_bytes(target)[:, :used] = plane_bytes(source)[: 2 * target.height : 2, :used]
+    whole = field.reformat(frame.width, frame.height, interpolation="BILINEAR")
+    return copy_properties(frame, whole)

@@ -13,6 +13,7 @@ from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
 from kilocam.core import ConfigError
+from kilocam.media.tone_mapping import tone_map
 
 _AAC_RATES = {8000, 11025, 12000, 16000, 22050, 24000, 32000, 44100, 48000}
 
@@ -89,6 +90,19 @@ class H265Encoding(VideoEncoding):
         return {"preset": "veryfast", "x265-params": ":".join(["log-level=none", *params])}
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class InterlacedEncoding(VideoEncoding):
+    """Settings for interlaced H.264, as recorders of analogue cameras send it."""
+
+    def options(self, fps: Fraction) -> dict[str, str]:
+        """Options for the encoder."""
+        return VideoEncoding.options(self, fps) | {"x264-params": "tff=1"}
+
+
+ENCODINGS = {"h264": VideoEncoding, "h265": H265Encoding, "interlaced": InterlacedEncoding}
+"""By the names of `kilocam simulate --encoding`."""
+
+
 class VideoWriter:
     """Encodes pictures at a constant frame rate."""
 
@@ -111,7 +125,7 @@ class VideoWriter:
             self._stream.width = (self._encoding.width or frame.width) // 2 * 2
             self._stream.height = (self._encoding.height or frame.height) // 2 * 2
             self._sized = True
-        picture = frame.reformat(self._stream.width, self._stream.height, "yuv420p")
+        picture = tone_map(frame).reformat(self._stream.width, self._stream.height, "yuv420p")
         picture.pts = self._written
         picture.time_base = 1 / self._fps
         self._written += 1
@@ -137,7 +151,7 @@ def transcode(source: InputContainer, out: OutputContainer, encoding: VideoEncod
     audio = source.streams.audio[0] if source.streams.audio else None
     writer, timeline, sound = None, None, None
     if video is not None:
-        fps = encoding.fps or video.average_rate or Fraction(25)
+        fps = Fraction(encoding.fps or video.average_rate or 25)
         writer, timeline = VideoWriter(out, encoding, fps), _Timeline(fps)
     if audio is not None:
         rate = audio.codec_context.sample_rate
@@ -165,7 +179,7 @@ class _Timeline:
         self._placed = 0
 
     def place(self, frame: VideoFrame) -> Iterator[VideoFrame]:
-        if frame.pts is None or frame.time_base is None:
+        if frame.pts is None or not frame.time_base:
             until = self._placed + 1
         else:
             at = frame.pts * frame.time_base

@@ -23,6 +23,7 @@ from kilocam.media.deinterlace import deinterlace
 from kilocam.media.fisheye import dewarp, dewarped_size
 from kilocam.media.rotation import rotate, upright_size
 from kilocam.media.samples import H264Format, H265Format, PictureFormat
+from kilocam.media.tone_mapping import tone_map
 from kilocam.media.video_decoder import DecoderFactory, open_video_decoder
 from kilocam.media.video_redaction import ObjectFinder, VideoRedactor
 from kilocam.media.view_options import UNALTERED_VIEW, ViewOptions
@@ -88,6 +89,9 @@ class H264Transcoder:
         self._decoder = decoder(entry)
         self._decoder.flags |= Flags.output_corrupt  # callers filter damaged pictures themselves
         self._encoder = H264Encoder(shown_size(entry, view), clock_rate, low=view.low)
+        is_only_scaled = not (view.hidden or view.flat)
+        shown = upright_size(shown_size(entry, view), entry.rotation)
+        self._needed_size = shown if is_only_scaled else None
         self._keys: set[int] = set()
         self._last = _NEVER
 
@@ -121,7 +125,8 @@ class H264Transcoder:
             if pts is None or pts <= self._last:
                 continue
             self._last = pts
-            yield from self._made(self._redactor.push(rotate(deinterlace(frame), self._rotation)))
+            picture = rotate(tone_map(deinterlace(frame), self._needed_size), self._rotation)
+            yield from self._made(self._redactor.push(picture))
 
     def _made(self, frames: Iterable[VideoFrame]) -> Iterator[EncodedPicture]:
         for frame in frames:
@@ -143,7 +148,7 @@ class H264Encoder:
 
     def encode(self, frame: VideoFrame, pts: int, *, key: bool) -> Iterator[EncodedPicture]:
         """Scale and encode the next picture."""
-        picture = _sized(frame, self._size, self._scaler)
+        picture = _sized(tone_map(frame, self._size), self._size, self._scaler)
         picture.pts, picture.time_base = pts, self._time_base
         picture.pict_type = PictureType.I if key else PictureType.NONE
         return map(self._encoded, self._encoder.encode(picture))

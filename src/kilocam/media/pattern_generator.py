@@ -9,7 +9,7 @@ A `StillSpec` describes a quiet scene: one picture with new sensor noise each ti
 """
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from fractions import Fraction
 from itertools import islice, pairwise
 from pathlib import Path
@@ -17,7 +17,7 @@ from pathlib import Path
 import numpy as np
 
 from kilocam.core import ConfigError
-from kilocam.media.file_transcoder import VideoEncoding
+from kilocam.media.file_transcoder import ENCODINGS, VideoEncoding
 from kilocam.media.media_file import (
     MediaFile,
     PcmArray,
@@ -48,6 +48,8 @@ class PatternSpec:
     b_frames: int = 0
     seconds: int = 60
     sound: bool = False
+    encoding: str = field(default="h264", repr=False)  # the key of the cache names it otherwise
+    """A key of `ENCODINGS`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,12 +70,12 @@ class StillSpec:
 
 
 def pattern_media(spec: PatternSpec, *, cache: Path | None = None) -> MediaFile:
-    """The pattern as H.264 (and AAC), encoded once per cache."""
+    """The pattern as video (and AAC), encoded once per cache."""
     _check_size(spec.width, spec.height)
     return encode_media(
         "pattern",
         draw_pattern(spec),
-        encoding=_encoding(spec, spec.b_frames),
+        encoding=_encoding(spec, spec.b_frames, ENCODINGS[spec.encoding]),
         sound=_beeps(spec.seconds) if spec.sound else None,
         sound_rate=_SOUND_RATE,
         cache=cache,
@@ -87,7 +89,7 @@ def still_media(spec: StillSpec, *, cache: Path | None = None) -> MediaFile:
     return encode_media(
         "still",
         draw_still(spec),
-        encoding=_encoding(spec, 0),
+        encoding=_encoding(spec, 0, VideoEncoding),
         cache=cache,
         cache_key=repr(spec),
     )
@@ -114,12 +116,12 @@ def draw_still(spec: StillSpec) -> Iterator[PictureArray]:
     noise = random.normal(0, spec.sigma, (_NOISE_FIELDS, *scene.shape[:2], 1)).round()
     fields = noise.astype(np.int16).repeat(3, axis=3)
     for _ in range(spec.fps * spec.seconds):
-        field = np.roll(
+        shifted = np.roll(
             fields[random.integers(_NOISE_FIELDS)],
             tuple(random.integers(scene.shape[:2])),
             axis=(0, 1),
         )
-        yield np.clip(scene + field, 0, 255).astype(np.uint8)
+        yield np.clip(scene + shifted, 0, 255).astype(np.uint8)
 
 
 def resized(picture: PictureArray, width: int, height: int) -> PictureArray:
@@ -181,8 +183,10 @@ def _check_size(width: int, height: int) -> None:
         )
 
 
-def _encoding(spec: PatternSpec | StillSpec, b_frames: int) -> VideoEncoding:
-    return VideoEncoding(
+def _encoding(
+    spec: PatternSpec | StillSpec, b_frames: int, kind: type[VideoEncoding]
+) -> VideoEncoding:
+    return kind(
         width=spec.width,
         height=spec.height,
         fps=Fraction(spec.fps),

@@ -5,7 +5,7 @@ from av.video.frame import VideoFrame
 from av.video.plane import VideoPlane
 from numpy.typing import NDArray
 
-from kilocam.media.deinterlace import YUV420_FORMATS
+YUV420_FORMATS = frozenset({"yuv420p", "yuvj420p"})
 
 
 def rotation_of(frame: VideoFrame) -> int:
@@ -32,11 +32,22 @@ def rotate(frame: VideoFrame, rotation: int) -> VideoFrame:
     made = VideoFrame(*upright_size((frame.width, frame.height), rotation), frame.format.name)
     for source, target in zip(frame.planes, made.planes, strict=True):
         plane_pixels(target)[:] = np.rot90(plane_pixels(source), -rotation // 90)
-    made.pts, made.colorspace, made.color_range = frame.pts, frame.colorspace, frame.color_range
+    return copy_properties(frame, made)
+
+
+def copy_properties(source: VideoFrame, made: VideoFrame) -> VideoFrame:
+    """Give a new picture the time and the description of colours of the one it is made of."""
+    made.pts, made.colorspace, made.color_range = source.pts, source.colorspace, source.color_range
+    made.color_trc, made.color_primaries = source.color_trc, source.color_primaries
     return made
 
 
 def plane_pixels(plane: VideoPlane) -> NDArray[np.uint8]:
     """Height x width values of a plane with 8 bits, without a copy."""
+    return plane_bytes(plane)[:, : plane.width]
+
+
+def plane_bytes(plane: VideoPlane) -> NDArray[np.uint8]:
+    """The rows of any plane with their padding, without a copy."""
     rows = np.frombuffer(memoryview(plane), np.uint8, plane.line_size * plane.height)
-    return rows.reshape(plane.height, -1)[:, : plane.width]
+    return rows.reshape(plane.height, -1)

@@ -18,16 +18,17 @@ from av.packet import Packet
 from av.stream import Stream
 from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame
-from av.video.reformatter import ColorRange, VideoReformatter
+from av.video.reformatter import ColorRange, Colorspace, VideoReformatter
 from numpy.typing import NDArray
 
 from kilocam.media.codec_config import MAX_JPEG_PIXELS
-from kilocam.media.deinterlace import YUV420_FORMATS, deinterlace
+from kilocam.media.deinterlace import deinterlace
 from kilocam.media.errors import DecodeError
 from kilocam.media.fisheye import dewarp
 from kilocam.media.grey import COMPILED, reduce_luma
-from kilocam.media.rotation import plane_pixels, rotate, upright_size
+from kilocam.media.rotation import YUV420_FORMATS, plane_pixels, rotate, upright_size
 from kilocam.media.samples import H265Format, JpegFormat, PictureFormat, Sample
+from kilocam.media.tone_mapping import is_hdr, tone_map
 from kilocam.media.video_redaction import ObjectFinder, VideoRedactor
 from kilocam.media.view_options import ViewOptions
 
@@ -59,7 +60,7 @@ class DecodedPicture:
     __slots__ = ("_rotation", "_sar", "_source", "_turned")
 
     def __init__(self, frame: VideoFrame, sar: tuple[int, int], rotation: int = 0) -> None:
-        self._source, self._sar, self._rotation = deinterlace(frame), sar, rotation
+        self._source, self._sar, self._rotation = frame, sar, rotation
         self._turned: VideoFrame | None = None
 
     @property
@@ -78,19 +79,27 @@ class DecodedPicture:
     def _frame(self) -> VideoFrame:
         """The upright picture. Most pictures are decoded only for later ones, and never turned."""
         if self._turned is None:
-            self._turned = rotate(self._source, self._rotation)
+            self._turned = rotate(deinterlace(self._source), self._rotation)
         return self._turned
+
+    def _in_colour(self, size: tuple[int, int] | None = None) -> VideoFrame:
+        """The same with HDR converted, for use at this size. Motion detection does without."""
+        if not is_hdr(self._source):
+            return self._frame
+        size = size and upright_size(size, self._rotation)
+        return rotate(tone_map(deinterlace(self._source), size), self._rotation)
 
     def rgb(self, width: int | None = None, height: int | None = None) -> Pixels:
         """Height x width x 3, in display size or scaled to the given size."""
-        return self._pixels("rgb24", width, height)
+        size = width or self.display_size[0], height or self.display_size[1]
+        return _pixels(self._in_colour(size), "rgb24", *size)
 
     def grey(self, width: int, height: int) -> Pixels:
         """Height x width, scaled by averaging, for motion detection."""
         frame = self._frame
         # FFmpeg's scaler is slower than the compiled code, but faster than numpy.
         if COMPILED is None or frame.format.name not in YUV420_FORMATS:
-            return self._pixels("gray", width, height)
+            return _pixels(frame, "gray", width, height)
         full_range = frame.color_range == ColorRange.JPEG or frame.format.name == "yuvj420p"
         return reduce_luma(self.luma(), width, height, full_range=full_range)
 
@@ -111,11 +120,11 @@ class DecodedPicture:
         width, height = self.display_size
         if max_width is not None and width > max_width:
             width, height = max_width, max(2, round(height * max_width / width))
-        return _encode_jpeg(self._frame, width, height, quality)
+        return _encode_jpeg(self._in_colour((width, height)), width, height, quality)
 
     def seen(self, view: ViewOptions, find: ObjectFinder | None = None) -> "DecodedPicture":
         """The picture altered by a view; `find` finds people and vehicles to hide."""
-        (frame,) = VideoRedactor(view.hidden, find, size=self.display_size).push(self._frame)
+        (frame,) = VideoRedactor(view.hidden, find, size=self.display_size).push(self._in_colour())
         if not view.flat:
             return DecodedPicture(frame, upright_size(self._sar, self._rotation))
         return DecodedPicture(dewarp(frame, view.flat, self.display_size), (1, 1))
@@ -128,17 +137,12 @@ class DecodedPicture:
         rows = slice(int(y * high), math.ceil((y + down) * high))
         return self.rgb(wide, high)[rows, int(x * wide) : math.ceil((x + across) * wide)]
 
-    def _pixels(self, form: str, width: int | None, height: int | None) -> Pixels:
-        shown = self.display_size
-        frame = _scalers.by_format[form].reformat(
-            self._frame,
-            width or shown[0],
-            height or shown[1],
-            form,
-            interpolation="AREA",
-            threads=1,  # more threads must be woken for each picture, and started for each size
-        )
-        return np.asarray(frame.to_ndarray(), dtype=np.uint8)
+
+def _pixels(frame: VideoFrame, form: str, width: int, height: int) -> Pixels:
+    # More threads would have to be woken for each picture, and started for each size.
+    scaler = _scalers.by_format[form]
+    scaled = scaler.reformat(frame, width, height, form, interpolation="AREA", threads=1)
+    return np.asarray(scaled.to_ndarray(), dtype=np.uint8)
 
 
 def encode_jpeg(rgb: Pixels, *, quality: int = 85) -> bytes:
@@ -150,7 +154,9 @@ def encode_jpeg(rgb: Pixels, *, quality: int = 85) -> bytes:
 def _encode_jpeg(frame: VideoFrame, width: int, height: int, quality: int) -> bytes:
     # 4:2:0 needs an even width and height.
     wide, high = max(2, width // 2 * 2), max(2, height // 2 * 2)
-    picture = frame.reformat(wide, high, "yuvj420p", interpolation="BICUBIC")
+    # JPEG always has the matrix of BT.601; most HD video has that of BT.709.
+    matrix = Colorspace.ITU601
+    picture = frame.reformat(wide, high, "yuvj420p", dst_colorspace=matrix, interpolation="BICUBIC")
     picture.pts = None
     scale = round(_BEST + (_WORST - _BEST) * (100 - min(100, max(1, quality))) / 99)
     encoder = av.CodecContext.create("mjpeg", "w")
@@ -182,8 +188,11 @@ class KeyFrameDecoder:
         """
         context = self._contexts.pop(entry, None) or self._open(entry)
         try:
-            frames = [*context.decode(_packet(sample)), *context.decode(None)]
-            context.flush_buffers()
+            frames = _decode_alone(context, [sample])
+            if not frames and sample.key:
+                # Camcorders code each field as a picture. FFmpeg waits for the second one, and
+                # gives a first field alone only after it has missed two others.
+                frames = _decode_alone(context, [sample] * 3)
         except av.FFmpegError as error:
             raise _undecodable(sample, error.strerror or str(error)) from None
         if not frames:
@@ -192,6 +201,12 @@ class KeyFrameDecoder:
         if len(self._contexts) > _DECODERS:
             del self._contexts[next(iter(self._contexts))]
         return DecodedPicture(frames[0], _sar(context, entry), entry.rotation)
+
+
+def _decode_alone(context: VideoCodecContext, samples: list[Sample]) -> list[VideoFrame]:
+    frames = [frame for each in (*map(_packet, samples), None) for frame in context.decode(each)]
+    context.flush_buffers()
+    return frames
 
 
 class StreamDecoder:

@@ -8,7 +8,8 @@ import click
 import uvloop
 
 from kilocam.cli.options import default_option
-from kilocam.media import open_media
+from kilocam.media import PatternSpec, open_media
+from kilocam.media.file_transcoder import ENCODINGS
 from kilocam.simulate import PASSWORD_VARIABLE, Simulator, run_simulator, run_until_signal
 from kilocam.simulate.faults import Faults
 from kilocam.simulate.onvif.fleet import OnvifOptions
@@ -41,6 +42,11 @@ _SHARE = click.FloatRange(0, 1, max_open=True)
     "--unchanged",
     is_flag=True,
     help="Send Motion JPEG, MPEG-4 part 2, G.722, G.723.1 and L16 in place of H.264 and AAC.",
+)
+@click.option(
+    "--encoding",
+    type=click.Choice(list(ENCODINGS)),
+    help="Encode the files or the test pattern in this way; `interlaced` is H.264.",
 )
 @click.option("--latm", is_flag=True, help="Like --unchanged, and send AAC in LATM.")
 @click.option("--onvif", is_flag=True, help="Give each camera a sub stream and an ONVIF service.")
@@ -80,6 +86,7 @@ def simulate(
     ledger: Path | None,
     control: Path | None,
     unchanged: bool,
+    encoding: str | None,
     latm: bool,
     onvif: bool,
     onvif_port: int,
@@ -104,12 +111,14 @@ def simulate(
         click.echo(json.dumps(message))
 
     raise_file_limit((cameras or 1) + 100)
-    media = [open_media(file, unchanged=True) for file in files if unchanged or latm]
+    wanted = ENCODINGS[encoding]() if encoding else None
+    media = [open_media(f, encoding=wanted, unchanged=True) for f in files if unchanged or latm]
     sources = [as_latm(each) if latm else each for each in media] or files
-    fleet = fleet_from_files(sources, cameras or max(len(files), 1))
+    pattern = [PatternSpec(encoding=encoding)] if encoding else []
+    fleet = fleet_from_files(sources or pattern, cameras or max(len(files), 1))
     faults = Faults(lose=lose, reorder=reorder)
     work = run_simulator(
-        replace(fleet, groups=[replace(group, faults=faults) for group in fleet.groups]),
+        replace(fleet, groups=[replace(g, faults=faults, encoding=wanted) for g in fleet.groups]),
         host=host,
         port=port,
         credentials=read_credentials(user, password),
