@@ -103,6 +103,7 @@ class RtspSession(SessionState):
         "_last_data_us",
         "_long_poll",
         "_media",
+        "_next_round_us",
         "_on_end",
         "_playable",
         "_poll_interval_us",
@@ -173,7 +174,8 @@ class RtspSession(SessionState):
         self._start_buffer: list[ScannedPiece] | None = []
         self._start_buffer_bytes = 0
         self._last_data_us = now_us
-        self._next_tasks_us = self._start_buffer_until_us
+        self._handshake.keep_alive(now_us)  # starts its timer
+        self._plan_tasks(self._start_buffer_until_us)
         self._receive_buffer_bytes = self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF)
         self._unsent = self._responses = b""
         self.bytes = self.read_bytes = 0
@@ -334,7 +336,8 @@ class RtspSession(SessionState):
         arrival_us = self._stamper.note_arrival(now_us)
         # some cameras begin late, and the clock needs more than their first frame
         if not self._start_buffer_bytes:
-            self._start_buffer_until_us = self._next_tasks_us = now_us + START_BUFFER_US
+            self._start_buffer_until_us = now_us + START_BUFFER_US
+            self._plan_tasks(self._start_buffer_until_us)
         self._start_buffer_bytes += len(data)
         for scanned in pieces:
             if scanned.media and scanned.flags & PieceFlag.DISCONTINUITY:
@@ -369,8 +372,19 @@ class RtspSession(SessionState):
         buffered, self._start_buffer = self._start_buffer, None
         self._stamper.release(buffered or [], now_us)
 
+    def _plan_tasks(self, round_us: int) -> None:
+        """With a short session timeout, keep-alives are due between two rounds of tasks."""
+        self._next_round_us = round_us
+        self._next_tasks_us = min(round_us, self._handshake.keep_alive_due_us or round_us)
+
     def _run_periodic_tasks(self, now_us: int) -> None:
-        self._next_tasks_us = now_us + REPORT_US
+        is_round = now_us >= self._next_round_us
+        if is_round:
+            self._run_round(now_us)
+        self._send_requests(now_us, with_report=is_round)
+        self._plan_tasks(now_us + REPORT_US if is_round else self._next_round_us)
+
+    def _run_round(self, now_us: int) -> None:
         if self._start_buffer:  # the next packet of a slow camera may be late
             self._release_start_buffer(now_us)
         self._scanner.steps_left = GARBAGE_STEPS
@@ -378,10 +392,13 @@ class RtspSession(SessionState):
         stamper = self._stamper
         self._playable.compare(stamper.frames, stamper.playable_frames, stamper.key_us)
         self._choose_long_polls()
+
+    def _send_requests(self, now_us: int, *, with_report: bool) -> None:
         data = self._unsent
         if not data:
-            keep_alive = self._handshake.keep_alive(now_us) or b""
-            report = self._report if self._udp is None else self._udp.reports()
+            keep_alive, report = self._handshake.keep_alive(now_us) or b"", b""
+            if with_report:
+                report = self._report if self._udp is None else self._udp.reports()
             data, self._responses = self._responses + keep_alive + report, b""
         try:
             sent = self._socket.send(data)

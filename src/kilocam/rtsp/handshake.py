@@ -424,6 +424,11 @@ class Handshake:
         """Process an RTSP message found between frames; return the answer, mostly empty."""
         return b"" if self._keep_alive is None else self._keep_alive.handle_message(message)
 
+    @property
+    def keep_alive_due_us(self) -> int | None:
+        """When `keep_alive` will return the next request; None before its timer runs."""
+        return self._keep_alive.deadline_us if self._keep_alive else None
+
     def keep_alive(self, now_us: int) -> bytes | None:
         """Return a keep-alive request if one is due. The first call starts the timer."""
         if self._keep_alive is None or self._state is not ClientState.PLAYING:

@@ -11,6 +11,8 @@ from kilocam.rtsp.messages import Request, Response, parse_message
 from kilocam.rtsp.quirks import Quirk
 
 MAX_INTERVAL_S = 30
+_SHORT_TIMEOUT_S = 2
+"""A request waits for the next poll of its connection, so half of this would be too late."""
 
 
 class KeepAlive:
@@ -28,7 +30,8 @@ class KeepAlive:
     ) -> None:
         self._client = client
         self._url = url
-        self._interval_us = int(max(1, min(MAX_INTERVAL_S, timeout_s / 2)) * 1_000_000)
+        share = 1 / 2 if timeout_s > _SHORT_TIMEOUT_S else 1 / 4
+        self._interval_us = int(min(MAX_INTERVAL_S, timeout_s * share) * 1_000_000)
         self._method = _method(public)
         self._is_retried = False
         self.deadline_us: int | None = None

@@ -78,13 +78,15 @@ class FakeSocket:
         self.closed = True
 
 
-def playing_handshake() -> Handshake:
+def playing_handshake(timeout_s: int = 60) -> Handshake:
     """A handshake after a successful PLAY."""
     media = SdpMedia(
         media="video", payload_type=96, codec="H264", clock_rate=RATE, control="track1"
     )
     description = Description(sdp=build_sdp([media]), controls=("track1",))
-    server = RtspServer(lambda path: description, session_id="1", nonce="n")
+    server = RtspServer(
+        lambda path: description, session_id="1", nonce="n", session_timeout_s=timeout_s
+    )
     client = Handshake("rtsp://camera/cam", cnonce="c")
     server.receive_data(client.start())
     while True:
@@ -109,6 +111,7 @@ class SessionOnFakeSocket:
         sink: MemoryPieceSink | None = None,
         capacity: int = 131_072,
         buffer: int = 1 << 20,
+        timeout_s: int = 60,
     ) -> None:
         self.wire = FakeSocket(capacity)
         self.sink = sink or MemoryPieceSink()
@@ -117,7 +120,7 @@ class SessionOnFakeSocket:
         self.session_count = 1
         self.ends: list[ConnectFailed] = []
         self._buffer = memoryview(bytearray(buffer))
-        handshake = playing_handshake()
+        handshake = playing_handshake(timeout_s)
         self.arrival = ArrivalClock(WALL_US, BOOT_US)
         self.stream = RtspSession(
             session=CameraSession(

@@ -124,10 +124,23 @@ def test_partly_sent_message_is_continued() -> None:
 
 def test_keep_alive_is_sent_after_a_full_send_buffer() -> None:
     session = SessionOnFakeSocket()
-    for second in range(60):
-        session.wire.room = 0 if 30 <= second < 45 else 1 << 30
+    for second in range(59):
+        session.wire.room = 0 if 29 <= second < 45 else 1 << 30
         session.poll(REPORT, RtpSender().packet(P), after_us=SECOND)
     assert session.wire.sent.count(b"RTSP/1.0\r\nCSeq: ") == 1
+
+
+@pytest.mark.parametrize("poll_s", [0.05, 0.5, 0.7])
+@pytest.mark.parametrize("timeout_s", [1, 2, 3, 5, 6, 11])
+def test_short_session_timeout_is_kept_alive(timeout_s: int, poll_s: float) -> None:
+    session, camera, waited_s = SessionOnFakeSocket(timeout_s=timeout_s), RtpSender(), 0.0
+    for _ in range(round(40 / poll_s)):
+        before = len(session.wire.sent)
+        assert session.poll(camera.packet(P), after_us=round(poll_s * SECOND))
+        waited_s += poll_s
+        assert waited_s < timeout_s
+        if b"RTSP/1.0" in session.wire.sent[before:]:
+            waited_s = 0.0
 
 
 @pytest.mark.parametrize("late_s", [0, 3])

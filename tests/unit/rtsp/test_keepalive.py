@@ -40,12 +40,12 @@ def session(cam: ScriptedCamera, text: str) -> ScriptedCamera:
         ("1;timeout=60", 30),
         ("1;timeout=600", 30),
         ("1;timeout=20", 10),
-        ("1;timeout=1", 1),
+        ("1;timeout=1", 0.25),
         ("1", 30),
     ],
 )
 def test_quirk_8_interval_is_half_of_the_timeout_and_at_most_30_s(
-    camera: MakeCamera, text: str, seconds: int
+    camera: MakeCamera, text: str, seconds: float
 ) -> None:
     handshake = playing(session(camera(), text))
     assert handshake.keep_alive(5) is None
