@@ -187,6 +187,8 @@ class BackfillRange:
     """The object classes to detect."""
     windows: Sequence[Window]
     """The windows to analyse, in order of time."""
+    is_unfinished: bool = False
+    """Further windows may come, so the range is analysed once more when it is over."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -144,6 +144,20 @@ where tenant = $1 and (cardinality($2::text[]) = 0 or camera = any($2))
   and start >= (select hour from newest)
 order by camera, start limit 1;
 
+-- name: unfinished_ranges
+-- The ranges in our partitions that began at $7 or later.
+select camera, start as start_us,
+  array(select unnest(classes) intersect select unnest($5::text[]) order by 1) as labels
+from unsought
+where tenant = $1 and (cardinality($2::text[]) = 0 or camera = any($2))
+  and start > $3 and start < $4 and classes && $5::text[]
+  and partition = any($6::smallint[]) and start >= $7
+order by camera, start;
+
+-- name: is_owed
+-- Whether classes are still to be analysed in a range.
+select true from unsought where tenant = $1 and camera = $2 and start = $3 and classes @> $4;
+
 -- name: windows_to_analyse
 -- Windows of a range that live analysis passed to the detector: those with changes, and a sample of
 -- the others.

@@ -3,11 +3,15 @@
 A range is stored in one transaction: its events, the analysed classes and the progress of the
 request. If an analyst crashes, nothing is stored. If two analysts work on the same range, the
 second result is ignored.
+
+A range that is not over yet is analysed as far as it goes, and again after its end. The second
+result replaces the first.
 """
 
 from bisect import bisect_left
 from collections.abc import Collection, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from itertools import islice
 from operator import itemgetter
 
@@ -23,6 +27,7 @@ from kilocam.events.columns import load_event_queries
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.search.query_parser import similar_labels
 from kilocam.events.store.contributions import ContributionKind, add_contributions
+from kilocam.events.store.enrichment_progress import note_backfilled
 from kilocam.events.transactions import storage_transaction
 from kilocam.operations import OperationStore
 
@@ -50,6 +55,8 @@ class BackfillQueue:
         self._rules_of = rules_of
         self._last = ""
         """The tenant of the last range."""
+        self._begun: set[tuple[str, str, int]] = set()
+        """Request, camera and start of the unfinished ranges that were handed out."""
 
     async def next(self, partitions: Collection[int]) -> BackfillRange | None:
         """The next range of a camera in these partitions; tenants take turns."""
@@ -73,13 +80,26 @@ class BackfillQueue:
                 found = await transaction.fetchrow(
                     _SQL["next_range"], *parameters, list(partitions), over_us
                 )
+                if found is None:
+                    rows = await transaction.fetch(
+                        _SQL["unfinished_ranges"], *parameters, list(partitions), over_us
+                    )
+                    found = self._choose_unfinished(row["id"], rows, over_us)
                 if found is not None:
                     await transaction.execute(_SQL["begin_request"], tenant, row["id"])
-                    return await _load_range(
-                        transaction, CameraKey(tenant, found["camera"]), row, found
-                    )
+                    key = CameraKey(tenant, found["camera"])
+                    loaded = await _load_range(transaction, key, row, found)
+                    return replace(loaded, is_unfinished=loaded.start_us >= over_us)
                 if not await transaction.fetchval(_SQL["count_ranges"], *parameters):
                     await transaction.execute(_SQL["end_request"], tenant, row["id"])
+        return None
+
+    def _choose_unfinished(self, request: str, rows: Sequence[Row], over_us: int) -> Row | None:
+        self._begun = {each for each in self._begun if each[2] >= over_us}
+        for row in rows:
+            if (name := (request, row["camera"], row["start_us"])) not in self._begun:
+                self._begun.add(name)
+                return row
         return None
 
     async def save_result(
@@ -97,6 +117,9 @@ class BackfillQueue:
         async with storage_transaction(self._database, key.tenant) as transaction:
             hold = load_event_queries()["hold"]
             await transaction.execute(hold, key.tenant, [key.partition])
+            if backfill_range.is_unfinished:
+                is_owed = await transaction.fetchval(_SQL["is_owed"], *at, labels)
+                return await self._replace(transaction, backfill_range, result) if is_owed else None
             if not await transaction.fetchval(_SQL["mark_analysed"], *at, labels):
                 return None
             await transaction.execute(_SQL["delete_finished_range"], *at)
@@ -123,6 +146,8 @@ class BackfillQueue:
         touched = await add_contributions(
             transaction, tenant, ContributionKind.BACKFILL, new, before
         )
+        if new:
+            await note_backfilled(transaction, backfill_range, self._clock.wall_us())
         if self._rules_of is not None:
             window = Window(
                 tenant=tenant,

@@ -176,16 +176,38 @@ async def test_backfill_request_is_idempotent_cancellable_and_private(
     assert (await operations.cancel("default", one.id)).state is OperationState.CANCELLED
 
 
-async def test_backfill_takes_only_past_ranges_of_own_partitions(
+async def test_backfill_takes_only_ranges_of_own_partitions(
     env: EventsFixture, backfill: BackfillFixture
 ) -> None:
     await backfill.requests.create("default", DOGS)
     others = set(EVERY) - {GATE.partition, YARD.partition}
     assert await backfill.queue.next(others) is None
-    now = BackfillQueue(env.database, FakeClock(T0))
-    assert await now.next(EVERY) is None
     [waits] = await OperationStore(env.database).newest("default")
     assert waits.state is OperationState.QUEUED
+
+
+async def test_newest_range_is_analysed_at_once_and_again_at_its_end(
+    env: EventsFixture, backfill: BackfillFixture
+) -> None:
+    begun = await backfill.requests.create("default", ONE)
+    queue = BackfillQueue(env.database, clock := FakeClock(FULL_US + 100 * S))
+
+    async def dog_count() -> int:
+        return len((await env.queries.events("default", EventFilter(labels=("dog",)))).items)
+
+    early = await queue.next(EVERY)
+    assert early is not None
+    first = first_in(early)
+    await queue.save_result(early, found(early, first))
+    assert (await dog_count(), await queue.next(EVERY)) == (1, None)
+    clock.advance(SPAN_US)
+    whole = await queue.next(EVERY)
+    assert whole == replace(early, is_unfinished=False)
+    await queue.save_result(whole, found(whole, first, first + 3))
+    assert await queue.save_result(early, found(early, first)) is None
+    assert (await dog_count(), await queue.next(EVERY)) == (2, None)
+    done = await backfill.requests.get("default", begun.id)
+    assert (done.state, done.stretches, done.events) == (OperationState.SUCCEEDED, 1, 2)
 
 
 async def test_backfill_without_a_readable_window_fails(env, backfill) -> None:
