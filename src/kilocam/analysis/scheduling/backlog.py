@@ -47,12 +47,12 @@ class Backlog:
         self._unchecked = UncheckedWindows(options.quiet_interval_us)
         self._paused_partitions: dict[int, StreamPosition] = {}
         """Partitions whose backlog is still being read, with its last position."""
-        self.cost_us = float(FIRST_COST_US)
-        """Mean worker time of an analysis, which decides how many windows may wait."""
+        self.costs_us = dict.fromkeys(WindowQueue, float(FIRST_COST_US))
+        """Mean worker time of an analysis. Under overload, a live one is only a key frame."""
 
-    def record_cost(self, cost_us: int) -> None:
+    def record_cost(self, queue: WindowQueue, cost_us: int) -> None:
         """Record the worker time of any analysis."""
-        self.cost_us += COST_WEIGHT * (cost_us - self.cost_us)
+        self.costs_us[queue] += COST_WEIGHT * (cost_us - self.costs_us[queue])
 
     def add(self, camera: CameraQueueState, pending: PendingWindow) -> None:
         """Hold a window; the oldest ones beyond the camera's limit are skipped."""
@@ -226,7 +226,9 @@ class Backlog:
     def _limit_per_camera(self) -> int:
         """Largest backlog of a camera: its part of what the backlog's share can process."""
         share = self._options.backlog_share * self._options.workers
-        reach = min(int(share * self._options.max_age_us / self.cost_us), MAX_BACKLOG)
+        # A whole window costs at least as much as a live analysis, even if none was measured yet.
+        cost_us = max(self.costs_us[WindowQueue.BACKLOG], self.costs_us[WindowQueue.LIVE], 1.0)
+        reach = min(int(share * self._options.max_age_us / cost_us), MAX_BACKLOG)
         return max(MIN_BACKLOG, reach // max(1, len(self._cameras)))
 
 

@@ -236,7 +236,8 @@ class Scheduler:
             return job
         if backlog.queue_state is LiveQueueState.DUE and not backlog.prefers_fresh:
             # An old window would block its check, so the check takes this turn of the backlog.
-            self._shares.spend(WindowQueue.BACKLOG, self._backlog.cost_us, self._share)
+            cost_us = self._backlog.costs_us[WindowQueue.LIVE]
+            self._shares.spend(WindowQueue.BACKLOG, cost_us, self._share)
             return self._take_live(backlog, now_us)
         return self._take_backlog(backlog, now_us, other_is_empty=live is None)
 
@@ -545,7 +546,7 @@ class Scheduler:
         now_us: int,
     ) -> ScheduledWindow:
         self._live_queue.remove(camera)
-        estimated_us = int(self._backlog.cost_us)
+        estimated_us = int(self._backlog.costs_us[queue])
         self._shares.spend(queue, estimated_us, self._share)
         camera.in_flight = ScheduledWindow(
             key=camera.key,
@@ -569,8 +570,7 @@ class Scheduler:
 
     def _finish_analysis(self, job: ScheduledWindow, cost_us: int) -> CameraQueueState | None:
         """Release the camera of an analysis; None if its lease has ended."""
-        if job.queue is not WindowQueue.FOLLOW_UP:
-            self._backlog.record_cost(cost_us)
+        self._backlog.record_cost(job.queue, cost_us)
         self._shares.spend(job.queue, cost_us - job.estimated_cost_us, self._share)
         camera = self._cameras.get(job.key)
         if camera is None or camera.in_flight is not job:

@@ -471,6 +471,22 @@ def test_excess_backlog_is_skipped_oldest_first() -> None:
     assert [start for start, _ in skipped] == [2, 4, 6, 8, 10]
 
 
+def test_cheap_live_analyses_do_not_raise_the_limit_of_the_backlog() -> None:
+    harness = SchedulerWithClock()
+    harness.offer("a", 2)
+    harness.offer("a", 0)
+    while job := harness.take():
+        harness.complete(job, cost=100_000.0 if job.queue is WindowQueue.BACKLOG else 0.001)
+    for start in range(4, 604, 2):
+        harness.now = float(start)
+        harness.offer("a", start)
+        harness.complete(harness.must_take(), cost=0.001)
+    for start in range(604, 624, 2):
+        harness.now = float(start)
+        harness.offer("a", start)
+    assert harness.scheduler.backlog(T0)[0] == MIN_BACKLOG
+
+
 def test_window_over_an_hour_old_is_skipped() -> None:
     harness = SchedulerWithClock()
     harness.now = 3601
