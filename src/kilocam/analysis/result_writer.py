@@ -11,10 +11,11 @@ import asyncio
 import logging
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, WindowFindings
 from kilocam.analysis.detection.state_store import DetectionStateStore
+from kilocam.analysis.failing_cameras import FailingCameras
 from kilocam.analysis.interfaces import ResultStorage
 from kilocam.analysis.retry import FAILED, Retry
 from kilocam.analysis.scheduling.checkpoint import CheckpointTracker
@@ -92,6 +93,18 @@ class _StageTotal:
     cost_us: int = 0
 
 
+def _without_previous(outcome: AnalysisOutcome) -> AnalysisOutcome:
+    """Events that began in the rest of the previous window now begin in this one."""
+    assert outcome.previous_findings is not None
+    opened = {each.event_id for each in outcome.previous_findings.objects if each.opens}
+    objects = tuple(
+        replace(each, opens=each.opens or each.event_id in opened)
+        for each in outcome.findings.objects
+    )
+    findings = replace(outcome.findings, objects=objects)
+    return replace(outcome, previous_findings=None, findings=findings)
+
+
 class ResultWriter:
     """Holds results and skipped windows until they are stored; `run` it until it is cancelled.
 
@@ -133,6 +146,7 @@ class ResultWriter:
         self._write_lock, self._settle_lock = asyncio.Lock(), asyncio.Lock()
         self._stages: dict[str, _StageTotal] = defaultdict(_StageTotal)
         self.whole_windows = 0
+        self.failing = FailingCameras(clock)
         self._failed = 0
         self.last_error = ""
         """Error of the last analyses if several in a row failed; else empty."""
@@ -181,6 +195,9 @@ class ResultWriter:
         self._retry.retries[reason] += 1
         if reason is SkipReason.FAILED:
             self.count_failure(error)
+        # The footage of older windows may have been erased, or be on a machine that has died.
+        if job.queue is WindowQueue.LIVE or reason in (SkipReason.FAILED, SkipReason.REFUSED):
+            self.failing.record_failure(job.key, reason, error)
         outcome = "not continued" if job.queue is WindowQueue.FOLLOW_UP else "skipped"
         _log.info("camera %s: window %s %s: %s", job.key, job.pending.start_us, outcome, error)
         self._scheduler.give_up(job, cost_us=job.estimated_cost_us, reason=reason)
@@ -203,6 +220,7 @@ class ResultWriter:
 
     def drop(self, partition: int) -> None:
         """Forget the unwritten results of a partition whose lease has ended."""
+        self.failing.drop(partition)
         for key in [key for key in self._deferred if key.is_in(partition)]:
             del self._deferred[key]
         self._empty_results = [
@@ -225,7 +243,13 @@ class ResultWriter:
         except ResultAway:
             self._scheduler.give_up(job, cost_us=outcome.cost_us, reason=SkipReason.AWAY)
         except ResultRejected as error:
-            self.give_up(job, SkipReason.REFUSED, error)
+            if len(windows) == 1:
+                self.give_up(job, SkipReason.REFUSED, error)
+                return
+            # Perhaps only the rest of the previous window is refused. Its first step is stored.
+            _log.info("camera %s: the rest of a window is not stored: %s", job.key, error)
+            result.outcome = _without_previous(outcome)
+            await self._write_pending(result)
         else:
             self._complete(result)
 
@@ -251,6 +275,7 @@ class ResultWriter:
             pixel_count=residuals.pixel_count if residuals else 0,
         )
         if job.queue is not WindowQueue.FOLLOW_UP:
+            self.failing.record_success(job.key)
             self._settle_position(job.partition, job.pending.position)
 
     def _is_current(self, result: _PendingResult) -> bool:

@@ -225,6 +225,7 @@ class AnalysisService:
             highest=self._options.scheduler.effort,
             partitions=tuple(self._partitions),
             left_to_cameras=self._scheduler.left_to_cameras(),
+            failing=self._writer.failing.report(),
         )
 
     def recheck_duty(self, key: CameraKey) -> None:
@@ -519,6 +520,7 @@ class AnalysisService:
                     if self._partitions.get(job.partition) is not lease:
                         raise
                     self._writer.count_failure(error)
+                    self._writer.failing.record_failure(job.key, SkipReason.FAILED, error)
                     await self._retry.wait_after_failure("start", error)
         except FootageAwayError as error:
             self._writer.give_up(job, SkipReason.AWAY, error)

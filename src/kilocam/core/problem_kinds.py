@@ -95,6 +95,11 @@ PROBLEM_CAUSES = {
     "site_away": translatable("Its site does not answer."),
     "unknown": translatable("No recorder reports this camera."),
     "overload": translatable("The processor is too busy, so events are missing."),
+    "failed": translatable("The analysis of its video crashes, so events are missing."),
+    "unreadable": translatable("Its footage cannot be read or decoded, so events are missing."),
+    "codec": translatable("Its video codec is not supported. Choose H.264 in the camera."),
+    "away": translatable("Its recorder or its database does not answer, so events are missing."),
+    "rejected": translatable("The database rejects its events."),
 }
 """They are more exact than the advice for `offline` and for problems of the analysis."""
 _UNREACHABLE = ("refused", "timed_out", "silent", "stalled", "site_away")

@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
+from kilocam.analysis import failing_cameras
 from kilocam.analysis.detection.pipeline import (
     COARSE_SAMPLE_INTERVAL_US,
     SAMPLE_INTERVAL_US,
@@ -176,6 +177,8 @@ class MemoryStorage:
     def __init__(self) -> None:
         self.away = False
         self.errors_by_camera: dict[str, Exception] = {}
+        self.refused_us = 0
+        """Start of a window that cannot be stored."""
         self.unavailable_tenant = ""
         """A tenant whose database is unavailable."""
         self.writable = asyncio.Event()
@@ -215,6 +218,8 @@ class MemoryStorage:
         await self.writable.wait()
         if (error := self.errors_by_camera.get(results[0].window.camera)) is not None:
             raise error
+        if any(each.window.start_us == self.refused_us for each in results):
+            raise ResultRejected("no row takes this")
         self.written += results
 
     async def write_many(self, results: Sequence[WindowResult]) -> UnwrittenResults:
@@ -600,6 +605,28 @@ async def test_failures_in_a_row_are_logged_once_until_a_success(
         assert stage.service.status().last_error == ""
 
 
+@pytest.mark.parametrize("reason", ["failed", "unreadable", "refused"])
+async def test_camera_whose_windows_keep_failing_is_reported(
+    reason: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(failing_cameras, "MIN_DURATION_US", 0)
+    async with _running() as stage:
+        if reason == "refused":
+            stage.storage.errors_by_camera["gate"] = ResultRejected("the cause")
+        else:
+            error = (WorkerError if reason == "failed" else FootageError)("the cause")
+            stage.workers.error = lambda _: error
+        stage.grant()
+        for _ in range(failing_cameras.MIN_FAILURES):
+            assert not stage.service.effort_report().failing
+            stage.queue.offer()
+            await stage.until(lambda: len(stage.storage.skipped) == len(stage.queue.offered))
+        (found,) = stage.service.effort_report().failing
+        assert (found.key, found.reason, found.detail) == (GATE, reason, "the cause")
+        stage.queue.changes.put_nowait(LeaseRevoked(PARTITION, 1))
+        await stage.until(lambda: not stage.service.effort_report().failing)
+
+
 async def test_unsupported_codec_is_skipped_without_reading_footage() -> None:
     async with _running() as stage:
         stage.grant()
@@ -820,6 +847,19 @@ async def test_rejected_result_is_skipped_and_delays_no_other() -> None:
         counts = stage.service.counts()[GATE]
         assert (counts.offered, counts.looked, counts.pending) == (5, 0, 0)
         assert counts.skipped == {SkipReason.REFUSED: 5}
+
+
+async def test_refused_rest_of_a_window_does_not_cost_the_next_one() -> None:
+    async with _running() as stage:
+        stage.workers.found = stage.workers.walker = True
+        stage.grant()
+        first = stage.queue.offer()
+        await stage.until(lambda: stage.storage.starts == [first])
+        stage.storage.refused_us = first
+        second = stage.queue.offer()
+        await stage.until(lambda: stage.storage.positions == {PARTITION: StreamPosition(1, 2)})
+        assert stage.workers.tasks[-1].previous is not None
+        assert (stage.storage.starts, stage.storage.skipped) == ([first, second], {})
 
 
 async def test_deferred_results_delay_no_other_camera() -> None:

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 from enum import StrEnum
+from functools import cached_property
 
 from kilocam.core.cache import Cache
 from kilocam.core.clock import Clock
@@ -73,7 +74,18 @@ def describe_effort(effort: Effort, cause: EffortCause) -> str:
     return _STEP_TEXTS[effort] + _CAUSE_TEXTS.get(cause, "")
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, slots=True)
+class FailingCamera:
+    """A camera whose windows fail again and again."""
+
+    key: CameraKey
+    reason: str
+    """A `SkipReason`, perhaps of a later version."""
+    since_us: int
+    detail: str
+
+
+@dataclass(frozen=True, kw_only=True)
 class EffortReport:
     """The step of one analysis process."""
 
@@ -82,6 +94,12 @@ class EffortReport:
     partitions: tuple[int, ...]
     left_to_cameras: frozenset[CameraKey] = frozenset()
     """The cameras whose own detector answers for their newest window."""
+    failing: tuple[FailingCamera, ...] = ()
+
+    @cached_property
+    def failing_by_key(self) -> dict[CameraKey, FailingCamera]:
+        """The same by camera."""
+        return {each.key: each for each in self.failing}
 
     @property
     def cause(self) -> EffortCause:
@@ -107,8 +125,17 @@ class EffortReports:
 
     def effort_of(self, key: CameraKey) -> tuple[Effort, EffortCause] | None:
         """None if no analyst has reported the camera's partition recently."""
+        if (report := self._report_of(key)) is None:
+            return None
+        return report.effort, EffortCause.CAMERA if key in report.left_to_cameras else report.cause
+
+    def failure_of(self, key: CameraKey) -> FailingCamera | None:
+        """None unless the camera's analyst reports that its windows keep failing."""
+        report = self._report_of(key)
+        return report.failing_by_key.get(key) if report else None
+
+    def _report_of(self, key: CameraKey) -> EffortReport | None:
         for partition in key.partition, *subpartitions_of(key.partition):
             if key.is_in(partition) and (report := self._reports.get(partition)):
-                is_left = key in report.left_to_cameras
-                return report.effort, EffortCause.CAMERA if is_left else report.cause
+                return report
         return None

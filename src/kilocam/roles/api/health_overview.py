@@ -60,7 +60,10 @@ def health_operations(
         model_report=model_report,
         model_catalogue=models,
     )
-    cameras = CameraChecks(fleet, statuses, stores.events, system.is_analysis_off, clock)
+    efforts = efforts or EffortReports(clock)
+    cameras = CameraChecks(
+        fleet, statuses, stores.events, system.is_analysis_off, clock, efforts=efforts
+    )
     checks = [*cameras.checks(), *_shard_checks(stores.database), *system.checks()]
     failures = FailureChecks(
         lambda: asyncio.to_thread(read_failures, run_dir),
@@ -68,7 +71,7 @@ def health_operations(
         system.machines if installation.is_shared else None,
         clock,
     )
-    efforts_of = partial(list_efforts, statuses, efforts or EffortReports(clock))
+    efforts_of = partial(list_efforts, statuses, efforts)
     overview = HealthOperations(
         checks, failures, fleet, system.storage, clock, efforts=efforts_of,
         is_checker=notifying.service.checks_health if notifying else None,

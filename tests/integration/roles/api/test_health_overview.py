@@ -15,10 +15,10 @@ from kilocam.api.operations.health.overview import HealthIn
 from kilocam.core import format_time, now_us, parse_time
 from kilocam.core.ids import subpartitions_of
 from kilocam.core.settings import StreamSettings
-from kilocam.core.types.analysis_effort import Effort, EffortReport, EffortReports
+from kilocam.core.types.analysis_effort import Effort, EffortReport, EffortReports, FailingCamera
 from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.core.types.reported_status import ReportedCameraStatus
-from kilocam.events import CameraFaultStore
+from kilocam.events import CameraFaultStore, CameraWindowCounts
 from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.installation.tenant_home import TenantHome
 from kilocam.outputs.cursors import OutputCursorStore
@@ -116,6 +116,37 @@ async def test_health_says_how_closely_each_camera_is_watched(api):
     assert await shown(viewer) == [("high", "setting", ["gate"])]
     clock.advance(60 * S)
     assert await shown() == []
+
+
+async def test_camera_whose_windows_fail_is_a_problem_and_not_watched(api):
+    report(api, roles=("recorder", "analyst"))
+    for key in (GATE, YARD):
+        await api.see(key)
+    efforts = EffortReports(clock := FakeClock(T0))
+    full = EffortReport(effort=Effort.FULL, highest=Effort.FULL, partitions=tuple(range(64)))
+    viewer = replace(OWNER, principal=replace(OWNER.principal, role=Role.VIEWER))
+    for reason, cause in (("failed", "failed"), ("refused", "rejected")):
+        efforts.add(replace(full, failing=(FailingCamera(GATE, reason, T0 - 30 * S, "boom"),)))
+        server = start_server(api, clock, efforts=efforts)
+        for caller, detail in ((OWNER, "boom"), (viewer, "")):
+            health = await server.health(caller, HealthIn())
+            assert [(e.kind, e.camera, e.cause, e.detail, e.since) for e in health.problems] == [
+                ("not_analysed", "gate", cause, detail, format_time(T0 - 30 * S))
+            ]
+            assert [each.cameras for each in health.effort] == [["yard"]]
+
+
+async def test_new_camera_with_an_unknown_codec_is_a_problem_after_a_minute(api, monkeypatch):
+    report(api, roles=("recorder", "analyst"))
+    counts = [
+        CameraWindowCounts(camera="gate", skipped={"codec": 31}),
+        CameraWindowCounts(camera="yard", skipped={"overload": 31}),
+    ]
+    monkeypatch.setattr(
+        api.stores.events, "window_counts", lambda *_, **__: asyncio.sleep(0, counts)
+    )
+    (found,) = (await start_server(api, FakeClock(T0)).health(OWNER, HealthIn())).problems
+    assert (found.kind, found.camera, found.cause) == ("not_analysed", "gate", "codec")
 
 
 async def test_retries_and_restarts_do_not_move_the_start_of_a_problem(api):

@@ -10,6 +10,7 @@ from kilocam.api.operations.health.checks import STARTING_US, HealthCheck
 from kilocam.api.operations.health.shared_results import SharedResults
 from kilocam.core import CameraKey, Clock
 from kilocam.core.cache import Cache
+from kilocam.core.types.analysis_effort import EffortReports
 from kilocam.core.types.footage import NOT_STORED, GapCause
 from kilocam.core.types.reported_status import (
     OFFLINE_AFTER_US,
@@ -22,6 +23,7 @@ from kilocam.fleet import Fleet, FleetUnavailable
 from kilocam.notifications.problems.findings import (
     OFF,
     UNCHECKED,
+    Audience,
     HealthFinding,
 )
 
@@ -33,6 +35,9 @@ _REGION_REPORTS_US = 2 * MINUTE_US
 _MIN_SKIPPED = 30
 """A minute of windows. A restart skips fewer."""
 _NEEDLESS = ("quiet", "camera")
+LACK_OF_TIME = ("overload", "too_old")
+_CAUSES = {"refused": "rejected"}
+"""The cause `refused` means that a camera refuses connections."""
 _MAX_TENANTS = 10_000
 _UNREPORTED = HealthFinding(
     kind="offline", cause="unknown", detail=UNREPORTED, usual_for_us=STARTING_US
@@ -53,6 +58,8 @@ class CameraChecks:
         events: EventQueries,
         is_analysis_off: Callable[[], Awaitable[bool]],
         clock: Clock,
+        *,
+        efforts: EffortReports | None = None,
     ) -> None:
         self.unanalysed_at_regions: Callable[[str], Collection[str]] = lambda _: ()
         self._fleet = fleet
@@ -60,6 +67,7 @@ class CameraChecks:
         self._events = events
         self._is_analysis_off = is_analysis_off
         self._clock = clock
+        self._efforts = efforts or EffortReports(clock)
         self._answers = SharedResults[bool](_MAX_TENANTS, clock)
         self._enabled = Cache[str, frozenset[str]](_MAX_TENANTS)
         """The enabled cameras, as the database last gave them."""
@@ -126,9 +134,16 @@ class CameraChecks:
                 continue
             windows = counts.get(key.camera) or CameraWindowCounts(camera=key.camera)
             reason, skipped = _skipped(windows)
-            finding = partial(HealthFinding, camera=key.camera, cause=reason)
-            if (windows.last_look_us or 0) < recent_us:
-                kind = UNCHECKED if status.since_us > recent_us else "not_analysed"
+            failing = self._efforts.failure_of(key)
+            reason = failing.reason if failing else reason
+            finding = partial(HealthFinding, camera=key.camera, cause=_CAUSES.get(reason, reason))
+            if failing:
+                finding = partial(finding, detail=failing.detail, since_us=failing.since_us)
+                found.append(finding(kind="not_analysed", detail_audience=Audience.OPERATORS))
+            elif (windows.last_look_us or 0) < recent_us:
+                # A camera that reconnects every few minutes is always new.
+                is_hopeless = skipped > _MIN_SKIPPED and reason not in (*LACK_OF_TIME, "away")
+                kind = "not_analysed" if is_hopeless or status.since_us <= recent_us else UNCHECKED
                 found.append(finding(kind=kind, since_us=windows.last_look_us))
             elif skipped > max(windows.looked, _MIN_SKIPPED):
                 found.append(finding(kind="mostly_skipped"))

@@ -1,15 +1,18 @@
 """Tells how closely the analysis watches each camera, and why."""
 
 from collections import defaultdict
+from collections.abc import Sequence
 from typing import Annotated
 
 from pydantic import Field
 
 from kilocam.api.catalogue import Caller
 from kilocam.api.operations.cameras.cameras import CameraStatusSource
+from kilocam.api.operations.health.camera_checks import LACK_OF_TIME
 from kilocam.core import KilocamError
 from kilocam.core.types.analysis_effort import Effort, EffortCause, EffortReports, describe_effort
 from kilocam.core.types.api_model import ApiModel
+from kilocam.notifications.problems.findings import HealthFinding
 
 
 class CameraEffortOut(ApiModel):
@@ -30,9 +33,21 @@ class CameraEffortOut(ApiModel):
 
 
 async def list_efforts(
-    statuses: CameraStatusSource, reports: EffortReports, caller: Caller
+    statuses: CameraStatusSource,
+    reports: EffortReports,
+    caller: Caller,
+    findings: Sequence[HealthFinding],
 ) -> list[CameraEffortOut]:
-    """The caller's cameras that record and have an analyst, the lowest step first."""
+    """The caller's cameras that record and have an analyst, the lowest step first.
+
+    A camera whose analysis fails is not watched at any step.
+    """
+    failing = {
+        each.camera
+        for each in findings
+        if each.kind == "not_analysed"
+        or (each.kind == "mostly_skipped" and each.cause not in LACK_OF_TIME)
+    }
     groups: dict[tuple[Effort, EffortCause], list[str]] = defaultdict(list)
     try:
         figures = await statuses.figures()
@@ -40,7 +55,8 @@ async def list_efforts(
         return []
     for key, status in figures.items():
         is_visible = key.tenant == caller.tenant and caller.principal.sees(key.camera)
-        if is_visible and status.state == "recording" and (found := reports.effort_of(key)):
+        is_watched = status.state == "recording" and key.camera not in failing
+        if is_visible and is_watched and (found := reports.effort_of(key)):
             groups[found].append(key.camera)
     return [
         CameraEffortOut(

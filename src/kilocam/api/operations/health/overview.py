@@ -138,7 +138,7 @@ class HealthOperations:
         storage: ReportReader[StorageReport],
         clock: Clock,
         *,
-        efforts: Callable[[Caller], Awaitable[list[CameraEffortOut]]],
+        efforts: Callable[[Caller, Sequence[HealthFinding]], Awaitable[list[CameraEffortOut]]],
         is_checker: Callable[[str], Awaitable[bool]] | None = None,
     ) -> None:
         self._is_checker = is_checker
@@ -194,7 +194,7 @@ class HealthOperations:
             count=len({each.kind if area == "analysis" else each.key for area, each in problems}),
             areas=areas,
             problems=[] if given.brief else [_problem_out(caller, *each) for each in problems],
-            effort=[] if given.brief else await self._efforts(caller),
+            effort=[] if given.brief else await self._efforts(caller, report.findings),
             version=__version__,
             usage=usage,
         )
