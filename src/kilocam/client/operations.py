@@ -1167,6 +1167,7 @@ class ClientOperations:
         alerts: bool = ...,
         pictures: bool = ...,
         switches: bool = ...,
+        discovery_prefix: str = ...,
         since: Literal["", "all", "now"] = ...,
         every: str | None = ...,
     ) -> None:
@@ -1186,6 +1187,7 @@ class ClientOperations:
         alerts: bool = ...,
         pictures: bool = ...,
         switches: bool = ...,
+        discovery_prefix: str = ...,
         since: Literal["", "all", "now"] = ...,
         every: str | None = ...,
     ) -> None:

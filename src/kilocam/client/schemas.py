@@ -1455,6 +1455,7 @@ class OutputOut(TypedDict):
     alerts: NotRequired[bool]
     pictures: NotRequired[bool]
     switches: NotRequired[bool]
+    discovery_prefix: NotRequired[str]
     every: NotRequired[str | None]
 
 

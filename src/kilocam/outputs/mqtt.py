@@ -10,7 +10,7 @@ import json
 import logging
 import secrets
 import ssl
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from typing import Any, Self
 from urllib.parse import urlsplit
@@ -24,13 +24,15 @@ from kilocam.core.settings import StreamSettings
 from kilocam.core.units import HOUR_US
 from kilocam.outputs.errors import OutputRefused, OutputUnavailable
 from kilocam.outputs.home_assistant.bridge import HomeBridge
-from kilocam.outputs.home_assistant.entities import CONFIG_TOPICS, may_be_retained
+from kilocam.outputs.home_assistant.discovery import EntityDiscovery
+from kilocam.outputs.home_assistant.entities import may_be_retained
 from kilocam.outputs.home_assistant.interfaces import Home
 from kilocam.outputs.interfaces import OpenAddress, OutgoingEvent
 from kilocam.outputs.mqtt_connection import ConnectionLost, MqttConnection
 from kilocam.outputs.mqtt_limits import BrokerSizeLimit, IncomingLimit
 
 ACKNOWLEDGED_S = 20.0
+_REMOVAL_S = 120.0
 _PROBLEM_VALID_S = 30.0
 """Each turn reports it again, so it ends with its cause or with the output."""
 _PORTS = {"mqtt": 1883, "mqtts": 8883}
@@ -66,6 +68,7 @@ class MqttOutput:
         acknowledged_s: time limit for the broker's answers.
         open_address: keeps the connection within a tenant's networks.
         is_second: it sends beside the running output, so it has another client id and no status.
+        has_output: whether the tenant has an output of a name. Default: it has only this one.
     """
 
     max_batch = 100
@@ -80,6 +83,7 @@ class MqttOutput:
         acknowledged_s: float = ACKNOWLEDGED_S,
         open_address: OpenAddress | None = None,
         is_second: bool = False,
+        has_output: Callable[[str], bool] | None = None,
     ) -> None:
         parts = urlsplit(stream.url)
         self._stream = stream
@@ -107,6 +111,10 @@ class MqttOutput:
         self._tasks: list[asyncio.Task[None]] = []
         """They last as long as the connection."""
         self._bridge = HomeBridge(stream, home, clock, self._status) if home else None
+        self._has_output = has_output or (lambda name: name == stream.name)
+        self._discovery = EntityDiscovery(stream, self._has_output)
+        self._retained: set[str] = set()
+        """The topics at which this output has left a message."""
         self._subscribes = True
         """False if the broker disconnects clients that subscribe; retained sensors are then
         unknown."""
@@ -118,15 +126,25 @@ class MqttOutput:
     async def __aexit__(self, *_: object) -> None:
         """Publish the status `offline`, remove the pictures, and disconnect quickly."""
         await self._end_tasks()
+        is_removed = not self._has_output(self._stream.name)
         try:
-            async with asyncio.timeout(2):
-                if self._connection is not None and not self._is_second:
+            async with asyncio.timeout(_REMOVAL_S if is_removed else 2):
+                if self._connection is not None and is_removed and not self._is_second:
+                    await self._remove_entities()
+                elif self._connection is not None and not self._is_second:
                     await self._connection.publish(self._status, b"offline", retain=True)
                     if self._bridge and self._bridge.pictures:
                         await self._bridge.pictures.remove_all()
         except (aiomqtt.MqttError, TimeoutError):
             pass  # the broker publishes our last will
         await self._leave()
+
+    async def _remove_entities(self) -> None:
+        """The states go first: another output answers a removed entity by publishing its own."""
+        topics = sorted({*self._retained, self._status}, key=lambda each: each.endswith("/config"))
+        for first in range(0, len(topics), self.max_batch):
+            batch = topics[first : first + self.max_batch]
+            await asyncio.gather(*(self._retain(topic, b"") for topic in batch))
 
     @property
     def problem(self) -> str:
@@ -166,6 +184,9 @@ class MqttOutput:
                 self._incomplete.report(problem, valid_s=_PROBLEM_VALID_S)
             changes = await self._bridge.update(items)
             async with self._acknowledged():
+                if self._connection and self._subscribes and not self._overrun:
+                    for topic in self._discovery.take_filters():
+                        await self._connection.subscribe(topic, qos=0)
                 await asyncio.gather(*(self._retain(t, text.encode()) for t, text in changes))
 
     async def _deliver_events(self, items: Sequence[OutgoingEvent]) -> None:
@@ -197,6 +218,7 @@ class MqttOutput:
         max_bytes = self._sizes.max_bytes
         if max_bytes is not None and len(payload) > max_bytes:
             payload = b""
+        (self._retained.add if payload else self._retained.discard)(topic)
         retaining = self._retaining
         retaining.append(len(payload))
         await self._connection.publish(topic, payload, retain=may_be_retained(topic))
@@ -253,9 +275,11 @@ class MqttOutput:
 
     async def _subscribe(self, connection: MqttConnection, bridge: HomeBridge) -> None:
         bridge.connect(self._retain)
+        self._discovery.reset()
         if self._subscribes and not self._overrun:
             self._subscribes = False
-            await connection.subscribe(CONFIG_TOPICS)
+            for topic in self._discovery.first_filters:
+                await connection.subscribe(topic, qos=0)
             self._subscribes = True
         if self._commands_paused_until_us is None:
             for topic in bridge.command_topics:
@@ -291,5 +315,8 @@ class MqttOutput:
     async def _listen(self, connection: MqttConnection) -> None:
         """Read retained entities and commands."""
         async for topic, payload, is_retained in connection.messages():
-            if self._bridge:
+            is_entity = topic.endswith("/config")
+            if is_entity and not payload and self._discovery.is_shared and topic in self._retained:
+                return  # another output has removed it; the next connection publishes all again
+            if self._bridge and (not is_entity or self._discovery.may_take_over(topic, payload)):
                 await self._bridge.receive(topic, payload, is_retained=is_retained)

@@ -83,9 +83,9 @@ class MqttConnection:
             if self._client._disconnected.done() and not self._client._disconnected.cancelled():
                 self._client._disconnected.exception()  # else asyncio logs it
 
-    async def subscribe(self, topic: str) -> None:
-        """Subscribe with quality of service 1."""
-        await self._while_connected(asyncio.create_task(self._client.subscribe(topic, qos=1)))
+    async def subscribe(self, topic: str, qos: int = 1) -> None:
+        """Subscribe. With quality of service 0, a broker sends its retained messages at once."""
+        await self._while_connected(asyncio.create_task(self._client.subscribe(topic, qos=qos)))
 
     async def publish(self, topic: str, payload: bytes, *, retain: bool) -> None:
         """Return once the broker has acknowledged the message."""

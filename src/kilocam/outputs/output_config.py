@@ -49,10 +49,11 @@ def create_output(
     open_address: OpenAddress | None = None,
     *,
     is_second: bool = False,
+    has_output: Callable[[str], bool] | None = None,
 ) -> ConfiguredOutput:
     """Create an output whose settings passed `check_outputs`.
 
-    `home` and `is_second` are for `mqtt`. `open_address` is for `RESTRICTABLE_KINDS`.
+    `open_address` is for `RESTRICTABLE_KINDS`; `MqttOutput` explains the other options.
     """
     match stream.kind:
         case "kafka":
@@ -66,7 +67,14 @@ def create_output(
         case "mqtt":
             from kilocam.outputs.mqtt import MqttOutput
 
-            return MqttOutput(stream, clock, home, open_address=open_address, is_second=is_second)
+            return MqttOutput(
+                stream,
+                clock,
+                home,
+                open_address=open_address,
+                is_second=is_second,
+                has_output=has_output,
+            )
         case "parquet":
             from kilocam.outputs.parquet import ParquetOutput
 

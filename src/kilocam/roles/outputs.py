@@ -74,6 +74,8 @@ class OutputRunner:
         allowed = installation.settings.security.tenant_networks
         self._networks = TenantNetworks(allowed, self._fleet.camera_hosts)
         self._tasks: dict[tuple[str, StoredOutput], asyncio.Task[None]] = {}
+        self._names: set[tuple[str, str]] | None = None
+        """Tenant and name of all outputs; None until the stored ones are read."""
         self._plates = PlateDirectory(self._fleet.documents).load
         people = PeopleDirectory(self._fleet.documents, rules=self._fleet.rules)
         self._people = people.load_for_outputs
@@ -102,6 +104,7 @@ class OutputRunner:
         in_file = {(each.tenant, each.name) for each in self._installation.settings.stream}
         stored = await load_stored_outputs(control, self._tasks)
         wanted = {(tenant, each) for tenant, each in stored if (tenant, each.id) not in in_file}
+        self._names = in_file | {(tenant, each.id) for tenant, each in stored}
         for key in self._tasks.keys() - wanted:
             task = self._tasks.pop(key)
             task.cancel()
@@ -133,7 +136,13 @@ class OutputRunner:
             from kilocam.installation.tenant_home import TenantHome
 
             home = TenantHome(self._installation, self._database, self._audit_log, stream)
-        return create_output(stream, self._clock, home, guard, is_second=is_second)
+        has_output = partial(self._has_output, tenant)
+        return create_output(
+            stream, self._clock, home, guard, is_second=is_second, has_output=has_output
+        )
+
+    def _has_output(self, tenant: str, name: str) -> bool:
+        return self._names is None or (tenant, name) in self._names
 
     async def _second_output(self, tenant: str, cursor: str) -> Output:
         """A further connection to the receiver of an output, with its present settings."""

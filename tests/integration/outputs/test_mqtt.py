@@ -211,6 +211,50 @@ async def test_sensors_of_deleted_cameras_are_removed(broker: Broker) -> None:
         assert not any("yard" in topic for topic in left)
 
 
+async def run_until(broker: Broker, condition, *outputs: MqttOutput) -> dict[str, bytes]:
+    async with asyncio.timeout(60):
+        while True:
+            for each in outputs:
+                await each.idle()
+            if condition(found := await retained(broker)):
+                return found
+
+
+async def test_outputs_share_a_broker_and_a_removed_one_takes_only_its_entities(
+    broker: Broker,
+) -> None:
+    await broker.serves()
+    clock, names = FakeClock(), {"home", "hall"}
+    dog = "homeassistant/binary_sensor/kilocam_default_gate/class_dog/config"
+    switch = "homeassistant/switch/kilocam_default_gate/notifications/config"
+
+    def output(**settings: object) -> MqttOutput:
+        home = MemoryHome("gate")
+        return MqttOutput(broker.stream(**settings), clock, home, has_output=names.__contains__)
+
+    async with output(name="hall") as plain:
+        async with output(switches=True) as first:
+            await first.deliver([at(clock, 1, label="dog")], "")
+            for _ in range(3):
+                await plain.idle()
+                assert {dog, switch} <= (await retained(broker)).keys()
+            names.remove("home")
+        left = await run_until(broker, lambda found: len(found) == 30, plain)
+        assert not {dog, switch} & left.keys()
+        names.remove("hall")
+    assert await retained(broker) == {}
+
+
+async def test_entities_of_earlier_runs_are_read_by_device_under_the_prefix(broker: Broker) -> None:
+    await broker.serves()
+    clock, stream = FakeClock(), broker.stream(discovery_prefix="homeassistant/hall")
+    async with MqttOutput(stream, clock, MemoryHome("gate", "yard")) as earlier:
+        await earlier.deliver([replace(at(clock, 1), camera="yard")], "")
+    async with MqttOutput(stream, clock, MemoryHome("gate")) as output:
+        left = await run_until(broker, lambda found: "yard" not in str(found), output)
+    assert "homeassistant/hall/binary_sensor/kilocam_default_gate/person/config" in left
+
+
 async def _hangs_up_on_subscribers(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter
 ) -> None:

@@ -8,15 +8,18 @@ from pydantic import (
     model_validator,
 )
 
-from kilocam.core.settings.fields import DurationUs, ProxyUrl, Section, checked_id
+from kilocam.core.settings.fields import DurationUs, ProxyUrl, Section, checked_id, written_as
 
 _OUTPUT_KEYS: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
     "kafka": (("url",), ("user", "secret", "sasl_mechanism")),
     "webhook": (("url", "secret"), ("alerts", "proxy")),
-    "mqtt": (("url",), ("user", "secret", "pictures", "switches")),
+    "mqtt": (("url",), ("user", "secret", "pictures", "switches", "discovery_prefix")),
     "parquet": (("path",), ("every",)),
 }
 """Required and optional keys for each kind of output."""
+_DISCOVERY_PREFIX = written_as(
+    r"([A-Za-z0-9_.-]+(/[A-Za-z0-9_.-]+)*)?", "{!r} is no MQTT topic: write it as homeassistant"
+)
 SaslMechanism = Annotated[
     Literal["", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"],
     BeforeValidator(lambda name: name.upper() if isinstance(name, str) else name),
@@ -48,6 +51,8 @@ class StreamSettings(Section):
     switches: bool = False
     """Let clients of the broker switch the mode and each camera's notifications. Only for
     `mqtt`."""
+    discovery_prefix: Annotated[str, _DISCOVERY_PREFIX] = ""
+    """Where Home Assistant looks for entities. Only for `mqtt`. Default: `homeassistant`."""
     user: str = ""
     """Login at the receiver. Only for `kafka` and `mqtt`."""
     secret: Annotated[str, Field(repr=False)] = ""
@@ -74,6 +79,11 @@ class StreamSettings(Section):
         if self.sasl_mechanism and not self.user:
             raise ValueError("user is missing; sasl_mechanism needs it")
         return self
+
+    @property
+    def home_assistant_prefix(self) -> str:
+        """`discovery_prefix`, or Home Assistant's default."""
+        return self.discovery_prefix or "homeassistant"
 
     @property
     def begins(self) -> Literal["all", "now"]:

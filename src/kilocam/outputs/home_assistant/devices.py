@@ -14,6 +14,7 @@ from kilocam.outputs.home_assistant.entities import (
     FACE_SENSORS,
     FAULT_SENSORS,
     GROUP_SENSORS,
+    MAX_CONFIG_BYTES,
     NOTIFICATIONS,
     OFF,
     ON,
@@ -34,8 +35,6 @@ from kilocam.outputs.home_assistant.interfaces import HomeCamera, HomeState
 
 MAX_CLASS_SENSORS = 50
 """Of one camera: other programs can report any number of classes."""
-_MAX_CONFIG_BYTES = 16_384
-"""Larger discovery messages are those of other programs, and are not parsed."""
 MAX_MESSAGES = 500
 """Of one turn, roughly. So events do not wait until a thousand cameras are announced."""
 MAX_TAKEN_OVER = 30_000
@@ -68,9 +67,9 @@ class HomeDevices:
 
     def note_retained(self, topic: str, payload: bytes) -> None:
         """Take over an entity of an earlier run, to update or remove it."""
-        if self._taken_over_count >= MAX_TAKEN_OVER or len(payload) > _MAX_CONFIG_BYTES:
+        if self._taken_over_count >= MAX_TAKEN_OVER or len(payload) > MAX_CONFIG_BYTES:
             return
-        if found := parse_config(self._stream.tenant, topic, payload):
+        if found := parse_config(self._stream, topic, payload):
             camera, entity = found
             self._taken_over[camera] += 1
             self._taken_over_count += 1
@@ -119,7 +118,8 @@ class HomeDevices:
         else:
             return
         for entity, value in entities.items():
-            yield device.config_topic(entity), device.config(entity, name, self._availability_topic)
+            topic = device.config_topic(entity, self._stream.home_assistant_prefix)
+            yield topic, device.config(entity, name, self._availability_topic)
             payload = _PAYLOADS.get(value, str(value))
             yield device.topic(entity), None if entity is PICTURE else payload
 

@@ -9,12 +9,14 @@ import zlib
 from dataclasses import dataclass
 from typing import Literal
 
+from kilocam.core.settings import StreamSettings
 from kilocam.core.types.analysis_results import SOUND
 from kilocam.core.types.event_attributes import DELIVERED, FACE_KNOWN, FACE_STRANGER, STATE, TAKEN
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.fleet.camera_details import id_from_name
 
-CONFIG_TOPICS = "homeassistant/+/+/+/config"
+MAX_CONFIG_BYTES = 16_384
+"""Larger discovery messages are those of other programs, and are not parsed."""
 ON, OFF, UNKNOWN = "ON", "OFF", "None"
 COMMAND_SUFFIX = "/set"
 
@@ -111,9 +113,9 @@ class HomeDevice:
         """That of the attributes of `PROBLEM`."""
         return f"kilocam/{self.tenant}/problems"
 
-    def config_topic(self, entity: HomeEntity) -> str:
+    def config_topic(self, entity: HomeEntity, prefix: str) -> str:
         """The discovery topic of an entity; an empty message removes the entity."""
-        return f"homeassistant/{entity.platform}/{self._id}/{entity.path.replace('/', '_')}/config"
+        return f"{prefix}/{entity.platform}/{self._id}/{entity.path.replace('/', '_')}/config"
 
     def config(self, entity: HomeEntity, device_name: str, availability_topic: str) -> str:
         """The discovery message of an entity."""
@@ -144,20 +146,24 @@ class HomeDevice:
         return json.dumps(config)
 
 
-def parse_config(tenant: str, topic: str, payload: bytes) -> tuple[str, HomeEntity] | None:
+def parse_config(
+    stream: StreamSettings, topic: str, payload: bytes
+) -> tuple[str, HomeEntity] | None:
     """Camera and entity of a discovery message; None unless Kilocam sent it for this tenant."""
-    if topic == HomeDevice(tenant).config_topic(AWAY):
-        return "", AWAY
+    tenant, prefix = stream.tenant, stream.home_assistant_prefix
     try:
         config = json.loads(payload)
         state = str(config.get("state_topic") or config["image_topic"])
     except (ValueError, KeyError, AttributeError, RecursionError):
         return None
+    if topic == HomeDevice(tenant).config_topic(AWAY, prefix):
+        return "", AWAY
     name = "[a-z0-9_-]{1,63}"
     if not (found := re.fullmatch(f"kilocam/{tenant}/({name})/({name}(?:/{name})?)", state)):
         return None
     camera, path = found.groups()
     entity = next((e for e in (PICTURE, NOTIFICATIONS) if e.path == path), HomeEntity(path, path))
-    if topic.startswith("homeassistant/sensor/"):
+    if topic.startswith(f"{prefix}/sensor/"):
         entity = HomeEntity(path, path, platform="sensor")
-    return (camera, entity) if HomeDevice(tenant, camera).config_topic(entity) == topic else None
+    is_own = HomeDevice(tenant, camera).config_topic(entity, prefix) == topic
+    return (camera, entity) if is_own else None

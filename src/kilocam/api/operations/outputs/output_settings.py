@@ -52,6 +52,9 @@ class SetOutput(OneOutput):
     alerts: Annotated[bool, Field(description="Send only alerts; for `webhook`.")] = False
     pictures: Annotated[bool, Field(description="Publish pictures; for `mqtt`.")] = False
     switches: Annotated[bool, Field(description="Accept commands; for `mqtt`.")] = False
+    discovery_prefix: Annotated[
+        str, Field(max_length=100, description="For `mqtt`. Empty: `homeassistant`.")
+    ] = ""
     since: Literal["", "all", "now"] = ""
     every: Annotated[str | None, Field(max_length=30, description="For `parquet`.")] = None
 
@@ -70,6 +73,7 @@ class OutputOut(ApiModel):
     alerts: bool = False
     pictures: bool = False
     switches: bool = False
+    discovery_prefix: str = ""
     every: str | None = None
 
 
@@ -226,6 +230,6 @@ def _with_settings(item: OutputOut, stream: StreamSettings | None) -> OutputOut:
     every = format_duration(stream.every) if stream.every else None
     shown = stream.model_dump(
         mode="json",
-        include={"kind", "user", "sasl_mechanism", "classes", "alerts", "pictures", "switches"},
+        include=OutputOut.model_fields.keys() - {"name", "every"},
     )
     return item.model_copy(update={**shown, "target": shown_target(stream), "every": every})
