@@ -329,16 +329,17 @@ class _AnalystProcess:
         enrichments: EnrichmentRunner,
     ) -> list[_Loop]:
         database, name = self._database, f"{self._installation.machine_name}/{self._child.name}"
-        late = SkippedWindowAnalysis(database, archive, backfill, self._settings.analysis.classes)
         worker = OperationWorker(OperationStore(database), name)
-        worker.add(OperationKind("analyse_windows", late.step))
         history = StateHistory(database, archive, enrichments.loops[STATES])
         worker.add(OperationKind(HISTORY_KIND, history.step))
         stored = StoredEnrichments(database, archive, enrichments, history, self._corrections)
+        classes = self._settings.analysis.classes
+        late = SkippedWindowAnalysis(database, archive, backfill, classes, stored.read_texts)
+        worker.add(OperationKind("analyse_windows", late.step))
         pool = self._import_workers(stack, analyst)
         imports = ImportAnalysis(
             database=database, workers=pool, worker_count=pool.size, enrichments=stored,
-            corrections=self._corrections, classes=self._settings.analysis.classes,
+            corrections=self._corrections, classes=classes,
         )  # fmt: skip
         worker.add(OperationKind(ANALYSE_IMPORT_KIND, imports.step, imports.undo))
         listen = partial(self._bus.broadcast(ORDER_TOPIC).listen, lambda _: worker.wake())
