@@ -3,7 +3,7 @@
 import shlex
 import struct
 import subprocess
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from hashlib import sha256
@@ -35,6 +35,9 @@ _ENCODED = {
     "jpeg.avi": "-c:v mjpeg -q:v 3 -c:a pcm_u8",
     "vp8.webm": "-c:v libvpx -deadline realtime -b:v 500k -c:a libopus",
     "mpeg2.ts": "-c:v mpeg2video -bf 2 -q:v 3 -c:a ac3 -ac 6",
+    "mpeg1.mpg": "-c:v mpeg1video -q:v 3 -c:a mp2",
+    "wmv2.wmv": "-c:v wmv2 -q:v 3 -c:a wmav2",
+    "sorenson.flv": "-c:v flv1 -q:v 3 -c:a aac",
 }
 _COPIED = {
     "fragments.mp4": ("h264.mp4", "-movflags frag_keyframe+empty_moov"),
@@ -46,12 +49,16 @@ _COPIED = {
     "h265.ts": ("h265.mp4", ""),
     "wrap.ts": ("h264.mp4", "-output_ts_offset 95440"),
     "plain.vob": ("plain.mp4", "-bsf:v h264_mp4toannexb -c:a mp2 -f vob"),
+    "h264.flv": ("h264.mp4", ""),
+    "h264.asf": ("plain.mp4", "-bsf:v h264_mp4toannexb -c:a pcm_alaw -ar 8000"),
     "raw.h264": ("open-gop.mp4", "-an"),
     "raw.h265": ("h265.mp4", "-an -f hevc"),
 }
 _ROTATED = {"90.mp4": "h264.mp4", "180.mp4": "plain.mp4", "270.mp4": "h265.mp4"}
+_FRAMED = ("h264.dav", "hxvs.264", "xiongmai.264")
 CONVERTED = ("mpeg4.avi", "jpeg.avi", "vp8.webm", "mpeg2.ts")
-UNCHANGED = tuple(n for n in (*_ENCODED, *_COPIED, *_ROTATED, "h264.dav") if n not in CONVERTED)
+CONVERTED += ("mpeg1.mpg", "wmv2.wmv", "sorenson.flv")
+UNCHANGED = tuple(n for n in (*_ENCODED, *_COPIED, *_ROTATED, *_FRAMED) if n not in CONVERTED)
 _WITHOUT_TIMES = (".avi", ".h264", ".h265", ".vob")
 
 
@@ -81,30 +88,67 @@ def sample_video(folder: Path, name: str) -> Path:
         path.write_bytes(sample_video(folder, _ROTATED[name]).read_bytes())
         rotate(path, int(path.stem))
     else:
-        path.write_bytes(_dav(sample_video(folder, "g711.mkv")))
+        write = dict(zip(_FRAMED, (_dav, _hxvs, _xiongmai), strict=True))[name]
+        path.write_bytes(b"".join(write(_camera_frames(sample_video(folder, "g711.mkv")))))
     return path
 
 
-def _dav(source: Path) -> bytes:
-    """H.264 and G.711 in Dahua's frames; the counter of milliseconds wraps after two seconds."""
-    frames = []
+_Frames = Iterator[tuple[str, int, bytes]]
+"""`key`, `picture` or `sound`, the time in milliseconds, and H.264 or G.711."""
+
+
+def _camera_frames(source: Path) -> _Frames:
     with av.open(str(source)) as file:
         annex_b = av.BitStreamFilterContext("h264_mp4toannexb", file.streams.video[0])
-        for number, packet in enumerate(each for each in file.demux() if each.size):
+        for packet in (each for each in file.demux() if each.size):
             at_ms = packet.pts or 0
-            kind, extension, data = 0xF0, bytes((0x83, 1, 0x0E, 2)), bytes(packet)
             if packet.stream.type == "video":
-                kind = 0xFD if packet.is_keyframe else 0xFC
-                extension = bytes((0x80, 0, 16, 9, 0x81, 0, 0x08, FPS))
-                data = bytes(annex_b.filter(packet)[0])
-            at = DAV_START + timedelta(milliseconds=at_ms)
-            day = (at.year - 2000) << 9 | at.month << 5 | at.day
-            date = day << 17 | at.hour << 12 | at.minute << 6 | at.second
-            size, counter = 32 + len(extension) + len(data), (at_ms - 2000) % 65536
-            head = b"DHAV" + struct.pack("<4IHB", kind, number, size, date, counter, len(extension))
-            tail = b"dhav" + struct.pack("<I", size)
-            frames += (head, bytes([sum(head) & 255]), extension, data, tail)
-    return b"".join(frames)
+                kind = "key" if packet.is_keyframe else "picture"
+                yield kind, at_ms, bytes(annex_b.filter(packet)[0])
+            else:
+                yield "sound", at_ms, bytes(packet)
+
+
+def _packed_date(at_ms: int) -> int:
+    at = DAV_START + timedelta(milliseconds=at_ms)
+    day = (at.year - 2000) << 9 | at.month << 5 | at.day
+    return day << 17 | at.hour << 12 | at.minute << 6 | at.second
+
+
+def _dav(frames: _Frames) -> Iterator[bytes]:
+    """Dahua's frames; the counter of milliseconds wraps after two seconds."""
+    for number, (name, at_ms, data) in enumerate(frames):
+        kind, extension = 0xF0, bytes((0x83, 1, 0x0E, 2))
+        if name != "sound":
+            kind = 0xFD if name == "key" else 0xFC
+            extension = bytes((0x80, 0, 16, 9, 0x81, 0, 0x08, FPS))
+        size, counter = 32 + len(extension) + len(data), (at_ms - 2000) % 65536
+        values = kind, number, size, _packed_date(at_ms), counter, len(extension)
+        head = b"DHAV" + struct.pack("<4IHB", *values)
+        yield from (head, bytes([sum(head) & 255]), extension, data)
+        yield b"dhav" + struct.pack("<I", size)
+
+
+def _hxvs(frames: _Frames) -> Iterator[bytes]:
+    """The blocks of CamHi's cameras, and their closing index."""
+    yield b"HXVS" + struct.pack("<III", 128, 72, 0)
+    for name, at_ms, data in frames:
+        tag, body = (b"HXAF", b"\0\1\x50\0" + data) if name == "sound" else (b"HXVF", data)
+        yield tag + struct.pack("<III", len(body), 500_000 + at_ms, 1 + (name != "key")) + body
+    yield b"HXFI" + struct.pack("<III", 200_000, SECONDS * 1000, 0)
+    yield struct.pack("<II", 16, 0).ljust(200_000, b"\0")
+
+
+def _xiongmai(frames: _Frames) -> Iterator[bytes]:
+    for name, at_ms, data in frames:
+        if name == "key":
+            date = _packed_date(at_ms)
+            yield b"\0\0\1\xfc" + struct.pack("<4BII", 2, FPS, 16, 9, date, len(data))
+        elif name == "picture":
+            yield b"\0\0\1\xfd" + struct.pack("<I", len(data))
+        else:
+            yield b"\0\0\1\xfa" + struct.pack("<BBH", 0x0E, 2, len(data))
+        yield data + b"\0\0\1\xf9\1\0\2\0ab"
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,7 +163,7 @@ class DecodedVideo:
 
 def decode_video(path: Path, fps: float = FPS) -> DecodedVideo:
     """Decode a file; `fps` is for containers without presentation times."""
-    if path.suffix == ".dav":  # FFmpeg rounds its times to seconds
+    if path.name in _FRAMED:  # FFmpeg cannot read them, or rounds their times
         path = sample_video(path.parent, "g711.mkv")
     hashes, times, loud, rotation = [], list[float](), [-9.0], 0
     resampler = av.AudioResampler("flt", "mono")

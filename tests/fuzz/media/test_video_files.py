@@ -13,6 +13,7 @@ from kilocam.media import VideoFileError, describe_video_file
 from kilocam.media.video_file import mp4_index
 
 NAMES = ("180.mp4", "opus.mkv", "h264.avi", "h265.ts", "h264.dav", "raw.h265", "mpeg4.avi")
+NAMES += ("hxvs.264", "xiongmai.264", "h264.flv", "h264.asf")
 
 
 @pytest.mark.needs("ffmpeg")

@@ -4,6 +4,7 @@ FFmpeg gets an open file without a name, a short list of demuxers, and no protoc
 a reference in the file leads nowhere.
 """
 
+import io
 import stat
 import warnings
 from collections.abc import Iterator
@@ -24,13 +25,14 @@ from kilocam.media.errors import VideoFileError
 from kilocam.media.video_file.dav_clock import DavClock
 from kilocam.media.video_file.mp4_index import Mp4Index
 from kilocam.media.video_file.nameless_file import BUFFER_BYTES, NamelessFile
+from kilocam.media.video_file.xiongmai import XiongmaiFile, is_xiongmai
 
 FilePacket: TypeAlias = "Packet[Stream]"
 MAX_PIXELS = 8192 * 4352
 """The limit of the highest level of H.264 and H.265."""
 _CONTAINERS = {
     "mov": "mp4", "matroska": "mkv", "avi": "avi", "mpegts": "ts", "mpeg": "ps", "dhav": "dav",
-    "h264": "raw", "hevc": "raw",
+    "h264": "raw", "hevc": "raw", "hxvs": "hxvs", "asf": "asf", "flv": "flv", "live_flv": "flv",
 }  # fmt: skip
 """Our names by FFmpeg's demuxers. Hikvision's recorders write program streams named `.mp4`."""
 _OPTIONS = {
@@ -47,22 +49,29 @@ _TAG_DECODING: dict[str, Any] = (
 _WRAP = 1 << 33
 _MAX_SAMPLE_BYTES = 64 << 20
 _TS_PACKET_BYTES = (188, 192, 204)
+_HXVS_HEADER_BYTES, _HXVS_LAST_BLOCKS = 16, 1000
 
 
 class FileDemuxer:
     """The packets of a file's video and sound."""
 
-    def __init__(self, container: InputContainer, file: NamelessFile, name: str) -> None:
-        self.container, self.name, self._file = container, name, file
-        self.kind = _CONTAINERS[container.format.name.partition(",")[0]]
+    def __init__(
+        self,
+        container: InputContainer,
+        file: NamelessFile,
+        name: str,
+        xiongmai: XiongmaiFile | None = None,
+    ) -> None:
+        self.container, self.name, self._file, self.xiongmai = container, name, file, xiongmai
+        self.kind = "xiongmai" if xiongmai else _CONTAINERS[container.format.name.partition(",")[0]]
         self.size_bytes = file.size_bytes
         self.video = _choose_video(container, name)
         self.audio = _choose_audio(container)
         self.dav_clock = DavClock(file.peek) if self.kind == "dav" else None
         self.is_truncated = file.is_shortened
         """The file ends inside a packet, or cannot be read to its end."""
-        self.read_bytes = self._last_pts = 0
-        self.length: float = self.video.duration or 0
+        self.read_bytes = self._last_pts = self._last_position = 0
+        self.length: float = 0 if xiongmai else self.video.duration or 0
         """In ticks of the video, as the file states it."""
         self.shown_from: int | None = None
         """The start of an edit list, if hidden packets are not marked by FFmpeg."""
@@ -91,23 +100,48 @@ class FileDemuxer:
 
     def _demux(self) -> Iterator[FilePacket]:
         streams: list[Stream] = [self.video, self.audio] if self.audio else [self.video]
-        index = self._file.index
         try:
-            for packet in self._indexed(index, streams) if index else self.container.demux(streams):
+            for packet in self._read(streams):
                 if size := packet.size:
                     self.read_bytes += size
+                    self._last_position = max(self._last_position, packet.pos or 0)
                     if self.dav_clock is not None:
                         packet.pts = packet.dts = self.dav_clock.time_ms(packet.pos, packet.pts)
                     elif self.kind in ("ts", "ps") and packet.pts is not None:
                         packet.pts = self._unwrap(packet.pts)
                     yield packet
         except av.FFmpegError:
-            self.is_truncated = True
+            self.is_truncated |= self.kind != "hxvs"  # its closing index may give an error
         except IndexError:  # PyAV, at the end of a file in which a further stream has appeared
             return
 
+    def _read(self, streams: list[Stream]) -> Iterator[FilePacket]:
+        if self.xiongmai:
+            return self._framed(self.xiongmai)
+        index = self._file.index
+        return self._indexed(index, streams) if index else self.container.demux(streams)
+
+    def _has_whole_blocks(self) -> bool:
+        """Whether the last blocks of an HXVS file lead to its index or its end."""
+        position = self._last_position
+        for _ in range(_HXVS_LAST_BLOCKS):
+            header = self._file.peek(position, 8)
+            if header[:4] not in (b"HXVF", b"HXAF"):
+                return header[:4] == b"HXFI" or position == self.size_bytes
+            position += _HXVS_HEADER_BYTES + int.from_bytes(header[4:], "little")
+        return False
+
+    def _framed(self, file: XiongmaiFile) -> Iterator[FilePacket]:
+        for frame in file.frames():
+            if stream := self.audio if frame.is_sound else self.video:
+                packet = _new_packet(frame.data, stream)
+                packet.pts = packet.dts = round(frame.time_s / packet.time_base)
+                packet.is_keyframe = frame.is_key
+                yield packet
+        self.is_truncated |= file.is_truncated
+
     def _indexed(self, index: Mp4Index, streams: list[Stream]) -> Iterator[FilePacket]:
-        by_track = {stream.index: (stream, stream.time_base or Fraction(1)) for stream in streams}
+        by_track = {stream.index: stream for stream in streams}
         for sample in merge(*map(index.samples, by_track)):
             data = self._file.peek(sample.position, min(sample.size, _MAX_SAMPLE_BYTES))
             if len(data) < sample.size:
@@ -115,9 +149,7 @@ class FileDemuxer:
                 if sample.track == self.video.index:
                     return
                 continue
-            packet: FilePacket = Packet(len(data))  # with the padding that decoders read
-            packet.update(data)
-            packet.stream, packet.time_base = by_track[sample.track]
+            packet = _new_packet(data, by_track[sample.track])
             packet.pts, packet.duration = sample.pts, sample.duration
             packet.is_keyframe = sample.key
             yield packet
@@ -128,7 +160,16 @@ class FileDemuxer:
         return self._last_pts
 
     def _ends_inside_packet(self) -> bool:
+        if self.kind == "hxvs":
+            return not self._has_whole_blocks()
         return self.kind == "ts" and all(self.size_bytes % size for size in _TS_PACKET_BYTES)
+
+
+def _new_packet(data: bytes, stream: Stream) -> FilePacket:
+    packet: FilePacket = Packet(len(data))  # with the padding that decoders read
+    packet.update(data)
+    packet.stream, packet.time_base = stream, stream.time_base or Fraction(1)
+    return packet
 
 
 @contextmanager
@@ -140,8 +181,10 @@ def open_demuxer(path: Path | BinaryIO, name: str) -> Iterator[FileDemuxer]:
     """
     with _open_file(path, name) if isinstance(path, Path) else nullcontext(path) as source:
         file = NamelessFile(source)
-        with _open_container(file, name) as container:
-            yield FileDemuxer(container, file, name)
+        xiongmai = XiongmaiFile(file) if is_xiongmai(file) else None
+        probed = NamelessFile(io.BytesIO(xiongmai.beginning_as_dav())) if xiongmai else file
+        with _open_container(probed, name) as container:
+            yield FileDemuxer(container, file, name, xiongmai)
 
 
 def _open_file(path: Path, name: str) -> BinaryIO:
@@ -163,7 +206,7 @@ def _open_container(file: NamelessFile, name: str) -> InputContainer:
                 options={"max_pixels": str(MAX_PIXELS)}, **_TAG_DECODING,
             )  # fmt: skip
     except (av.FFmpegError, ValueError):
-        problem = "is no video in MP4, MOV, MKV, AVI, TS or DAV; choose another file, or convert it"
+        problem = "is no video in a known format; choose another file, or convert it to MP4"
         if file.peek(4, 4) == b"ftyp":
             if file.drop_torn_fragment():
                 return _open_container(file, name)

@@ -1,11 +1,13 @@
 """Describes a video file before it is imported; only its beginning is read."""
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from itertools import islice
 from pathlib import Path
 from typing import BinaryIO
 
+from kilocam.core.types.late_footage import DEVICE_TAG
 from kilocam.media.media_file import VIDEO_CLOCK
 from kilocam.media.rotation import upright_size
 from kilocam.media.video_file.demuxer import FileDemuxer
@@ -19,6 +21,10 @@ _OVERHEAD_BYTES_S = 2000
 _CONVERTED_BYTES_PIXEL_S = 0.4
 _MAX_TAGS, _MAX_TAG_LENGTH = 32, 100
 _TAG_WORDS = ("date", "time", "com.android.")
+_MAKER_TAGS = re.compile(r"(.*\.)?(make|model)(-\w+)?|firmware|handler_name|encoder")
+_PROGRAMS = re.compile(r"lav[fc]|handbrake|core media|libebml|mkvmerge|iso media file prod", re.I)
+"""These write UTC, as ISO 14496-12 demands."""
+_PLAIN_NAMES = re.compile(r"(video ?handler?|h\.?26[45]|hevc|)", re.I)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -96,14 +102,29 @@ def _length_s(reader: VideoFileReader, frame_count: int) -> float:
 
 
 def _time_tags(file: FileDemuxer) -> dict[str, str]:
-    if file.dav_clock is not None:
-        return {"date": file.dav_clock.date}
+    if (clock := file.dav_clock or file.xiongmai) is not None:
+        return {"date": clock.date}
     tags = (
         (_as_text(key), _as_text(value))
         for key, value in (file.video.metadata | file.container.metadata).items()
         if any(word in key.lower() for word in _TAG_WORDS)
     )
-    return dict(islice(tags, _MAX_TAGS))
+    found = dict(islice(tags, _MAX_TAGS))
+    if "creation_time" in found and (device := _local_time_device(file)):
+        found[DEVICE_TAG] = _as_text(device)
+    return found
+
+
+def _local_time_device(file: FileDemuxer) -> str:
+    """Most cameras know no time zone. Empty for phones and programs, which write true UTC."""
+    tags = [(k.lower(), v) for e in (file.video, file.container) for k, v in e.metadata.items()]
+    if any(key.startswith("com.android.") for key, _ in tags):
+        return ""
+    names = [value.strip() for key, value in tags if _MAKER_TAGS.fullmatch(key)]
+    makers = [e for e in names if not _PROGRAMS.search(e) and not _PLAIN_NAMES.fullmatch(e)]
+    if "Apple" in makers or (not makers and any(map(_PROGRAMS.search, names))):
+        return ""
+    return makers[0] if makers else "unknown"
 
 
 def _as_text(tag: str) -> str:

@@ -38,7 +38,7 @@ _MAX_SET_BYTES = 4096
 _MAX_PPS_ID = 255
 _MAX_HIDDEN = 600
 _MAX_STRETCH = 4
-_WITHOUT_DISPLAY_TIMES = frozenset({"avi", "raw", "dav"})
+_WITHOUT_DISPLAY_TIMES = frozenset({"avi", "raw", "dav", "xiongmai", "asf"})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -20,7 +20,10 @@ from kilocam.media.video_file.sound import FileSound, FileSoundFormat, SoundFram
 from kilocam.media.video_file.timeline import FilePicture, FileTimeline
 
 _MAX_LENGTH_S = 31 * 86_400
-_MAX_HOLES_S = {"ts": 600, "ps": 600, "dav": 86_400}
+_MAX_HOLES_S = {
+    **dict.fromkeys(("ts", "ps", "hxvs", "asf", "flv"), 600),
+    **dict.fromkeys(("dav", "xiongmai"), 86_400),
+}
 """The clocks of these containers can jump; a shorter step is a time without pictures."""
 _MIN_FPS, _USUAL_FPS, _MAX_FPS = 0.01, 25, 1000
 _MAX_WAITING_PICTURES, _MAX_WAITING_BYTES = 150, 16 << 20
@@ -71,7 +74,7 @@ class VideoFileReader:
         """The length according to the file's header; 0 without one."""
         video, kind = self.file.video, self.file.kind
         ticks = video.frames if kind == "avi" else self.file.length
-        if kind == "mkv":  # it states its end
+        if kind in ("mkv", "flv"):  # they state their end
             start_s = float((video.start_time or 0) * (video.time_base or 0))
             return max(0.0, (self.file.container.duration or 0) / av.time_base - start_s)
         return max(0.0, float((ticks or 0) * (video.time_base or 0))) if kind != "raw" else 0.0
@@ -218,10 +221,10 @@ def _frame_rate(file: FileDemuxer, fps: float | None) -> Fraction:
     if fps is not None and not _MIN_FPS <= fps <= _MAX_FPS:
         problem = f"cannot have {fps:g} fps; give a rate from {_MIN_FPS} to {_MAX_FPS}"
         raise VideoFileError.about(file.name, problem)
-    video = file.video
+    video, is_dav = file.video, file.kind in ("dav", "xiongmai")
     rates = (
         (fps, video.codec_context.framerate)
         if file.kind == "raw"
-        else (video.average_rate if file.kind == "dav" else video.guessed_rate, video.average_rate)
+        else (video.average_rate if is_dav else video.guessed_rate, video.average_rate)
     )
     return Fraction(next((r for r in rates if r and _MIN_FPS <= r <= _MAX_FPS), _USUAL_FPS))

@@ -28,7 +28,8 @@ _MAX_RATE = 192_000
 _MAX_FRAME_BYTES = 8191
 """RTP has 13 bits for the size of an AAC frame."""
 _ROUNDING_S, _JITTER_S = 0.002, 0.02
-"""Times in a file are rounded, or in DAV from a clock. A frame this near to its place gets it."""
+"""Times in a file are rounded, or from a clock. A frame this near to its place gets it."""
+_CLOCKED = ("dhav", "hxvs")
 _MAX_STEP_S = 1.0
 _MAX_AHEAD_S = 35
 _FOLLOW_S = 3
@@ -70,7 +71,7 @@ class SoundFrames:
         self._is_adts = found.codec == "mpeg4-generic" and not found.config
         self._frame_samples = parse_audio_config(found.config).frame_samples if found.config else 0
         self._tick_s = float(stream.time_base or 0)
-        self._jitter_s = _JITTER_S if stream.container.format.name == "dhav" else _ROUNDING_S
+        self._jitter_s = _JITTER_S if stream.container.format.name in _CLOCKED else _ROUNDING_S
         self._shift: int | None = None
         self._last_s = self._agreed_s = -_MAX_STEP_S
         self._due: int | None = None
