@@ -137,7 +137,36 @@ def test_description_has_only_the_tags_with_times(sample, tmp_path):
     tagged = ffmpeg(f"-i {sample('plain.mp4')} -c copy {tags}", tmp_path / "a.mov")
     found = describe_video_file(tagged, "a").metadata
     assert found == {"creation_time": "2024-05-21T11:05:09.000000Z"}
-    assert describe_video_file(sample("h264.dav"), "a").metadata == {"date": "2024-05-21 13:05:09"}
+    for name in ("h264.dav", "xiongmai.264"):
+        assert describe_video_file(sample(name), "a").metadata == {"date": "2024-05-21 13:05:09"}
+
+
+@pytest.mark.parametrize(
+    ("tags", "is_asked"),
+    [
+        ("-metadata:s:v 'handler_name=GoPro AVC'", True),
+        ("-metadata make=Canon", True),
+        ("-fflags bitexact", True),  # dashcams name no writer
+        ("-metadata make=Apple -metadata model=iPhone", False),
+        ("", False),
+    ],
+)
+def test_time_of_a_camera_may_be_local(sample, tmp_path, tags, is_asked):
+    options = f"-an -c copy -map_metadata -1 -metadata creation_time=2024-05-21T11:05:09Z {tags}"
+    info = describe_video_file(ffmpeg(f"-i {sample('h264.ts')} {options}", tmp_path / "a.mov"), "a")
+    utc_us = parse_time("2024-05-21T11:05:09Z")
+    found = find_start("a.mov", info.metadata, ZoneInfo("Europe/Berlin"), 2 * utc_us)
+    wanted = [utc_us - 7200 * S, utc_us] if is_asked else [utc_us]
+    assert [each.start_us for each in found.candidates] == wanted
+    assert (found.start_us is None) == is_asked
+
+
+def test_hxvs_is_truncated_only_without_its_end(sample):
+    data = sample("hxvs.264").read_bytes()
+    frames = data[: data.index(b"HXFI")]
+    assert not read(io.BytesIO(data[:-1000]))[0].is_truncated
+    for damaged in (frames[:-30], frames + b"other bytes" * 9):
+        assert read(io.BytesIO(damaged))[0].is_truncated
 
 
 @pytest.mark.parametrize("name", ["a.mkv", "a.mov"])
@@ -157,7 +186,10 @@ def test_raw_stream_takes_a_frame_rate(sample):
 
 @pytest.mark.parametrize(
     "name",
-    ["plain.mp4", "fragments.mp4", "opus.mkv", "h264.avi", "h264.ts", "h264.dav", "jpeg.avi"],
+    [
+        *("plain.mp4", "fragments.mp4", "opus.mkv", "h264.avi", "h264.ts", "h264.dav", "jpeg.avi"),
+        *("xiongmai.264", "h264.flv"),
+    ],
 )
 def test_truncated_file_gives_what_it_has(sample, name):
     data = sample(name).read_bytes()

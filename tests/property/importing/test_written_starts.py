@@ -15,6 +15,8 @@ ZONES = st.sampled_from(["UTC", "Europe/Berlin", "America/St_Johns", "Asia/Kathm
 FORMS = st.sampled_from([
     "VID_%Y%m%d_%H%M%S", "ch01_%Y%m%d%H%M%S", "%Y-%m-%d %H.%M.%S", "%d.%m.%Y %H-%M-%S",
     "%m-%d-%Y, %I.%M.%S %p", "%Y-%m-%dT%H:%M:%S%z", "%d-%m-%Y_%H-%M-%S", "%m_%d_%Y_%H_%M_%S",
+    "%Y_%m%d_%H%M%S_F", "%y%m%d_%H%M%S", "%d.%m.%y %H-%M-%S", "%YY%mM%dD%HH/%MM%SS60",
+    "%Y%m%d/%H/%M.%S", "%b %d, %Y %I.%M.%S %p", "%Y-%m-%d %H.%M.%S%z", "%d%m%Y_%H%M%S",
 ])  # fmt: skip
 
 

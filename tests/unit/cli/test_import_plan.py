@@ -57,11 +57,49 @@ def test_ambiguous_dates_are_asked_for_once(tmp_path, monkeypatch):
     write_videos(tmp_path, "03-04-2024 10.00.00.mp4", "03-05-2024 10.00.00.mp4", "clip.mp4")
     with pytest.raises(ConfigError, match=r"2024-04-03.*2024-03-04.*--start"):
         plan_of(tmp_path)
-    terminal = io.StringIO("7\n2\n2024-06-01 08:00\n")
-    terminal.isatty = lambda: True
-    monkeypatch.setattr("sys.stdin", terminal)
+    answer(monkeypatch, "7\n2\n2024-06-01 08:00\n")
     days = [start[:10] for _, start in starts(plan_of(tmp_path))]
     assert days == ["2024-03-04", "2024-03-05", "2024-06-01"]
+
+
+def answer(monkeypatch, text):
+    terminal = io.StringIO(text)
+    terminal.isatty = lambda: True
+    monkeypatch.setattr("sys.stdin", terminal)
+
+
+@pytest.mark.parametrize(("names", "typed", "wanted"), [
+    (["240503_100000", "240521_100000"], "1", ["2024-05-03T10:00:00", "2024-05-21T10:00:00"]),
+    (["240503_100000", "240504_103000"], "2024-05-03 12:00",
+     ["2024-05-03T12:00:00", "2024-05-04T12:30:00"]),
+    (["MOVI9", "MOVI10"], "2024-05-03 12:00", ["2024-05-03T12:00:00", "2024-05-03T12:00:02"]),
+])  # fmt: skip
+def test_card_needs_one_answer(tmp_path, monkeypatch, names, typed, wanted):
+    write_videos(tmp_path, *(f"{each}.mp4" for each in names))
+    answer(monkeypatch, f"{typed}\n")
+    assert [start for _, start in starts(plan_of(tmp_path))] == wanted
+
+
+def test_start_keeps_the_gaps_of_a_card(tmp_path):
+    write_videos(tmp_path, "20240521/13/05.mp4", "20240521/13/40.mp4")
+    plan = plan_of(tmp_path, start="2024-05-21 20:05")
+    assert [start[11:] for _, start in starts(plan)] == ["20:05:00", "20:40:00"]
+
+
+def test_folder_of_several_cameras_gives_several(tmp_path):
+    names = [f"{each}/2024-05-21_10-00-00.mp4" for each in ("drive", "garden")]
+    write_videos(tmp_path / "nas", *names, "2024-05-21_10-00-00-back.mp4")
+    (tmp_path / "nas/event.json").touch()
+
+    def cameras(path, **options):
+        plan = plan_of(tmp_path / path, **options)
+        return list(plan.by_camera()), plan.left_out.total()
+
+    assert cameras("nas") == (["drive", "garden", "nas-back"], 1)
+    assert cameras("nas", camera="garden") == (["garden"], 3)
+    assert cameras("nas", camera="all") == (["all"], 1)
+    assert cameras("nas/drive") == (["drive"], 0)
+    assert "1 .json" in next(plan_of(tmp_path / "nas").lines())
 
 
 def test_overlapping_files_are_named(tmp_path):

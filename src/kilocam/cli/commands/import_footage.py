@@ -17,7 +17,7 @@ from kilocam.core.units import find_timezone
     epilog='\b\nExample:\n  kilocam import clip.mp4 --camera garden --start "2026-11-23 21:40:14"',
 )
 @click.argument("path", type=click.Path(path_type=Path))
-@click.option("--camera", help="Camera; a new id makes one. Default: the name of PATH.")
+@click.option("--camera", help="Camera; a new id makes one. Default: by the names in PATH.")
 @start_option
 @click.option(
     "--fps", type=click.FloatRange(1, 240), help="Pictures a second of raw .h264 and .h265 files."
@@ -41,7 +41,7 @@ def import_(
 ) -> None:
     """Store and analyse the video file PATH, or the videos of a folder.
 
-    The command ends when they are searchable. Frigate's recordings keep their cameras and times.
+    The command ends when they are searchable. A folder of several cameras gives several cameras.
     If a file is refused, the others are imported, and the exit status is 1.
     """
     from kilocam.cli.video_import.plan import ImportPlan

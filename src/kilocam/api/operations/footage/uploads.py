@@ -12,6 +12,7 @@ from kilocam.core import KilocamError, format_time, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US, format_size
 from kilocam.fleet import Role
+from kilocam.importing.camera_names import suggest_camera
 from kilocam.importing.client import ImportClient
 from kilocam.importing.errors import (
     ImportUnavailable,
@@ -25,7 +26,8 @@ from kilocam.importing.start_times import find_start
 from kilocam.importing.uploads import UPLOAD_KEEP_US
 
 MAX_UPLOAD_BYTES = 64_000_000_000
-MAX_IMPORT_FILES = 1000
+MAX_IMPORT_FILES = 10_000
+"""A week of files of a minute. The request for so many still fits the limit of 1 MiB."""
 _MAX_DAYS = 31
 IMPORT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     UploadNotFound: (404, "not-found"),
@@ -91,6 +93,9 @@ class VideoUpload(ApiModel):
     timezone: Annotated[str, Field(description="In which times without an offset were read.")]
     camera: Annotated[str, Field(description="The camera in a path of Frigate, or empty.")]
     expires: str
+    suggested_camera: Annotated[
+        str, Field(description="An id by its path. If those of a folder differ, it has several.")
+    ] = ""
 
 
 class UploadOperations(OperationSet):
@@ -166,4 +171,5 @@ class UploadOperations(OperationSet):
             ],
             timezone=str(zone), camera=frigate_camera(file.name) or "",
             expires=format_time(now_us() + UPLOAD_KEEP_US),
+            suggested_camera=suggest_camera(file.name),
         )  # fmt: skip
