@@ -108,7 +108,7 @@ def camera_operations(
 ) -> Sequence[OperationGroup]:
     """Operations that set up cameras and their retention."""
     fleet, storage = stores.fleet, installation.settings.storage
-    cameras = CameraOperations(fleet, health, stores.users, networks, stores.events.imported)
+    cameras = CameraOperations(fleet, health, stores.users, networks, stores.imported)
     has_copies = installation.is_shared or storage.cold
     copies = report_reader(StoreReport, installation, stores) if has_copies else None
     retention = RetentionOperations(
@@ -179,7 +179,7 @@ async def event_operations(
         paths=PathLookup(PathStore(stores.database), stores.regions),
         playback=stores.playback, digests=digests, searches=stores.searches, pictures=pictures,
         abilities=AllAbilities(notifications.abilities, stores.regions).load_quickly,
-        state_boxes=stores.state_boxes.boxes,
+        state_boxes=stores.state_boxes.boxes, imported=stores.imported,
     )  # fmt: skip
     asking = AskOperations(
         answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of, queries=queries

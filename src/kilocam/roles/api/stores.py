@@ -19,6 +19,7 @@ from kilocam.api.mask_access import MaskAccess
 from kilocam.api.operations.events.event_classes import EventClasses
 from kilocam.api.operations.sites.sites import SiteCameraStatuses
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.regions.imported_times import ImportedTimes
 from kilocam.api.regions.state_boxes import StateBoxLookup
 from kilocam.api.sites.links import SiteLinks
 from kilocam.api.sites.regions import Regions
@@ -85,6 +86,7 @@ class ApiStores:
     operations: LongCalls
     site_links: SiteLinks
     regions: Regions
+    imported: ImportedTimes
     state_boxes: StateBoxLookup
 
 
@@ -163,6 +165,7 @@ async def open_stores(
         operations=LongCalls(operations, worker, users, fleet.tokens, audit_log),
         site_links=site_links,
         regions=regions,
+        imported=ImportedTimes(events.imported, regions),
         state_boxes=StateBoxLookup(
             EncryptedStateBoxStore(database, installation.keyring), fleet, regions
         ),

@@ -151,9 +151,12 @@ class PermittedData:
         statuses = await self._sources.statuses.figures()
         context = await self._sources.cameras.query_context(self._caller)
         names = {each.id: self._reads.inquiry.with_region(each) for each in context.cameras}
-        extents = await self._sources.events.imported.extents(self._tenant)
+        states = [self._camera_state(e, names.get(e.id), statuses.get(e.key)) for e in found]
+        if (imported := self._sources.imported) is None:
+            return states
+        films = [each.id for each in states if not each.is_live]
+        extents = await imported.extents(self._caller, [each.id for each in states], films)
         spans = {id_: Span(start_us=e.start_us, end_us=e.end_us) for id_, e in extents.items()}
-        states = (self._camera_state(e, names.get(e.id), statuses.get(e.key)) for e in found)
         return [replace(each, imported=spans.get(each.id)) for each in states]
 
     def _camera_state(

@@ -14,6 +14,7 @@ from kilocam.api.operations.reports.digest import DigestOperations
 from kilocam.api.operations.search.similarity import SimilarityOperations
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.regions.alerts import visible_alerts
+from kilocam.api.regions.imported_times import ImportedTimes
 from kilocam.api.regions.object_paths import PathLookup
 from kilocam.api.regions.questions.inquiries import Inquiry
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
@@ -72,6 +73,7 @@ class AnswerSources:
     pictures: PictureChecks
     abilities: _LoadAbilities | None = None
     state_boxes: _LoadBoxes | None = None
+    imported: ImportedTimes | None = None
 
 
 class LocalReads:

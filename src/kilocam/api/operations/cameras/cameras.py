@@ -11,6 +11,7 @@ from kilocam.accounts import UserDirectory
 from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.mask_access import redact_urls_for, sees_unmasked
+from kilocam.api.regions.imported_times import ImportedTimes
 from kilocam.api.tenant_reach import NetworkGuard, address_check
 from kilocam.camera_setup.brands import brand_url
 from kilocam.core import CameraKey, format_duration, format_time
@@ -19,7 +20,7 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_options import CameraOptions, Transport
 from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
 from kilocam.events import explain_unknown_class
-from kilocam.events.imported_ranges import ImportedExtent, ImportedRanges
+from kilocam.events.imported_ranges import ImportedExtent
 from kilocam.fleet import (
     UNSET,
     Camera,
@@ -298,7 +299,7 @@ class CameraOperations(OperationSet):
     states: CameraStatusSource
     users: UserDirectory
     networks: NetworkGuard
-    imported: ImportedRanges | None = None
+    imported: ImportedTimes | None = None
 
     @operation(
         name="list_cameras", summary="List the cameras with their state.",
@@ -464,7 +465,9 @@ class CameraOperations(OperationSet):
         figures, details = await self.states.figures(), self.users.cameras(caller.tenant)
         extents = {}
         if self.imported and not caller.principal.live_only:
-            extents = await self.imported.extents(caller.tenant, [each.id for each in cameras])
+            states = {each.id: figures.get(each.key) for each in cameras}
+            films = [id_ for id_, each in states.items() if each and each.state == IMPORTED_STATE]
+            extents = await self.imported.extents(caller, list(states), films)
         return [
             _camera_out(
                 caller, e, details.get(e.id, _NO_DETAILS), figures.get(e.key), extents.get(e.id)
