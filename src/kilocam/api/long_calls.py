@@ -14,7 +14,7 @@ from kilocam.core import CameraKey, KilocamError, format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.erasures import ERASE_KIND
-from kilocam.core.types.late_footage import IMPORT_KIND
+from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
 from kilocam.core.types.state_boxes import HISTORY_KIND
 from kilocam.fleet import AuditLog, Principal, Role, TokenStore
 from kilocam.operations import (
@@ -41,6 +41,7 @@ KINDS = (
 _SHOWN_KINDS = {
     HISTORY_KIND: "apply_rule",
     IMPORT_KIND: "fetch_footage",
+    SHIFT_KIND: "fetch_footage",
     ERASE_KIND: "apply_rule",
     "analyse_import": "analyse_windows",
 }

@@ -39,6 +39,7 @@ COMMANDS = {
     "retention": "kilocam.cli.commands.retention",
     "search": "kilocam.cli.commands.search",
     "setup": "kilocam.cli.commands.setup",
+    "shift": "kilocam.cli.commands.shift",
     "simulate": "kilocam.cli.commands.simulate",
     "tenant": "kilocam.cli.commands.tenant",
     "token": "kilocam.cli.commands.token",

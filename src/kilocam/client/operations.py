@@ -1121,6 +1121,37 @@ class ClientOperations:
     ) -> OperationStatus:
         """Begin `import_footage` as an operation."""
 
+    @operation("POST", "/v1/cameras/{id}/imports/shift", {"idempotency_key": "Idempotency-Key"})
+    def shift_imported_footage(
+        self,
+        *,
+        id: str,
+        idempotency_key: str | None = ...,
+        by_s: float | None = ...,
+        start: str | None = ...,
+        from_: str | None = ...,
+        to: str | None = ...,
+    ) -> FootageImport:
+        """Move imported footage with its events to another time, and erase the old time."""
+
+    @operation(
+        "POST",
+        "/v1/cameras/{id}/imports/shift",
+        {"idempotency_key": "Idempotency-Key"},
+        is_async=True,
+    )
+    def start_shift_imported_footage(
+        self,
+        *,
+        id: str,
+        idempotency_key: str | None = ...,
+        by_s: float | None = ...,
+        start: str | None = ...,
+        from_: str | None = ...,
+        to: str | None = ...,
+    ) -> OperationStatus:
+        """Begin `shift_imported_footage` as an operation."""
+
     @operation("GET", "/v1/uploads/limits")
     def get_upload_limits(self) -> UploadLimits:
         """Get the largest size of a video file to import."""

@@ -1374,6 +1374,7 @@ class VideoUpload(TypedDict):
     timezone: str
     camera: str
     expires: str
+    suggested_camera: NotRequired[str]
 
 
 class HealthAreaOut(TypedDict):

@@ -60,6 +60,11 @@ class ImportedRanges:
             for day in days[:MAX_REQUESTED_DAYS]:
                 await request_partitions(self._database, day)
 
+    async def remove(self, key: CameraKey, span: Span) -> None:
+        """Forget the ranges that lie wholly in a time, as their footage has moved."""
+        async with locked_transaction(self._database, key) as transaction:
+            await transaction.execute(_SQL["remove"], *key, span.start_us, span.end_us)
+
     async def spans(self, key: CameraKey, from_us: int, to_us: int) -> list[Span]:
         """The imported parts of a time, in order."""
         async with event_transaction(self._database, key.tenant) as transaction:

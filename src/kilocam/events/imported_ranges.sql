@@ -11,6 +11,10 @@ insert into imported_range (tenant, camera, start, ends, imported)
 select $1, $2, least(min(start), $3), greatest(max(ends), $4), greatest(max(imported), $5::timestamptz)
 from joined;
 
+-- name: remove
+-- Deletes the ranges within [$3, $4).
+delete from imported_range where tenant = $1 and camera = $2 and start >= $3 and ends <= $4;
+
 -- name: spans
 -- The ranges of a camera, cut to [$3, $4).
 select greatest(start, $3) as start_us, least(ends, $4) as end_us from imported_range

@@ -16,11 +16,12 @@ from kilocam.importing.stored_times import SESSION_SPREAD_US, StoredTimes, TimeU
 from kilocam.record import LateFootageWriter
 from kilocam.record.index import JITTER_TOLERANCE_US
 
-_MAX_SPANS = 5000
+_MAX_SPANS = 10_000
 _CHECK_EVERY_BYTES = 256 << 10
 _RECORD_BYTES = 256
 """Header and index entry."""
-_OWN = frozenset({TimeUse.FREE, TimeUse.WRITTEN, TimeUse.SAME})
+_STORED = (TimeUse.WRITTEN, TimeUse.SAME)
+_OWN = frozenset({TimeUse.FREE, *_STORED})
 _NOTES = {
     TimeUse.LIVE: "the camera has recorded a part of this time itself, and that footage stays",
     TimeUse.AWAY: "footage of a part of this time is away, so nothing was stored there",
@@ -56,6 +57,12 @@ class ImportBatch:
                 self._write(file, session, piece)
             self._count(file, use, piece)
             previous = use
+
+    def add_copy(self, file: UploadedFile, session: CameraSession, piece: Piece) -> None:
+        """Store a piece whose original will be erased; it gives way only to an erasure."""
+        if (use := self._times.judge(piece)[0]) not in (*_STORED, TimeUse.ERASED):
+            self._write(file, session, piece)
+        self._count(file, use if use is TimeUse.ERASED else TimeUse.FREE, piece)
 
     def close(self) -> None:
         """Make the footage readable and durable."""

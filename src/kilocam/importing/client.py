@@ -17,6 +17,7 @@ from kilocam.importing.messages import (
     HostAnswer,
     HostRequest,
     ImportReport,
+    ShiftTrial,
     UploadedFile,
     VideoFacts,
 )
@@ -49,7 +50,7 @@ class ImportClient:
     async def create(self, tenant: str, name: str, size: int, fps: float | None) -> UploadedFile:
         """Reserve space. A tenant's uploads go to the same machine, while it takes them."""
         failures: list[Exception] = []
-        for host in sorted(self._hosts(), key=lambda each: _prefix(f"{tenant}/{each}")):
+        for host in self._hosts_for(tenant):
             file = UploadedFile(id=_prefix(host) + secrets.token_hex(12), name=name, fps=fps)
             request = HostRequest(action="create", tenant=tenant, file=file, size=size)
             try:
@@ -128,6 +129,32 @@ class ImportClient:
                 pass  # the host waits before it answers
             found += report.imported
         return found
+
+    async def try_shift(self, request: HostRequest) -> ShiftTrial:
+        """What `shift` would meet; raises `NoRoomForImport` if the log cannot take the copy."""
+        request = request.model_copy(update={"action": "try_shift"})
+        while (trial := (await self._ask_any(request)).trial) is None:
+            pass  # the host waits before it answers
+        return trial
+
+    async def shift(self, request: HostRequest, progress: Callable[[float], None]) -> ImportReport:
+        """Copy imported footage to another time."""
+        while (answer := await self._ask_any(request)).report is None:
+            progress(answer.progress or 0)
+        return answer.report
+
+    async def _ask_any(self, request: HostRequest) -> HostAnswer:
+        """Each machine reads all footage, so any that answers can do it."""
+        failure = ImportUnavailable(_NO_HOST)
+        for host in self._hosts_for(request.tenant):
+            try:
+                return await self._ask(_prefix(host), request)
+            except ImportUnavailable as error:
+                failure = error
+        raise failure
+
+    def _hosts_for(self, tenant: str) -> list[str]:
+        return sorted(self._hosts(), key=lambda each: _prefix(f"{tenant}/{each}"))
 
     async def _ask(self, id_: str, request: HostRequest, body: bytes = b"") -> HostAnswer:
         if not (hosts := self._hosts()):

@@ -4,11 +4,12 @@ import asyncio
 import logging
 import threading
 from dataclasses import dataclass
+from typing import get_args
 
 from kilocam.core import RetryDelay, now_us
 from kilocam.importing.errors import ImportingError
 from kilocam.importing.free_space import ImportSpace, storage_error
-from kilocam.importing.messages import HostAnswer, HostRequest
+from kilocam.importing.messages import HostAnswer, HostRequest, WorkerAction
 from kilocam.importing.uploads import UploadFolder
 from kilocam.importing.workers import ImportWorkers
 
@@ -39,7 +40,7 @@ class ImportHost:
         """Do what `HostRequest` describes."""
         key = request.tenant, request.operation or request.file.id
         try:
-            if request.action in ("describe", "store", "stored"):
+            if request.action in get_args(WorkerAction):
                 return await self._poll(key, request)
             if request.action == "delete":
                 await asyncio.gather(*self._stop(key), return_exceptions=True)

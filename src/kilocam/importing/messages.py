@@ -12,6 +12,7 @@ from kilocam.core import Span
 from kilocam.importing.errors import ImportingError, ImportUnavailable
 
 _MAX_NOTES = 20
+WorkerAction = Literal["describe", "store", "stored", "try_shift", "shift"]
 
 
 class UploadedFile(BaseModel):
@@ -64,6 +65,16 @@ class ImportReport(BaseModel):
             self.notes.append("further notes are left out" if is_last else text)
 
 
+class ShiftTrial(BaseModel):
+    """What a shift of imported footage would meet."""
+
+    is_taken: bool = False
+    """The camera has other footage or an erasure at the new time."""
+    has_other_footage: bool = False
+    """Some footage of the old time was not imported."""
+    size_bytes: int = 0
+
+
 class HostRequest(BaseModel):
     """A request to an `ImportHost`.
 
@@ -78,11 +89,11 @@ class HostRequest(BaseModel):
     | `store` | `operation`, `camera`, `starts`, `report` | has a worker import them; repeated too |
     | `delete` | `operation`, `ids` | stops that worker, and deletes uploads |
     | `stored` | `operation`, `camera`, `spans` | has a worker find those files in the log |
+    | `try_shift` | those, and `shift_us` | has a worker compare that footage with its new time |
+    | `shift` | those, and `target` | has a worker copy it to that camera and time |
     """
 
-    action: Literal[
-        "room", "create", "write", "describe", "keep", "find", "store", "delete", "stored"
-    ]
+    action: Literal["room", "create", "write", "keep", "find", "delete"] | WorkerAction
     tenant: str
     file: UploadedFile = UploadedFile(id="", name="")
     size: int = 0
@@ -93,6 +104,8 @@ class HostRequest(BaseModel):
     starts: dict[str, int] = {}
     spans: list[Span] = []
     report: ImportReport = ImportReport()
+    shift_us: int = 0
+    target: str = ""
 
 
 class HostAnswer(BaseModel):
@@ -103,6 +116,7 @@ class HostAnswer(BaseModel):
     facts: VideoFacts | None = None
     files: list[UploadedFile] = []
     report: ImportReport | None = None
+    trial: ShiftTrial | None = None
     error: str = ""
     detail: str = ""
 

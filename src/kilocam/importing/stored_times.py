@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 from operator import attrgetter
+from typing import TypeVar
 
 from kilocam.core import CameraKey, GapCause, Piece, Span, merge_spans, now_us
 from kilocam.core.types.late_footage import IMPORT_EPOCH
@@ -23,6 +24,7 @@ _MAX_OVERLAP_US = 3_000_000
 _MAX_DELAY_US = 1_500_000
 """Of a moved file's end, so that delays do not add up over a day."""
 _END = attrgetter("end_us")
+_Timed = TypeVar("_Timed", Piece, IndexEntry)
 
 
 class TimeUse(Enum):
@@ -112,7 +114,7 @@ class StoredTimes:
         marks = self._archive.marks(self._key, at_us - reach_us, at_us + reach_us)
         return [each.entry for each in marks if each.epoch == IMPORT_EPOCH]
 
-    def judge(self, piece: Piece) -> tuple[TimeUse, Piece]:
+    def judge(self, piece: _Timed) -> tuple[TimeUse, _Timed]:
         """What is at the time of a piece, and the piece; it ends where another import begins."""
         span = Span(start_us=piece.wall_us, end_us=piece.wall_us + max(1, piece.duration_us))
         known = self._known

@@ -14,7 +14,7 @@ from kilocam.importing.messages import HostAnswer, HostRequest
 
 _IDLE_S = 30.0
 _MAX_RESTARTS = 20
-_MAX_WORKERS = {"describe": 2, "store": 4, "stored": 2}
+_MAX_WORKERS = {"describe": 2, "store": 4, "stored": 2, "try_shift": 2, "shift": 2}
 """Neither an upload nor a cancel waits for long imports."""
 _FILE_FAULTS = frozenset(
     {-signal.SIGSEGV, -signal.SIGBUS, -signal.SIGABRT, -signal.SIGFPE, -signal.SIGPROF}

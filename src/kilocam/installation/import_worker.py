@@ -18,7 +18,7 @@ from collections.abc import Iterator
 from functools import cached_property
 from typing import BinaryIO
 
-from kilocam.core import CameraKey, CameraSession, ConfigError, KilocamError, Piece
+from kilocam.core import CameraKey, CameraSession, ConfigError, KilocamError, Piece, now_us
 from kilocam.core.machine.resources import die_first_without_memory
 from kilocam.importing.batch import ImportBatch
 from kilocam.importing.errors import ImportingError, ImportUnavailable, VideoRefused
@@ -28,9 +28,11 @@ from kilocam.importing.messages import (
     HostAnswer,
     HostRequest,
     ImportReport,
+    ShiftTrial,
     UploadedFile,
     VideoFacts,
 )
+from kilocam.importing.shifted_copy import ShiftedCopy
 from kilocam.importing.stored_times import StoredTimes, find_stored
 from kilocam.installation.archives import open_archive
 from kilocam.installation.imports import import_space, upload_folder
@@ -60,6 +62,7 @@ class _Worker:
     def serve(self, request: HostRequest) -> None:
         signal.setitimer(signal.ITIMER_PROF, _MAX_SILENT_CPU_S)
         actions = {"describe": self._describe, "store": self._store, "stored": self._find_stored}
+        actions |= {"try_shift": self._try_shift, "shift": self._shift}
         try:
             answer = actions[request.action](request)
         except ImportingError as error:
@@ -102,6 +105,27 @@ class _Worker:
                 report.imported += find_stored(self._archive, key, each)
         return HostAnswer(report=report)
 
+    def _try_shift(self, request: HostRequest) -> HostAnswer:
+        times = StoredTimes(self._archive, CameraKey(request.tenant, request.camera), now_us())
+        trial = ShiftTrial()
+        for _ in ShiftedCopy(self._archive, request).try_out(times, trial):
+            signal.setitimer(signal.ITIMER_PROF, _MAX_SILENT_CPU_S)
+        import_space(self._installation).check("the copy of the footage", trial.size_bytes)
+        return HostAnswer(trial=trial)
+
+    def _shift(self, request: HostRequest) -> HostAnswer:
+        key, report = CameraKey(request.tenant, request.target), ImportReport()
+        copy, file = ShiftedCopy(self._archive, request), UploadedFile(id="", name="the copy")
+        with self._locked(request.operation, str(key)):
+            times, report_at_s = StoredTimes(self._archive, key, now_us()), 0.0
+            batch = ImportBatch(times, self._writer(key), import_space(self._installation), report)
+            with contextlib.closing(batch):
+                for session, piece in copy.pieces():
+                    batch.add_copy(file, session, piece)
+                    if time.monotonic() >= report_at_s:
+                        report_at_s = self._report(file, copy.done_share)
+        return HostAnswer(report=report)
+
     @contextlib.contextmanager
     def _locked(self, *names: str) -> Iterator[None]:
         """Among the workers of this machine. Each name is one byte of an empty file."""
@@ -131,9 +155,10 @@ class _Worker:
         for note in pieces.notes:
             report.add_note(f"{file.name}: {note}" if pieces.is_truncated else note)
 
-    def _report(self, file: UploadedFile) -> float:
+    def _report(self, file: UploadedFile, share: float | None = None) -> float:
         signal.setitimer(signal.ITIMER_PROF, _MAX_SILENT_CPU_S)
-        self._send(HostAnswer(progress=min(1, self._done_us / self._total_us), detail=file.name))
+        share = self._done_us / self._total_us if share is None else share
+        self._send(HostAnswer(progress=min(1, share), detail=file.name))
         return time.monotonic() + _REPORT_EVERY_S
 
     def _writer(self, key: CameraKey) -> LateFootageWriter:

@@ -46,6 +46,25 @@ def test_unclear_time_is_asked_for_and_cancel_deletes_the_upload(user, video, tm
     assert deleted.value.ok
 
 
+def test_card_of_two_cameras_needs_one_answer(user, video, tmp_path):
+    (tmp_path / "car").mkdir()
+    for name in ("210304_100000_F.mp4", "210304_100000_R.mp4", "210304_104000_F.mp4"):
+        (tmp_path / "car" / name).write_bytes(video)
+    drop_files(user.page, tmp_path / "car")
+    totals = user.page.get_by_test_id("import-totals").locator("p")
+    expect(totals).to_contain_text(["car-front Files: 2", "car-rear Files: 1"], timeout=PATIENCE_MS)
+    starts = user.front.get_by_label("Start (")
+    starts.first.fill("2021-03-04T12:00")
+    user.check("import-card")
+    user.click("Place the other files by this time (2)")
+    expect(starts.last).to_have_value("2021-03-04T12:40")
+    user.front.get_by_role("button", name="Mar 4, 2021").first.click()
+    expect(starts.last).to_have_value("2021-03-04T10:40")
+    user.front.get_by_label("All files are from one camera").check()
+    expect(totals).to_contain_text(["Files: 3"])
+    user.click("Cancel")
+
+
 def test_folder_of_frigate_goes_to_its_cameras_in_batches(user, system, video, tmp_path):
     for name in ("gate/00.00.mp4", "gate/00.01.mp4", "gate/00.02.mp4", "porch/05.00.mp4", "a.jpg"):
         path = tmp_path / "recordings/2022-05-06/07" / name

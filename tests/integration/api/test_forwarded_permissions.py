@@ -18,7 +18,7 @@ SET_UP = AT_NAMED_SITE | {
     "change_camera", "remove_camera", "restore_camera", "find_sub_stream", "put_rule",
     "remove_rule", "put_ignored_area", "remove_ignored_area",
 }  # fmt: skip
-AT_CENTRE = {"import_footage", "preview_footage_erasure", "erase_footage"}
+AT_CENTRE = {"import_footage", "shift_imported_footage", "preview_footage_erasure", "erase_footage"}
 """The central server answers these itself; test_erase_at_sites.py shows what reaches the site."""
 
 

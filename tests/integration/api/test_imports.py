@@ -4,20 +4,23 @@ import asyncio
 import subprocess
 import sys
 from contextlib import asynccontextmanager
+from dataclasses import replace
 
 import pytest
 from tests.fakes import ordinary_worker
 from tests.fakes.whole_api import ok
 
+from kilocam.api.operations.erasure.schemas import ErasureOrder
 from kilocam.core import CameraKey, Span, format_time, now_us, parse_time
 from kilocam.core.background import cancel_tasks
 from kilocam.core.files import write_atomic
-from kilocam.core.types.erasures import Erasure
+from kilocam.core.types.erasures import ERASE_KIND, Erasure
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.fleet import SiteCameras
 from kilocam.importing.client import ImportClient
 from kilocam.installation import import_worker, imports
+from kilocam.installation.archives import open_archive
 from kilocam.operations import Finished, OperationKind
 from kilocam.retention.rule_file import rules_file
 from kilocam.retention.rule_store import RetentionRuleSet
@@ -171,6 +174,84 @@ async def test_import_that_is_cancelled_while_storing_notes_its_footage(api, fil
     ranges = ImportedRanges(api.stores.database)
     found = await ranges.spans(CameraKey("default", "half"), at_us, now_us())
     assert found == [Span(start_us=at_us, end_us=at_us + 6_400_000)]
+
+
+async def shift(api, camera, **body):
+    return await api.admin().post(f"/v1/cameras/{camera}/imports/shift", json=body)
+
+
+def stored(api, camera, from_us):
+    """The times and packets of a minute, counted from its start."""
+    key, archive = CameraKey("default", camera), open_archive(api.installation)
+    pieces = archive.pieces(key, from_us, from_us + 60 * S)
+    return [(each.wall_us - from_us, each.duration_us, each.payload) for _, each in pieces]
+
+
+@pytest.fixture
+def erasures(api):
+    """A stand-in for the operation, for which no machine could confirm here."""
+    ordered = []
+
+    async def step(run):
+        ordered.append(ErasureOrder(**run.input).erasure(run.tenant, run.id))
+        api.installation.erasures.add(ordered)
+        return Finished({"camera": run.input["camera"]})
+
+    api.stores.operations.worker.add(OperationKind(ERASE_KIND, step))
+    return ordered
+
+
+async def test_shift_moves_footage_also_if_its_copy_is_repeated(api, film, erasures, monkeypatch):
+    at_us, copy, admin = parse_time(START), ImportClient.shift, api.admin()
+
+    async def copy_twice(*arguments):
+        await copy(*arguments)
+        return await copy(*arguments)
+
+    monkeypatch.setattr(ImportClient, "shift", copy_twice)
+    async with analyst(api):
+        ok(await order(api, film))
+        for body in ({}, {"by_s": 0}, {"by_s": 3e9}, {"by_s": 1, "to": "2020-01-01T00:00:00Z"}):
+            assert (await shift(api, "film", **body)).status_code == 422
+        before, new_us = stored(api, "film", at_us), at_us - 7 * 3600 * S
+        result = ok(await shift(api, "film", by_s=-7 * 3600))
+        assert (result["camera"], result["stored_s"], result["events"]) == ("film", 6.4, 7)
+        assert (stored(api, "film", new_us), stored(api, "film", at_us)) == (before, [])
+        assert parse_time(ok(await admin.get("/v1/cameras/film"))["imported"]["end"]) < at_us
+        assert ok(await order(api, film, format_time(new_us)))["stored_s"] == 0
+
+        # Into its own time: masks, groups and erasures follow it to a new camera.
+        mask = {"kind": "mask", "polygon": [[0, 0], [1, 0], [1, 1]]}
+        ok(await admin.put("/v1/cameras/film/rules/window", json=mask))
+        ok(await admin.patch("/v1/cameras/film", json={"groups": ["Yard"], "keep": "90d"}))
+        hole = replace(erasures[0], id="hole", start_us=new_us + S, end_us=new_us + 2 * S)
+        api.installation.erasures.add([hole])
+        before = stored(api, "film", new_us)
+        moved = ok(await shift(api, "film", start=format_time(new_us + 3 * S)))["camera"]
+    assert stored(api, moved, new_us + 3 * S) == before != []
+    assert (erasures[-1].camera, erasures[-1].start_us) == (moved, new_us + 4 * S)
+    camera = ok(await admin.get(f"/v1/cameras/{moved}"))
+    assert (camera["name"], camera["groups"], camera["keep"]) == ("film", ["Yard"], "90d")
+    assert await api.stores.fleet.rules.masks("default", moved)
+    assert (await admin.get("/v1/cameras/film")).status_code == 404
+
+
+async def test_shift_keeps_other_footage(api, film, erasures):
+    at_us = parse_time(START)
+    async with analyst(api):
+        for each in (at_us, at_us + 3600 * S):
+            ok(await order(api, film, format_time(each), "two"))
+        before = stored(api, "two", at_us + 3600 * S)
+        moved = ok(await shift(api, "two", by_s=3601, to=format_time(at_us + S)))["camera"]
+    assert stored(api, "two", at_us + 3600 * S) == before == stored(api, moved, at_us + 3601 * S)
+    assert [(each.start_us, each.end_us) for each in erasures] == [(at_us, at_us + 6_400_000)]
+    ok(await api.admin().get("/v1/cameras/two"))
+
+
+async def test_card_of_a_week_fits_one_request(api):
+    files = [{"upload": f"{n:032x}", "start": "2021-03-04T05:06:07.123456Z"} for n in range(10_000)]
+    answer = await api.admin().post("/v1/cameras/card/imports", json={"files": files})
+    assert (answer.status_code, "upload" in answer.json()["detail"]) == (404, True)
 
 
 async def test_uploads_of_an_erased_tenant_are_deleted(api):

@@ -113,6 +113,9 @@ SENTENCES = {
     "upload_video": translatable("{who} uploaded a video file."),
     "delete_upload": translatable("{who} deleted an uploaded video file."),
     "import_footage": translatable("{who} imported video files into {camera}."),
+    "shift_imported_footage": translatable(
+        "{who} changed the time of imported footage of {camera}."
+    ),
     "put_plan": translatable("{who} uploaded a site plan."),
     "get_plan": translatable("{who} saw a site plan."),
     "put_plate_list": translatable("{who} saved the list of plates “{name}”."),

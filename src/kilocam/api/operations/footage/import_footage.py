@@ -15,7 +15,7 @@ from kilocam.core.types.late_footage import IMPORT_KIND
 from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ImportAnalysisOrders
 from kilocam.events.imported_ranges import ImportedRanges
-from kilocam.fleet import Fleet, Role
+from kilocam.fleet import Camera, Fleet, Role
 from kilocam.importing.client import ImportClient
 from kilocam.importing.errors import ImportingError, NoRoomForImport, VideoRefused
 from kilocam.importing.messages import ImportReport, UploadedFile
@@ -30,9 +30,9 @@ from kilocam.operations import (
     OperationState,
 )
 
-_STORING_SHARE = 0.2
+STORING_SHARE = 0.2
 """Of the progress."""
-_FOLLOW_S = 0.4
+FOLLOW_S = 0.4
 _MAX_UNDO_FAILURES = 10
 """The machine that has stored the footage may never return."""
 _MAX_AHEAD_US = MINUTE_US
@@ -105,12 +105,9 @@ class ImportOperations(OperationSet):
             raise Problem(422, "invalid", "files: an upload is named twice; name each once")
         files = await self._client.find(tenant, wanted)
         spans = {each.id: _time_of(each, wanted[each.id]) for each in files}
-        camera = await self._fleet.ensure_camera(
-            tenant, given.id, actor=caller.actor, name=given.name
+        refuse_site_camera(
+            await self._fleet.ensure_camera(tenant, given.id, actor=caller.actor, name=given.name)
         )
-        if url_scheme(camera.url) == SITE_SCHEME:
-            detail = f"camera {given.id!r} belongs to a site: import there, or into another camera"
-            raise Problem(409, "conflict", detail)
         await self._long.users.refresh(tenant)
         await self._orders.request_days(tenant, spans.values())
         times = [[id_, each.start_us, each.end_us] for id_, each in spans.items()]
@@ -130,24 +127,24 @@ class ImportOperations(OperationSet):
         else:
             await self._client.delete(run.tenant, _times(run))
             if not report.imported:
-                return _finish(key, report, None)
+                return finish_import(key, report, None)
             analysis = await self._orders.order(key, report.imported, run.id)
         if analysis.is_open:
-            progress = _STORING_SHARE + (1 - _STORING_SHARE) * analysis.progress
-            return NextStep({**run.checkpoint, "analysis": analysis.id}, progress, _FOLLOW_S)
+            progress = STORING_SHARE + (1 - STORING_SHARE) * analysis.progress
+            return NextStep({**run.checkpoint, "analysis": analysis.id}, progress, FOLLOW_S)
         if analysis.state is not OperationState.SUCCEEDED:
             cause = analysis.error["detail"] if analysis.error else "it was cancelled"
             raise OperationFailed(
                 f"camera {key.camera!r}: the footage is stored, but its analysis has ended early "
                 f"({cause}); import it again to complete that"
             )
-        return _finish(key, report, analysis)
+        return finish_import(key, report, analysis)
 
     async def _store(self, run: OperationRun, key: CameraKey) -> NextStep:
         await self._long.caller(run)
 
         def show(share: float) -> None:
-            run.report(max(run.record.progress, _STORING_SHARE * share))
+            run.report(max(run.record.progress, STORING_SHARE * share))
 
         starts = {id_: each.start_us for id_, each in _times(run).items()}
         try:
@@ -158,7 +155,7 @@ class ImportOperations(OperationSet):
             raise VideoRefused(next(iter(report.notes), "the files have no picture: choose others"))
         report.imported = merge_spans(report.imported)
         await self._ranges.add(key, report.imported)
-        return NextStep({"report": report.model_dump(mode="json")}, _STORING_SHARE)
+        return NextStep({"report": report.model_dump(mode="json")}, STORING_SHARE)
 
     async def _undo(self, run: OperationRun) -> None:
         """Stop the work. Stored footage stays, as a case or another import may need it by now."""
@@ -176,6 +173,13 @@ class ImportOperations(OperationSet):
         except ImportingError:
             if run.record.failures < _MAX_UNDO_FAILURES:
                 raise
+
+
+def refuse_site_camera(camera: Camera) -> None:
+    """Raise 409 if a site has the camera's footage."""
+    if url_scheme(camera.url) == SITE_SCHEME:
+        detail = f"camera {camera.id!r} belongs to a site: do this there, or use another camera"
+        raise Problem(409, "conflict", detail)
 
 
 def _times(run: OperationRun) -> dict[str, Span]:
@@ -197,7 +201,10 @@ def _time_of(file: UploadedFile, given_us: int | None) -> Span:
     return Span(start_us=start_us, end_us=start_us + file.duration_us)
 
 
-def _finish(key: CameraKey, report: ImportReport, analysis: OperationRecord | None) -> Finished:
+def finish_import(
+    key: CameraKey, report: ImportReport, analysis: OperationRecord | None
+) -> Finished:
+    """The result, as a `FootageImport`."""
     counts = analysis.result if analysis else {}
     if unreadable := counts.get("unreadable"):
         report.add_note(f"{unreadable} windows could not be decoded, and were not analysed")

@@ -134,7 +134,7 @@ export type FileToImport = { upload: string; start?: string | null; };
 export type FootageImport = { camera: string; from: string; to: string; files: number; stored_s: number; existing_s: number; erased_s: number; truncated: boolean; converted: boolean; events: number; notes: Array<string>; link: string; };
 export type UploadLimits = { max_bytes: number; free_bytes: number; max_files: number; };
 export type PossibleStart = { start: string; origin: string; reading: string; };
-export type VideoUpload = { id: string; name: string; size_bytes: number; duration_s: number; container: string; video_codec: string; audio_codec: string; width: number; height: number; converted: boolean; notes: Array<string>; start: string | null; start_candidates: Array<PossibleStart>; timezone: string; camera: string; expires: string; };
+export type VideoUpload = { id: string; name: string; size_bytes: number; duration_s: number; container: string; video_codec: string; audio_codec: string; width: number; height: number; converted: boolean; notes: Array<string>; start: string | null; start_candidates: Array<PossibleStart>; timezone: string; camera: string; expires: string; suggested_camera?: string; };
 export type HealthAreaOut = { name: string; state: "well" | "problems" | "unchecked" | "off"; };
 export type HealthProblemOut = { area: string; kind: string; camera: string; subject: string; cause: string; detail: string; since: string; };
 export type CameraEffortOut = { effort: string; cause: string; text: string; cameras: Array<string>; };
@@ -371,6 +371,7 @@ export type Operations = {
   get_clip: [{ id: string; from: string; to: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; idempotency_key?: string | null; }, Blob];
   get_timelapse: [{ id: string; from: string; to: string; flat?: string; seconds?: number; idempotency_key?: string | null; }, Blob];
   import_footage: [{ id: string; idempotency_key?: string | null; files: Array<FileToImport>; name?: string; }, FootageImport];
+  shift_imported_footage: [{ id: string; idempotency_key?: string | null; by_s?: number | null; start?: string | null; from?: string | null; to?: string | null; }, FootageImport];
   get_upload_limits: [{ }, UploadLimits];
   upload_video: [{ name?: string; fps?: number | null; body: Blob; }, VideoUpload];
   delete_upload: [{ id: string; }, null];
@@ -599,6 +600,7 @@ export const ROUTES = {
   get_clip: ["GET", "/v1/cameras/{id}/clip.mp4"],
   get_timelapse: ["GET", "/v1/cameras/{id}/timelapse.mp4"],
   import_footage: ["POST", "/v1/cameras/{id}/imports"],
+  shift_imported_footage: ["POST", "/v1/cameras/{id}/imports/shift"],
   get_upload_limits: ["GET", "/v1/uploads/limits"],
   upload_video: ["POST", "/v1/uploads"],
   delete_upload: ["DELETE", "/v1/uploads/{id}"],

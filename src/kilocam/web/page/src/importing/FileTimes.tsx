@@ -1,11 +1,11 @@
 // The uploaded files with their lengths and start times. Those without a clear time come first.
 import { X } from "lucide-preact";
-import { useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { formatBytes, formatClock, formatDate, formatDuration, formatTimeSpan, fromInput, toInput, zoneLabel, zoneName } from "../format";
 import { t } from "../i18n";
 import { Field } from "../ui/Form";
 import { IconButton } from "../ui/IconButton";
-import { ImportJob, Uploaded, lengthOf } from "./importJob";
+import { ImportJob, Uploaded, lengthOf, startChoices } from "./importJob";
 import { Lines } from "./ImportReport";
 
 const FIRST_ROWS = 3;
@@ -14,6 +14,7 @@ const ORIGINS: Record<string, string> = {
   name: t("From the file's name"),
   metadata: t("From the file's metadata"),
   frigate: t("From Frigate's folders"),
+  file: t("From the file's date"),
 };
 
 export const startField = ({ video }: Uploaded): string => `start-${video.id}`;
@@ -26,7 +27,7 @@ export function FileTimes({ job }: { job: ImportJob }) {
   return (
     <>
       <p>{t("Check the times. Nothing is in your recordings yet.")}</p>
-      {files.length > 1 && <Totals files={files} />}
+      {files.length > 1 && <Totals job={job} />}
       <ul class="import-files">
         {files.slice(0, count).map((file) => (
           <FileRow key={file.video.id} {...{ job, file }} />
@@ -47,7 +48,7 @@ export function FileTimes({ job }: { job: ImportJob }) {
 }
 
 /** One line for each camera, so that nobody has to read thousands of rows. */
-function Totals({ files }: { files: Uploaded[] }) {
+function Totals({ job }: { job: ImportJob }) {
   const describe = (own: Uploaded[]) => {
     const timed = own.filter(({ start }) => start !== null).sort((a, b) => a.start! - b.start!);
     const span = timed.length && formatTimeSpan(timed[0]!.start!, timed.at(-1)!.start! + lengthOf(timed.slice(-1)));
@@ -55,20 +56,13 @@ function Totals({ files }: { files: Uploaded[] }) {
   };
   return (
     <div data-testid="import-totals">
-      {[...new Set(files.map(({ video }) => video.camera))].map((camera) => (
+      {[...new Set(job.files.map((file) => job.cameraOf(file)))].map((camera) => (
         <p key={camera}>
-          <b>{camera}</b> <small>{describe(files.filter(({ video }) => video.camera === camera))}</small>
+          <b>{camera}</b> <small>{describe(job.files.filter((file) => job.cameraOf(file) === camera))}</small>
         </p>
       ))}
     </div>
   );
-}
-
-/** A file is written until its video ends, but a copy has a later date. So that date is only offered. */
-function startChoices(file: Uploaded): [origin: string, start: number][] {
-  const found = file.video.start_candidates;
-  if (found.length) return found.map(({ origin, start }) => [ORIGINS[origin] ?? origin, Date.parse(start)]);
-  return [[t("From the file's date"), 1000 * Math.floor((file.modified - lengthOf([file])) / 1000)]];
 }
 
 function FileRow({ job, file }: { job: ImportJob; file: Uploaded }) {
@@ -77,11 +71,14 @@ function FileRow({ job, file }: { job: ImportJob; file: Uploaded }) {
   const [initial] = useState(start === null ? "" : toInput(start));
   const choices = startChoices(file);
   const question = video.start_candidates.length ? t("Its time is not clear. Choose or type it.") : t("The file does not tell its time. Type it.");
-  const origin = start === null ? question : (choices.find(([, at]) => at === start)?.[0] ?? t("Typed by you"));
-  const choose = (at: number) => {
-    row.current!.querySelector("input")!.value = toInput(at);
-    job.setStart(file, at);
-  };
+  const chosen = choices.find((each) => each.start === start);
+  const origin = start === null ? question : chosen ? ORIGINS[chosen.origin] : t("Typed by you");
+  const otherCount = start === null || video.start ? 0 : job.openLike(file).length;
+  // An answer in another row may have placed this file.
+  useLayoutEffect(() => {
+    const input = row.current!.querySelector("input")!;
+    if (start !== null && (!input.value || fromInput(input.value, start) !== 1000 * Math.floor(start / 1000))) input.value = toInput(start);
+  }, [start]);
   return (
     <li ref={row} class={start === null ? "card open" : "card"} data-testid="import-file">
       <fieldset class="form">
@@ -99,11 +96,16 @@ function FileRow({ job, file }: { job: ImportJob; file: Uploaded }) {
           onValue={(value) => job.setStart(file, Date.parse(value) > 0 ? fromInput(value, start ?? Date.now()) : null)}
         />
         {!video.start &&
-          choices.map(([text, at]) => (
-            <button key={text + at} type="button" aria-pressed={at === start} onClick={() => choose(at)}>
-              {formatDate(at)}, {formatClock(at)} {zoneName(at)} <small>{text}</small>
+          choices.map((each) => (
+            <button key={each.origin + each.start} type="button" aria-pressed={each === chosen} onClick={() => job.chooseStart(each)}>
+              {formatDate(each.start)}, {formatClock(each.start)} {zoneName(each.start)} <small>{ORIGINS[each.origin]}</small>
             </button>
           ))}
+        {!!otherCount && (
+          <button type="button" onClick={() => job.placeOthers(file)}>
+            {t("Place the other files by this time ({0})", otherCount)}
+          </button>
+        )}
       </fieldset>
       <IconButton icon={X} label={t("Leave out {0}", video.name)} onClick={() => job.leaveOut([file])} />
     </li>

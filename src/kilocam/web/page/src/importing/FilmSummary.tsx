@@ -11,6 +11,7 @@ import { Plan } from "../operations";
 import { Period, linkToEvent } from "../player/address";
 import { Player } from "../player/usePlayer";
 import { linkToReview } from "../review/filters";
+import { ShiftButton } from "./ShiftDialog";
 
 const WITHOUT_TIME: Plan["intent"][] = ["alert", "cameras", "event", "similar"];
 
@@ -90,6 +91,7 @@ export function FilmSummary({ player: { id, jumps }, film }: { player: Player; f
         <a class="button chip" href={linkToReview(id, film.to)}>
           {t("Incidents")}
         </a>
+        <ShiftButton id={id} film={film} />
       </div>
       {answerView}
     </section>

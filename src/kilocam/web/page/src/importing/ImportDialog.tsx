@@ -7,7 +7,7 @@ import { t } from "../i18n";
 import { isImported } from "../live/cameraState";
 import { useShared } from "../session";
 import { announce, attempt, closeDialog, openDialog, useFocusInDialog } from "../ui/Dialog";
-import { Field, Form, Values, cameraOptions } from "../ui/Form";
+import { Check, Field, Form, Values, cameraOptions } from "../ui/Form";
 import { IconButton } from "../ui/IconButton";
 import { FileTimes, startField } from "./FileTimes";
 import { ImportJob, Target, currentJob, endJob, useImportJob } from "./importJob";
@@ -54,7 +54,7 @@ function ImportDialog() {
 
 const FileChoice = ({ job }: Given) => (
   <>
-    <p>{t("Kilocam stores and analyses videos that you already have: MP4, MOV, MKV, AVI, TS, DAV, or a folder of Frigate's recordings.")}</p>
+    <p>{t("Kilocam stores and analyses videos that you already have: single files, a camera's SD card, or a folder of several cameras.")}</p>
     <div class="bar">
       <Chooser job={job} icon={Film} label={t("Choose files")} />
       <Chooser job={job} icon={FolderOpen} label={t("Choose a folder")} isFolder />
@@ -91,7 +91,7 @@ function CancelButton({ job }: Given) {
 function ImportProgress({ job }: Given) {
   const { step, progress, files, waiting } = job;
   const label =
-    step === "uploading" ? t("Uploading file {0} of {1}", files.length + 1, files.length + waiting.length) : t("Storing and analysing");
+    step === "uploading" ? t("Uploading file {0} of {1}", files.length + 1, files.length + waiting.length) : job.waits || t("Storing and analysing");
   return (
     <>
       <div class="file-progress">
@@ -118,8 +118,8 @@ function newCamera(name: string, cameras: Camera[]): Target {
 
 function ImportForm({ job }: Given) {
   const { cameras } = useShared();
-  const unplaced = job.files.find(({ video }) => !video.camera);
-  const [name] = useState(suggestName(unplaced?.video.name ?? "") || t("Imported footage"));
+  const unplaced = job.files.find((file) => !job.cameraOf(file));
+  const [name] = useState(suggestName((unplaced ?? job.files[0])?.video.name ?? "") || t("Imported footage"));
   const [id, setId] = useState(cameras.find((each) => isImported(each) && each.name === name)?.id ?? "");
   const store = async ({ text }: Values) => {
     const open = job.files.find(({ start }) => start === null);
@@ -130,6 +130,7 @@ function ImportForm({ job }: Given) {
   return (
     <Form submit={t("Import")} onSubmit={store} beside={<CancelButton job={job} />}>
       <FileTimes job={job} />
+      {job.mayJoinCameras && <Check name="joins" label={t("All files are from one camera")} onValue={(joins) => job.joinCameras(joins)} />}
       {unplaced && !!own.length && (
         <Field
           name="id"

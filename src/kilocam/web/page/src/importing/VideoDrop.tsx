@@ -25,7 +25,7 @@ async function take(data: DataTransfer): Promise<void> {
 
 export function VideoDrop() {
   const mayImport = useShared().session.role === "admin";
-  const { step, needsPage, refusals, progress } = useImportJob();
+  const { step, needsPage, refusals, progress, waits } = useImportJob();
   const [isOver, setOver] = useState(false);
   useEffect(() => {
     let timer = 0;
@@ -58,7 +58,7 @@ export function VideoDrop() {
       )}
       {(step !== "choosing" || needsPage || !!refusals.length) && (
         <p class="banner import-banner">
-          {t("Import videos")}: {state ?? `${Math.floor(100 * progress)} %`} <button onClick={openImport}>{t("Show it")}</button>
+          {t("Import videos")}: {state ?? (waits || `${Math.floor(100 * progress)} %`)} <button onClick={openImport}>{t("Show it")}</button>
         </p>
       )}
     </>

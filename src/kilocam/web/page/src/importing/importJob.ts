@@ -6,22 +6,33 @@ import { t } from "../i18n";
 import { FootageImport, UploadLimits, VideoUpload } from "../operations";
 import { patiently, runOperation } from "../operations/runOperation";
 import { VideoFile, isWanted } from "./videoFiles";
+import { waitingText } from "./waiting";
 
 const ATTEMPTS = 4;
 
 /** `start` is null until the user has told it. */
 export type Uploaded = { video: VideoUpload; start: number | null; modified: number };
+export type StartChoice = { origin: string; reading: string; start: number };
 export type Target = { id: string; name?: string };
 type Batch = { target: Target; files: Uploaded[] };
 
 const sum = (values: number[]): number => values.reduce((all, each) => all + each, 0);
 export const lengthOf = (files: Uploaded[]): number => 1000 * sum(files.map(({ video }) => video.duration_s));
 
+/** A file is written until its video ends, but a copy has a later date. So that date is only offered. */
+export function startChoices(file: Uploaded): StartChoice[] {
+  const found = file.video.start_candidates.map(({ origin, reading, start }) => ({ origin, reading, start: Date.parse(start) }));
+  return found.length ? found : [{ origin: "file", reading: "", start: 1000 * Math.floor((file.modified - lengthOf([file])) / 1000) }];
+}
+
+const readLike = (file: Uploaded, { origin, reading }: StartChoice): StartChoice | undefined =>
+  startChoices(file).find((each) => each.origin === origin && each.reading === reading);
+
 /** One camera each, in order of time. Files that name their camera keep it. */
-function divide(files: Uploaded[], chosen: Target, size: number): Batch[] {
+function divide(job: ImportJob, chosen: Target, size: number): Batch[] {
   const byCamera = new Map<string, Batch[]>();
-  for (const file of [...files].sort((a, b) => a.start! - b.start!)) {
-    const target = file.video.camera ? { id: file.video.camera } : chosen;
+  for (const file of [...job.files].sort((a, b) => a.start! - b.start!)) {
+    const target = job.cameraOf(file) ? { id: job.cameraOf(file) } : chosen;
     const batches = byCamera.get(target.id) ?? [];
     if ((batches.at(-1)?.files.length ?? size) >= size) batches.push({ target, files: [] });
     batches.at(-1)!.files.push(file);
@@ -44,6 +55,9 @@ export class ImportJob {
   files: Uploaded[] = []; // until an operation has taken them
   refusals: string[] = [];
   results: FootageImport[] = [];
+  waits = ""; // why the progress stands still
+  mayJoinCameras = false; // the paths tell of several cameras, other than by Frigate's folders
+  private joinsCameras = false;
   private batchSize = 1;
   private operation = "";
   private readonly stop = new AbortController();
@@ -54,7 +68,7 @@ export class ImportJob {
   }
 
   async add(found: VideoFile[]): Promise<void> {
-    const videos = found.filter(isWanted).sort((a, b) => (a.path < b.path ? -1 : 1));
+    const videos = found.filter(isWanted).sort((a, b) => a.path.localeCompare(b.path, "en", { numeric: true }));
     if (!videos.length) this.refusals.push(t("This folder has no video files."));
     else if (videos.length < found.length) this.refusals.push(t("Other files than videos, left out: {0}", found.length - videos.length));
     this.waiting = this.waiting.concat(videos);
@@ -67,6 +81,8 @@ export class ImportJob {
       sent += next.file.size;
       this.waiting.shift();
     }
+    const suggested = new Set(this.files.map(({ video }) => video.suggested_camera));
+    this.mayJoinCameras = suggested.size > 1 && !this.files.some(({ video }) => video.camera);
     this.show("choosing", 0);
   }
 
@@ -90,6 +106,39 @@ export class ImportJob {
     redraw();
   }
 
+  /** One answer holds for all files with that doubt. */
+  chooseStart(choice: StartChoice): void {
+    for (const file of this.files) if (!file.video.start) file.start = readLike(file, choice)?.start ?? file.start;
+    redraw();
+  }
+
+  /** Places the files without a start by a typed one. They keep their distances, or else follow each other. */
+  placeOthers(typed: Uploaded): void {
+    const distance = ({ start }: StartChoice) => Math.abs(start - typed.start!);
+    const nearest = startChoices(typed).sort((a, b) => distance(a) - distance(b))[0]!;
+    const ends = new Map([[this.cameraOf(typed), typed.start! + lengthOf([typed])]]);
+    for (const file of this.openLike(typed)) {
+      const own = readLike(file, nearest) ?? startChoices(file)[0]!;
+      file.start = own.origin === "file" ? (ends.get(this.cameraOf(file)) ?? typed.start!) : own.start + typed.start! - nearest.start;
+      ends.set(this.cameraOf(file), file.start + lengthOf([file]));
+    }
+    redraw();
+  }
+
+  openLike({ video }: Uploaded): Uploaded[] {
+    return this.files.filter((each) => each.start === null && !each.video.start_candidates.length === !video.start_candidates.length);
+  }
+
+  /** Empty: the camera that the user chooses. */
+  cameraOf({ video }: Uploaded): string {
+    return video.camera || (this.mayJoinCameras && !this.joinsCameras && video.suggested_camera) || "";
+  }
+
+  joinCameras(joins: boolean): void {
+    this.joinsCameras = joins;
+    redraw();
+  }
+
   /** The server deletes an unused upload after a day, also if these calls fail. */
   async leaveOut(files: Uploaded[]): Promise<void> {
     this.forget(files);
@@ -101,7 +150,7 @@ export class ImportJob {
     const total = lengthOf(this.files) || 1;
     this.show("importing", 0);
     try {
-      for (const batch of divide(this.files, chosen, this.batchSize))
+      for (const batch of divide(this, chosen, this.batchSize))
         if (!this.stop.signal.aborted) await this.storeBatch(batch, lengthOf(batch.files) / total);
     } finally {
       this.show(this.results.length && !this.files.length ? "done" : "choosing", 0);
@@ -116,7 +165,9 @@ export class ImportJob {
       start: start === Date.parse(video.start ?? "") ? undefined : iso(start!),
     }));
     try {
-      const result = await runOperation("import_footage", { ...target, files: named }, (progress, { id }) => {
+      const result = await runOperation("import_footage", { ...target, files: named }, (progress, status) => {
+        const { id } = status;
+        this.waits = waitingText(status);
         if (!this.operation && this.stop.signal.aborted) void api("cancel_operation", { id });
         this.operation = id;
         this.forget(files);
@@ -127,7 +178,7 @@ export class ImportJob {
       if (!this.operation) throw error;
       this.refusals.push((error as Error).message);
     }
-    this.operation = "";
+    this.operation = this.waits = "";
     this.forget(files);
     this.show("importing", before + share);
   }

@@ -3,7 +3,7 @@
 /** The path can tell the server camera and time. */
 export type VideoFile = { path: string; file: File };
 
-const VIDEO_NAME = /^[^.].*\.(mp4|m4v|mov|mkv|webm|avi|m?ts|m2ts|dav|3gp|h?26[45]|hevc)$/i;
+const VIDEO_NAME = /^[^.].*\.(mp4|m4v|mov|mkv|webm|avi|m?ts|m2ts|dav|3gp|h?26[45]|hevc|mpe?g|vob|mod|asf|wmv|flv)$/i;
 
 /** A folder also has pictures and lists. The server judges each file that was chosen by itself. */
 export const isWanted = ({ path, file }: VideoFile): boolean => !path.includes("/") || VIDEO_NAME.test(file.name);

@@ -16,6 +16,7 @@ import { useLoad } from "../ui/useLoad";
 import { useShared } from "../session";
 import { ErasureReport } from "../erasing/ErasureReport";
 import { ImportReport } from "../importing/ImportReport";
+import { isImport, waitingText } from "../importing/waiting";
 
 const kindNames = (): Record<OperationStatus["kind"], string> & Record<string, string> => ({
   look_again: t("Detect more classes in the past"),
@@ -30,19 +31,20 @@ const kindNames = (): Record<OperationStatus["kind"], string> & Record<string, s
   erase_tenant: t("Erase a tenant"),
   move_tenant: t("Move a tenant"),
   import_footage: t("Import videos"),
-  analyse_import: t("Analyse imported footage"),
+  shift_imported_footage: t("Correct the time"),
   erase_footage: t("Erase footage"),
 });
 
-function stateName({ state, progress }: OperationStatus): string {
+function stateName(operation: OperationStatus): string {
+  const { state, progress } = operation;
   const names = { queued: t("Waiting"), succeeded: t("Done"), failed: t("Failed"), cancelled: t("Cancelled") };
-  return names[state as keyof typeof names] ?? `${Math.floor(100 * progress)} %`;
+  return names[state as keyof typeof names] ?? (waitingText(operation) || `${Math.floor(100 * progress)} %`);
 }
 
-/** The operations, read again every `openMs` while one is open, else every `idleMs` (0: never). */
+/** The operations, read again every `openMs` while one is open, else every `idleMs` (0: never). An import stands for its analysis. */
 function useOperations(openMs: number, idleMs: number) {
   const loaded = useLoad(
-    async () => (await api("list_operations", { kind: "all" })).items as OperationStatus[],
+    async () => ((await api("list_operations", { kind: "all" })).items as OperationStatus[]).filter((each) => each.exact_kind !== "analyse_import"),
     [],
     (items) => (items?.some(isOpen) ? openMs : idleMs),
   );
@@ -100,7 +102,7 @@ function OperationRow({ operation }: { operation: OperationStatus }) {
         <p class="dim">{[...facts].join(" · ")}</p>
         {isOpen(operation) && <progress value={progress} aria-label={name} />}
         {kind === "analyse_windows" && state === "succeeded" && <p>{lateAnalysisWords(operation.result)}</p>}
-        {kind === "import_footage" && state === "succeeded" && <ImportReport results={[operation.result as FootageImport]} />}
+        {isImport(operation) && state === "succeeded" && <ImportReport results={[operation.result as FootageImport]} />}
         {kind === "erase_footage" && state === "succeeded" && (
           <details>
             <summary>{t("Details")}</summary>

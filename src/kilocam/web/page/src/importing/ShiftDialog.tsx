@@ -1,0 +1,48 @@
+// Gives an imported film its right time.
+import { CalendarClock } from "lucide-preact";
+import { ApiError, iso } from "../api";
+import { fromInput, toInput, zoneLabel } from "../format";
+import { t } from "../i18n";
+import { FootageImport } from "../operations";
+import { useOperation } from "../operations/useOperation";
+import { Period } from "../player/address";
+import { useShared } from "../session";
+import { closeDialog, openDialog } from "../ui/Dialog";
+import { Field, Form, Values } from "../ui/Form";
+import { IconButton } from "../ui/IconButton";
+import { showImported } from "./ImportReport";
+
+type Given = { id: string; film: Period };
+
+export function ShiftButton(given: Given) {
+  if (useShared().session.role !== "admin") return null;
+  const label = t("Correct the time");
+  return <IconButton icon={CalendarClock} label={label} onClick={() => openDialog(label, <ShiftDialog {...given} />)} />;
+}
+
+function ShiftDialog({ id, film }: Given) {
+  const { reloadCameras } = useShared();
+  const { run, bar } = useOperation(t("Correct the time"));
+  const shift = async ({ text }: Values) => {
+    const by_s = Math.floor(fromInput(text("by_s"), film.from) / 1000) - Math.floor(film.from / 1000);
+    if (!by_s) throw ApiError.at("by_s", t("The video has this time already."));
+    const result = (await run("shift_imported_footage", { id, by_s, from: iso(film.from), to: iso(film.to) })) as FootageImport;
+    reloadCameras();
+    closeDialog();
+    showImported({ results: [result], refusals: [] });
+  };
+  const cancel = (
+    <button type="button" onClick={closeDialog}>
+      {t("Cancel")}
+    </button>
+  );
+  return (
+    <Form submit={t("Move the video")} onSubmit={shift} beside={!bar && cancel}>
+      <Field name="by_s" label={t("Start ({0})", zoneLabel())} type="datetime-local" step={1} initial={toInput(film.from)} required />
+      <p>{t("The video is analysed again at its new time. Its old time is erased for good, with your corrections and the faces named from it.")}</p>
+      <small>{t("If the new time is not free, the video gets a new camera with the same rules.")}</small>
+      {bar}
+      {bar && <small>{t("You can leave this page. The result appears in Operations.")}</small>}
+    </Form>
+  );
+}
