@@ -165,7 +165,7 @@ class FaceEngine:
             return FaceOutcome(problem=head)
         if problem := CLEAR.problem_of(head.face):
             return FaceOutcome(problem=problem)
-        if (sample := self.recogniser.sample(*head)) is None:
+        if (sample := self.recogniser.sample(head.rgb, head.face)) is None:
             return FaceOutcome(problem="blurred")
         quality = head.face.width * head.face.score * (1 - abs(head.face.nose.real))
         return FaceOutcome(sample=sample, quality=quality)
