@@ -41,7 +41,7 @@ TABLE = [
     ({"admin"}, None, "preview_event_erasure preview_footage_erasure erase_event erase_footage"),
     ({"site"}, None, "tell_erasure"),
     ({"admin"}, None, "get_upload_limits upload_video delete_upload"),
-    ({"admin"}, {"admin"}, "import_footage"),
+    ({"admin"}, {"admin"}, "import_footage shift_imported_footage"),
     ({"admin"}, None, "create_event_address list_event_addresses revoke_event_address"),
     (PEOPLE, None, "get_https get_certificate"),
     ({"admin"}, None, """create_token list_tokens revoke_token create_link list_streams
