@@ -9,7 +9,9 @@ from functools import partial
 from typing import Any
 
 from fastapi.routing import APIRoute
-from starlette.routing import compile_path
+from starlette.routing import Match, compile_path
+from starlette.types import Scope
+from typing_extensions import override
 
 _building = threading.RLock()
 """The OpenAPI document is made in a thread, while requests arrive."""
@@ -26,7 +28,13 @@ class LazyRoute(APIRoute):
         self.path, self._endpoint = path, endpoint
         self.methods = set(options["methods"] or ["GET"])
         self.path_regex, self.path_format, self.param_convertors = compile_path(path)
+        self._start = path.partition("{")[0]
         self._options: dict[str, Any] | None = options
+
+    @override
+    def matches(self, scope: Scope) -> tuple[Match, Scope]:
+        """Each request is offered to hundreds of routes; most are told apart by their start."""
+        return super().matches(scope) if self._start in scope["path"] else (Match.NONE, {})
 
     def __getattr__(self, name: str) -> Any:
         with _building:

@@ -2,7 +2,9 @@
 
 import json
 import re
+from copy import deepcopy
 from dataclasses import replace
+from functools import cache
 from typing import Annotated, Any
 
 from blake3 import blake3
@@ -31,9 +33,14 @@ class StatusResponse(JSONResponse):
 
 def status_content(model: type[BaseModel]) -> dict[str, Any]:
     """OpenAPI description of a `StatusResponse`."""
+    return {StatusResponse.media_type: {"schema": deepcopy(_status_schema(model))}}
+
+
+@cache
+def _status_schema(model: type[BaseModel]) -> dict[str, Any]:
     schema = model.model_json_schema(ref_template="#/components/schemas/{model}")
     schema.pop("$defs", None)
-    return {StatusResponse.media_type: {"schema": schema}}
+    return schema
 
 
 class LongHeaders(BaseModel):
