@@ -14,7 +14,7 @@ from hypothesis import HealthCheck, settings
 if TYPE_CHECKING:
     from bench.harness.s3 import S3Server
 
-pytest_plugins = ["tests.cpu_shares", "tests.missing_requirements"]
+pytest_plugins = ["tests.cpu_shares", "tests.cpu_times", "tests.missing_requirements"]
 
 # Machines are shared, and no test asserts on time.
 UNTIMED = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])

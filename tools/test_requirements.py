@@ -19,6 +19,7 @@ from bench.harness.requirements import (
     FULL_MODELS,
     LARGE_MODELS,
     REQUIREMENTS,
+    Requirement,
     cache_of_tests,
     is_present,
 )
@@ -29,17 +30,49 @@ _VENV = Path(sys.prefix)
 _SERVICE_POLICY = Path("/usr/sbin/policy-rc.d")
 
 
-def install_programs(*, is_full: bool) -> None:
-    """Install Debian's packages if this is root, and those of conda-forge into `.venv`."""
-    missing = {
+def _find_missing(*, is_full: bool) -> dict[str, Requirement]:
+    return {
         name: each
         for name, each in REQUIREMENTS.items()
-        if (is_full or not each.is_only_for_full) and not is_present(name)
+        if (is_full or not (each.is_only_for_full or name in FULL_MODELS)) and not is_present(name)
     }
+
+
+def _may_use_apt() -> bool:
+    return os.geteuid() == 0 and shutil.which("apt-get") is not None
+
+
+def _find_conda() -> str | None:
+    return next(filter(None, map(shutil.which, ("micromamba", "mamba", "conda"))), None)
+
+
+def describe_plan(*, is_quick: bool, is_full: bool) -> str:
+    """What `./test` is about to install and download; empty if this machine has everything."""
+    missing = {} if is_quick else _find_missing(is_full=is_full)
+    steps = []
+    if not (_VENV / "bin" / "pytest").exists():
+        npm = "" if is_quick else ", and the web UI's packages from npm"
+        steps.append(f"the Python packages of requirements/test.txt into .venv{npm}")
+    if _may_use_apt() and (debian := [each.debian for each in missing.values() if each.debian]):
+        steps.append(f"on this system, with apt-get: {' '.join(debian)}")
+    if _find_conda() and (conda := [each.conda for each in missing.values() if each.conda]):
+        steps.append(f"from conda-forge into .venv: {' '.join(conda)}")
+    if cached := [name for name, each in missing.items() if each.command.startswith("./test")]:
+        size = "about 6 GB" if is_full else "about 2.5 GB"
+        steps.append(f"into {cache_of_tests()}, {size} if it is empty: {' '.join(cached)}")
+    if not steps:
+        return ""
+    other = [] if is_quick else ["./test --quick needs only the Python packages."]
+    return "\n".join(["./test installs and downloads:", *(f"  - {each}" for each in steps), *other])
+
+
+def install_programs(*, is_full: bool) -> None:
+    """Install Debian's packages if this is root, and those of conda-forge into `.venv`."""
+    missing = _find_missing(is_full=is_full)
     groups = [each.debian.split() for each in missing.values() if each.debian]
-    if groups and os.geteuid() == 0 and shutil.which("apt-get"):
+    if groups and _may_use_apt():
         _install_from_apt(groups)
-    if conda := next(filter(None, map(shutil.which, ("micromamba", "mamba", "conda"))), None):
+    if conda := _find_conda():
         for name, each in missing.items():
             if each.conda:
                 _install_from_conda(conda, _VENV / "programs" / name, each.conda, each.programs)
@@ -122,11 +155,17 @@ def describe_missing(lines: str) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     steps = parser.add_subparsers(dest="step", required=True)
+    plan = steps.add_parser("plan")
+    for extent in ("--quick", "--changed", "--full"):
+        plan.add_argument(extent, action="store_true")
     steps.add_parser("programs").add_argument("--full", action="store_true")
     steps.add_parser("models").add_argument("--full", action="store_true")
     steps.add_parser("report").add_argument("file", type=Path)
     given = parser.parse_args()
-    if given.step == "programs":
+    if given.step == "plan":
+        if text := describe_plan(is_quick=given.quick, is_full=given.full):
+            print(text, file=sys.stderr)
+    elif given.step == "programs":
         install_programs(is_full=given.full)
     elif given.step == "models":
         install_models(is_full=given.full)

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from bench.harness.requirements import cache_of_tests
+from tools import test_requirements
 from tools.test_requirements import describe_missing
 
 from kilocam.analysis import cache_directory
@@ -65,3 +66,14 @@ def test_workflow_has_the_oldest_and_the_newest_python(bound):
     allowed = re.search(r'requires-python = "(.*)"', (ROOT / "pyproject.toml").read_text())[1]
     minor = int(re.search(bound, allowed)[1]) - bound.startswith("<")
     assert f'"3.{minor}"' in (ROOT / ".github/workflows/tests.yml").read_text()
+
+
+def test_plan_names_what_will_be_installed(monkeypatch):
+    monkeypatch.setattr(test_requirements, "_may_use_apt", lambda: True)
+    absent = {"nginx", "siglip2-base", "smollm2-1.7b"}
+    monkeypatch.setattr(test_requirements, "is_present", lambda name: name not in absent)
+    plan = test_requirements.describe_plan(is_quick=False, is_full=False)
+    assert "apt-get: nginx-core\n" in plan
+    assert "siglip2-base\n" in plan
+    assert "smollm2" in test_requirements.describe_plan(is_quick=False, is_full=True)
+    assert test_requirements.describe_plan(is_quick=True, is_full=False) == ""
