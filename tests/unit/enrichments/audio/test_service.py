@@ -88,10 +88,12 @@ class MemoryStorage:
         self.rows: list[SavedRange] = []
         self.saved: list[Contribution] = []
         self.errors: list[Exception] = []
+        self.before_error: Callable[[], None] = lambda: None
         self.dropped = 0
 
     def _here(self) -> None:
         if self.errors:
+            self.before_error()
             raise self.errors.pop()
 
     async def audio_progress(self, key: CameraKey) -> Sequence[AudioProgress]:
@@ -361,9 +363,8 @@ async def test_missing_model_is_reported() -> None:
 async def test_partition_dropped_during_a_database_call_stays_dropped() -> None:
     async with _running() as scenario:
         scenario.storage.errors.append(ConnectionRefusedError("away"))
+        scenario.storage.before_error = lambda: scenario.service.dropped(GATE.partition)
         scenario.looked()
-        await asyncio.sleep(0.01)
-        scenario.service.dropped(GATE.partition)
         await scenario.until(lambda: not scenario.storage.errors)
         scenario.looked(camera="yard")
         await scenario.until(lambda: len(scenario.workers.tasks) >= 5)
