@@ -209,7 +209,10 @@ def metrics() -> str:
 
 def _calls(file: Path) -> Iterator[tuple[str, list[object]]]:
     """Calls of methods that concern metrics, with the arguments that the source spells out."""
-    for node in ast.walk(ast.parse(file.read_text())):
+    text = file.read_text()
+    if not any(f".{each}(" in text for each in ("metrics", *_METRICS)):
+        return
+    for node in ast.walk(ast.parse(text)):
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute):
             args = [_literal(each) for each in node.args]
             if node.func.attr in {"metrics", *_METRICS} and args and isinstance(args[0], str):

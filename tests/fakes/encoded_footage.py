@@ -4,12 +4,13 @@ import struct
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
-from itertools import islice
+from itertools import chain, islice
 from pathlib import Path
 
 import av
 from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame
+from tests.fakes.result_cache import encode_once
 
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.bitstream import is_h265_key, is_idr, split_annex_b
@@ -51,6 +52,19 @@ def encode(
     size: tuple[int, int] = (640, 360),
 ) -> list[bytes]:
     """Access units in decoding order, each with its pts in the first 8 bytes."""
+    options = gop, b_frames, codec, size
+    content = chain([repr(options).encode()], map(_describe_frame, frames))
+    return encode_once(_encode, frames, *options, content=content)
+
+
+def _describe_frame(each: VideoFrame) -> bytes:
+    kind = each.format.name, each.width, each.pict_type, each.color_range, each.colorspace
+    return repr(kind).encode() + each.to_ndarray().tobytes()
+
+
+def _encode(
+    frames: Sequence[VideoFrame], gop: int, b_frames: int, codec: str, size: tuple[int, int]
+) -> list[bytes]:
     name = {"h264": "x264", "h265": "x265"}[codec]
     encoder = av.CodecContext.create(f"lib{name}", "w")
     assert isinstance(encoder, VideoCodecContext)

@@ -16,10 +16,19 @@ from tests.fakes.whole_api import WholeApi, store_ten_seconds, whole_api
 
 from kilocam.analysis.workers import worker_pool
 from kilocam.core.child_process import ChildProcess, start_process
+from kilocam.database import credentials
 from kilocam.events.store import change_feed
 from kilocam.installation import model_manager
 
 _SHARED: list[PostgresServer] = []
+
+
+@pytest.fixture(scope="session", autouse=True)
+def quick_logins() -> Iterator[None]:
+    """The driver computes the rounds of SCRAM in Python, for each of thousands of connections."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(credentials, "_SCRAM_ROUNDS", 1)
+        yield
 
 
 @pytest_asyncio.fixture(scope="session", loop_scope="session")

@@ -1,10 +1,10 @@
 """Files, classes and functions have the words of the glossary."""
 
-import ast
 import re
 from pathlib import Path
 
 SOURCE = Path(__file__).parents[2] / "src/kilocam"
+DEFINITION = re.compile(r"^ *(?:class|def|async def) (\w+)[(:\[]", re.MULTILINE)
 AVOIDED = (
     "ears", "glance", "glances", "keeper", "likeness", "parcel", "patience", "seams", "senses",
     "shelf", "sought", "told", "unheld", "unsought", "utterance", "withheld",
@@ -29,9 +29,7 @@ def test_names_have_no_avoided_words():
     for file in sorted(SOURCE.rglob("*.py")):
         if "node_modules" in file.parts:
             continue
-        nodes = ast.walk(ast.parse(file.read_text()))
-        kinds = (ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
-        defined = [file.stem, *(node.name for node in nodes if isinstance(node, kinds))]
+        defined = [file.stem, *DEFINITION.findall(file.read_text())]
         is_about_deliveries = str(file.relative_to(SOURCE)).startswith(ABOUT_DELIVERIES)
         avoided = {*AVOIDED} - ({"parcel"} if is_about_deliveries else set())
         found += [

@@ -4,23 +4,28 @@ import asyncio
 from dataclasses import replace
 
 import pytest
+from bench import plans
 from bench.plans import FILES, judge, read_file, read_plan
 
 from kilocam.ask.public_plan import from_public, to_public
 
 
+@pytest.mark.asyncio
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
-def test_sentences_get_their_plans(path):
-    results = [(each.texts, *asyncio.run(judge(each))) for each in read_file(path)]
+async def test_sentences_get_their_plans_which_come_back_unchanged(path, monkeypatch):
+    sentences, found = list(read_file(path)), {}
+
+    async def read_and_keep(sentence, model):
+        found[id(sentence)] = await read_plan(sentence, model)
+        return found[id(sentence)]
+
+    monkeypatch.setattr(plans, "read_plan", read_and_keep)
+    results = [(each.texts, *await judge(each)) for each in sentences]
     assert results
     assert [each for each in results if each[1] != "right"] == []
-
-
-@pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
-def test_plans_come_back_unchanged(path):
-    for each in read_file(path):
+    for each in sentences:
         if each.intent != "refused":
-            plan = replace(asyncio.run(read_plan(each, None)), plates=None, plate_description="")
+            plan = replace(found[id(each)], plates=None, plate_description="")
             back = from_public(to_public(plan), cameras=each.all_cameras, now_us=each.now_us)
             assert back == plan, each.texts
 

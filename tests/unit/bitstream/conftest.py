@@ -11,6 +11,7 @@ import numpy as np
 import pytest
 from av.bitstream import BitStreamFilterContext
 from av.video.codeccontext import VideoCodecContext
+from tests.fakes.result_cache import encode_once
 
 Packet = tuple[int, int, bool, bytes]
 """Presentation and decoding time at 90 kHz, key frame, Annex B bytes."""
@@ -49,7 +50,6 @@ def _encode(
 @pytest.fixture(scope="session")
 def encode() -> Callable[..., list[Packet]]:
     """`encode(encoder=, frames=, width=, height=, **options)`; what was asked is remembered."""
-    done: dict[str, list[Packet]] = {}
 
     def run(
         encoder: str = "libx264",
@@ -59,9 +59,7 @@ def encode() -> Callable[..., list[Packet]]:
         **options: str,
     ) -> list[Packet]:
         key = repr((encoder, frames, width, height, sorted(options.items())))
-        if key not in done:
-            done[key] = _encode(encoder, frames, width, height, dict(options))
-        return done[key]
+        return encode_once(_encode, encoder, frames, width, height, options, content=[key.encode()])
 
     return run
 

@@ -10,7 +10,14 @@ import uvloop
 from av.codec.hwaccel import hwdevices_available
 from av.video.codeccontext import VideoCodecContext
 
-from kilocam.media import DecoderFactory, H265Format, PictureFormat, open_video_decoder
+from kilocam.media import (
+    DecoderFactory,
+    H265Format,
+    PatternSpec,
+    PictureFormat,
+    hwaccel,
+    open_video_decoder,
+)
 from kilocam.media.hwaccel import (
     TRIAL_COMMAND,
     Codec,
@@ -53,7 +60,9 @@ def test_software_decodes_what_a_device_refuses() -> None:
     assert decoders.open(ENTRY).name == "hevc"
 
 
-def test_device_with_wrong_pictures_is_refused() -> None:
+def test_device_with_wrong_pictures_is_refused(monkeypatch) -> None:
+    monkeypatch.setattr(hwaccel, "_SEGMENT", PatternSpec(width=320, height=180, fps=15, seconds=2))
+
     def blurred(entry: PictureFormat) -> VideoCodecContext:
         return open_video_decoder(entry, deblocking=False)
 

@@ -2,14 +2,32 @@
 
 import subprocess
 import sys
+from functools import cache
+
+import pytest
 
 
+@cache
 def loaded_by(role: str, module: str = "main") -> set[str]:
-    script = f"import sys, kilocam.roles.{role}.{module}; print(*sys.modules)"
+    script = f"import gc, sys; gc.disable(); import kilocam.roles.{role}.{module}; "
+    script += "print(*sys.modules); gc.freeze()"
     done = subprocess.run(
         [sys.executable, "-c", script], capture_output=True, text=True, timeout=60, check=True
     )
     return set(done.stdout.split())
+
+
+@pytest.mark.parametrize(
+    ("role", "unused"),
+    [
+        ("recorder", {"numpy", "av", "fastapi"}),
+        ("control", {"numpy", "av", "fastapi"}),
+        ("analyst", {"onnxruntime", "onnx", "cv2", "fastapi"}),
+        ("api", {"onnxruntime", "onnx", "cv2"}),
+    ],
+)
+def test_role_imports_no_library_that_it_does_not_use(role, unused):
+    assert not unused & loaded_by(role)
 
 
 def test_recorder_imports_neither_api_nor_decoder() -> None:
