@@ -65,7 +65,7 @@ tenant = $1 and ($2::text[] is null or camera = any($2))
   and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
   and ($6::text is null or document @@ websearch_to_tsquery('english', $6))
   and ($7::timestamptz is null or (start, id) < ($7, $8::text::uuid))
-  and ($9::text[] is null or zones && $9)
+  and ($9::text[] is null or (zones <> '{}' and zones && $9))
 
 -- name: has_attributes
 -- An event fits an `AttributeFilter` ($12). Sounds of release 0.3 have their name only in `text`.
@@ -93,6 +93,12 @@ tenant = $1
   and ($3::text[] is null or case when cardinality($3) = 1 then class = $3[1] else class = any($3) end)
   and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
   and ($6::timestamptz is null or start >= $6)
+
+-- name: camera_is_gone
+-- The camera of a row `stored` was removed, and has no imported footage left; control only.
+tenant not in (select fenced_tenants())
+  and not exists (select from camera c where c.tenant = stored.tenant and c.id = stored.camera)
+  and not exists (select from imported_range r where r.tenant = stored.tenant and r.camera = stored.camera)
 
 -- name: is_activity
 -- Not a state whose observation only began; `is_state_change` explains the last digit of its id.

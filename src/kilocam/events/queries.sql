@@ -279,6 +279,12 @@ order by changed, id limit $5;
 -- Cameras with windows since a time.
 select camera from offered_camera where tenant = $1 and last >= $2;
 
+-- name: other_cameras
+-- Cameras with windows that are not among some, with the names that they had when they were removed.
+select camera, coalesce((select data->>'name' from document
+  where tenant = $1 and kind = 'camera details' and id = camera), '') as name
+from offered_camera where tenant = $1 and camera <> all($2::text[]) order by camera;
+
 -- name: put_cameras
 -- Saves the time of the last window of some cameras.
 insert into offered_camera (tenant, camera, last)
@@ -435,13 +441,18 @@ delete from picture_check where tenant = $1 and event = any($2::text[]::uuid[])
 -- name: similar
 -- Events with the most similar embeddings of the same model. `halfvec(0)` is a placeholder for the
 -- vector length, which an index fixes. Days with an index for this tenant and model
--- (`partition_maintenance.py`) use it; on others all vectors are compared.
-select event::text as id, min(start) as start_us, min(distance) as distance from (
-  select event, start, vector::halfvec(0) <=> $2::text::halfvec(0) as distance from likeness
+-- (`partition_maintenance.py`) use it, and compare those that it misses; on others all are compared.
+with wanted as not materialized (
+  select * from likeness
   where tenant = $1 and model = $3 and ($4::text[] is null or label = any($4))
     and start >= $5 and start < $6 and ($7::text[] is null or camera = any($7))
-  order by vector::halfvec(0) <=> $2::text::halfvec(0) limit $8
-) near group by event order by distance, event;
+)
+select event::text as id, min(start) as start_us, min(distance) as distance from (
+  (select event, start, vector::halfvec(0) <=> $2::text::halfvec(0) as distance from wanted
+  order by vector::halfvec(0) <=> $2::text::halfvec(0) limit $8)
+  union all
+  select event, start, vector::halfvec(0) <=> $2::text::halfvec(0) from wanted where is_isolated
+) near group by event order by distance, event limit $8;
 
 -- name: put_likenesses
 -- Saves embeddings; all vectors come as one array, with the position where each ends.
@@ -458,9 +469,11 @@ on conflict (tenant, start, event, model) do update set label = excluded.label,
 select pg_try_advisory_lock($1);
 
 -- name: limit_memory
--- Limits index builds of this session to one core and this much memory.
+-- Limits index builds of this session to one core and this much memory. Only plans for given values
+-- use the vector index of a tenant.
 select set_config('maintenance_work_mem', $1, false),
-  set_config('max_parallel_maintenance_workers', '0', false);
+  set_config('max_parallel_maintenance_workers', '0', false),
+  set_config('plan_cache_mode', 'force_custom_plan', false);
 
 -- name: is_vacuumed
 -- Whether a table was vacuumed since a time; null if it does not exist.
@@ -468,7 +481,7 @@ select coalesce(last_vacuum > $2, false) from pg_stat_user_tables where relid = 
 
 -- name: groups_to_index
 -- Tenants and models with many vectors in a time range; control only.
-select tenant, model from likeness where start >= $1 and start < $2
+select tenant, model, count(*) as vectors from likeness where start >= $1 and start < $2
 group by tenant, model having count(*) >= $3 order by tenant, model;
 
 -- name: vector_length
@@ -486,6 +499,27 @@ select indisvalid from pg_index where indexrelid = to_regclass($1);
 select format('create index concurrently %I on %I using hnsw ((vector::halfvec(%s)) '
   'halfvec_cosine_ops) where tenant = %L and model = %L', $1::text, $2::text, $3::int, $4::text,
   $5::text);
+
+-- name: checked_vectors
+-- How many vectors a complete index had when it was last checked; null if there is no such index.
+select coalesce(obj_description(indexrelid, 'pg_class'), '0')::bigint from pg_index
+where indexrelid = to_regclass($1) and indisvalid;
+
+-- name: find_isolated
+-- Up to $4 vectors of a day (`@day`) that a search for themselves does not find, the farthest first.
+select start as start_us, event::text as id from @day own, lateral (
+  select vector::halfvec(0) <=> own.vector::halfvec(0) as distance from @day
+  where tenant = $1 and model = $2
+  order by vector::halfvec(0) <=> own.vector::halfvec(0) limit 1
+) found
+where tenant = $1 and model = $2 and distance > $3 order by distance desc limit $4;
+
+-- name: mark_isolated
+-- Has searches compare some vectors beside the index.
+update likeness set is_isolated = true
+where tenant = $1 and model = $2 and not is_isolated and tenant not in (select fenced_tenants())
+  and (start, event) in (select * from unnest($3::timestamptz[], $4::text[]::uuid[]))
+  and start = any($3);
 
 -- name: has_rows
 -- Whether a table had this many rows when it was last analysed; null if it does not exist.
@@ -542,6 +576,21 @@ delete from alert where ctid = any(array(
   select ctid from alert
   where at < to_timestamp($1::bigint / 1e6) and start < to_timestamp($1::bigint / 1e6)
     and tenant not in (select fenced_tenants()) limit $2));
+
+-- name: drop_old_hearing
+-- Deletes up to $2 ranges of speech of removed cameras, whose analysis ended before a time.
+delete from hearing where ctid = any(array(
+  select ctid from hearing stored where until < $1 and {{camera_is_gone}} limit $2));
+
+-- name: drop_old_sound_progress
+-- The same for sounds.
+delete from sound_progress where ctid = any(array(
+  select ctid from sound_progress stored where until < $1 and {{camera_is_gone}} limit $2));
+
+-- name: drop_old_cameras
+-- Forgets up to $2 removed cameras whose last day was before a time.
+delete from offered_camera where ctid = any(array(
+  select ctid from offered_camera stored where last < $1 and {{camera_is_gone}} limit $2));
 
 -- name: drop_old_marks
 -- Deletes up to $2 marks of all tenants for events before a time, unless these stay as imported.

@@ -7,26 +7,28 @@ had when the backup was made.
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 
 from kilocam.core import CameraKey, Clock
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import ControlDatabase, delete_in_batches
-from kilocam.database.named_queries import load_queries
 from kilocam.events import create_partitions, drop_partitions
+from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import ClearedPartitions, drop_old_pictures
 from kilocam.events.state_boxes.expiry import drop_abandoned_boxes
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.record import BootTimeClock, OldestFootage, RetentionClock
 
-_SQL = load_queries("kilocam.events")
+_SQL = load_event_queries()
 
 _EVERY_US = HOUR_US
 _ALERTS_US = 30 * DAY_US
 """How long alerts are listed."""
 _BOXES_US = 7 * DAY_US
 """How long the state boxes of a removed camera wait for it to be restored."""
+_OF_REMOVED_CAMERAS = ("drop_old_hearing", "drop_old_sound_progress", "drop_old_cameras")
 _FILE_US = HOUR_US
 """Longest time range of a footage file; its footage may begin this long before its end."""
 
@@ -87,8 +89,11 @@ class EventRetention:
         dropped = await drop_partitions(self._control, max(0, oldest_us), self._cleared)
         await drop_old_pictures(self._control, min(now_us, age_clock_us))
         await drop_abandoned_boxes(self._control, min(now_us, age_clock_us) - _BOXES_US)
-        before_us = age_clock_us - _ALERTS_US
-        await delete_in_batches(self._control.all_tenants, _SQL["drop_old_alerts"], before_us)
+        for location in await self._control.schema_locations():
+            begin = partial(self._control.all_tenants, location)
+            await delete_in_batches(begin, _SQL["drop_old_alerts"], age_clock_us - _ALERTS_US)
+            for query in _OF_REMOVED_CAMERAS:
+                await delete_in_batches(begin, _SQL[query], max(0, oldest_us) // DAY_US * DAY_US)
         self._done_us = now_us
         return dropped
 

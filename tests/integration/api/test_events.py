@@ -274,7 +274,6 @@ async def test_events_have_the_documented_shape(gateway: GatewayFixture) -> None
         ({"from": format_time(T0 + 4 * S)}, []),
         ({"to": format_time(T0 + S)}, ["person"]),
         ({"text": "trucks"}, ["truck"]),
-        ({"zone": "drive"}, []),
         ({"limit": "1"}, ["truck"]),
     ],
 )
@@ -511,6 +510,7 @@ async def test_stages_are_summed_and_listed_for_named_cameras(
         (f"/v1/events?{SPAN}", 422, "'to'"),
         ("/v1/events?camera=yard,ghost", 404, "'ghost'"),
         ("/v1/events?camera=ghost&zone=drive", 404, "'ghost'"),
+        ("/v1/events?zone=drive", 404, "'drive'"),
         ("/v1/events?camera=a,b", 404, "'a', 'b'"),
         ("/v1/events?camera=NO WAY", 422, "'NO WAY'"),
         ("/v1/analysis?camera=ghost", 404, "'ghost'"),

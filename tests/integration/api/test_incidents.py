@@ -94,6 +94,17 @@ async def test_marks_are_shared_and_spare_what_arrived_later(api):
     assert await unseen(ann) == 2
 
 
+async def test_parked_car_is_unseen_again_when_it_leaves(api):
+    admin, writer = api.admin(), WindowWriter(api.stores.database, VERSION)
+    counts = []
+    for number, still in enumerate((False, True, True, False, False)):
+        car = replace(make_contribution(0, number, label="car"), still=still)
+        await writer.write(make_result(number, car))
+        counts.append(await unseen(admin))
+        await mark(admin)
+    assert counts == [1, 0, 0, 1, 0]
+
+
 async def test_user_of_one_camera_neither_counts_nor_marks_others(api):
     admin, ben = api.admin(), await api.user("Ben", grants=[{"cameras": ["gate"]}])
     nobody = await api.user("Cy", grants=[{"groups": ["Empty"]}])

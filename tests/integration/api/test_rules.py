@@ -174,8 +174,8 @@ async def test_line_crossings_are_counted_by_direction(
             await client.get("/v1/cameras/gate/counts", params={**SPAN, "rule": "door"})
         ).json()
         hits = (await client.get("/v1/cameras/gate/hits", params={"rule": "door"})).json()
-        [event] = (await client.get("/v1/events", params={"zone": "hall,yard"})).json()["items"]
-        none = (await client.get("/v1/events", params={"zone": "yard"})).json()["items"]
+        [event] = (await client.get("/v1/events", params={"zone": "hall"})).json()["items"]
+        unknown = await client.get("/v1/events", params={"zone": "yard"})
     assert counts["items"] == [
         {"rule": "door", "kind": "line", "direction": "left_to_right", "class": "person", "hits": 1}
     ]
@@ -191,7 +191,7 @@ async def test_line_crossings_are_counted_by_direction(
         }
     ]  # fmt: skip
     assert event["zones"] == ["hall"]
-    assert none == []
+    assert unknown.status_code == 404
 
 
 async def test_rule_is_applied_to_earlier_events(gateway: GatewayFixture) -> None:

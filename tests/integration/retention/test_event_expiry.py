@@ -122,6 +122,24 @@ async def test_events_stay_while_there_is_footage_of_their_day(
     assert day in " ".join(await events.run_once())
 
 
+async def test_rows_of_a_removed_camera_go_with_its_last_day(
+    control: ControlDatabase, clock: SteppingClock, tmp_path: Path
+) -> None:
+    events = EventRetention(control, [tmp_path], lambda: KEEP, clock)
+    await events.run_once()
+    async with control.all_tenants() as transaction:
+        await transaction.execute("insert into offered_camera values ('a', 'b', $1)", clock.now)
+        for table in ("hearing", "sound_progress"):
+            await transaction.execute(f"insert into {table} values ('a', 'b', $1, $1)", clock.now)
+    for days, count in ((6, 3), (3, 0)):
+        clock.advance(days * DAY)
+        await events.run_once()
+        async with control.all_tenants() as transaction:
+            tables = ("offered_camera", "hearing", "sound_progress")
+            rows = await transaction.fetch(" union all ".join(f"select from {e}" for e in tables))
+        assert len(rows) == count
+
+
 async def test_retention_of_centuries_deletes_nothing(
     control: ControlDatabase, clock: SteppingClock, tmp_path: Path
 ) -> None:

@@ -35,16 +35,39 @@ where tenant = $1 and event = $2::text::uuid;
 -- Deletes a correction.
 delete from correction where tenant = $1 and event = $2::text::uuid;
 
+-- name: enrichments
+-- What models have added to an event that began since a time; null if nothing. Faces are left out,
+-- because removing a known person would not find them.
+select jsonb_object_agg(key, value) from event, jsonb_each_text(to_jsonb(event))
+where tenant = $1 and id = $2::text::uuid and start >= coalesce($3, '-infinity'::timestamptz)
+  and key in ('description', 'described_by', 'plate', 'tags', 'read_boxes') and value <> '';
+
+-- name: set_aside
+-- Stores these ($4) with the first contribution of a dismissed event.
+update dismissed_contribution set content = content || jsonb_build_object('enrichments', $4::jsonb)
+where tenant = $1 and event = $2::text::uuid and start = (
+  select min(start) from dismissed_contribution
+  where tenant = $1 and event = $2::text::uuid and start >= coalesce($3, '-infinity'::timestamptz));
+
 -- name: restore_contributions
--- Brings back the contributions of a dismissed event. $3 has the values of columns that they lack.
+-- Brings back the contributions of a dismissed event, and returns its enrichments. $3 has the values
+-- of columns that they lack.
 with restored as (
   delete from dismissed_contribution where tenant = $1 and event = $2::text::uuid
     and start >= coalesce($4, '-infinity'::timestamptz)
   returning content
+), kept as (
+  select coalesce((
+    select content->'enrichments' from restored where content ? 'enrichments'
+      and not exists (select from erased_event where tenant = $1 and event = $2::text::uuid)
+    limit 1), '{}') as enrichments
+), inserted as (
+  insert into contribution
+  select part.* from restored, kept,
+    jsonb_populate_record(null::contribution, $3::jsonb || content || enrichments) part
+  on conflict do nothing
 )
-insert into contribution
-select part.* from restored, jsonb_populate_record(null::contribution, $3::jsonb || content) part
-on conflict do nothing;
+select enrichments from kept;
 
 -- name: restore_label
 -- Gives the contributions of an event since a time the class that analysis gave it.

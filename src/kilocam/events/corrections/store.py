@@ -19,14 +19,16 @@ from kilocam.core.types.geometry import Box, iou
 from kilocam.core.units import HOUR_US, SECOND_US
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.hits import LoadRules, apply_rules
-from kilocam.events.store.contributions import ContributionKind, add_contributions
+from kilocam.events.store.contributions import ContributionKind, add_contributions, publish_changes
 from kilocam.events.transactions import event_transaction, locked_transaction
 from kilocam.events.types import ResultPage
 
 _SQL = load_queries("kilocam.events.corrections")
+_EVENT_SQL = load_event_queries()
 
 MAX_PATTERNS = 100
 """Of one camera; they travel with each of its analyses."""
@@ -124,9 +126,10 @@ class CorrectionStore:
                 if before.label == label:
                     return before
                 await transaction.execute(_SQL["change"], key.tenant, event_id, label, actor)
-                await _restore(transaction, key, before)
+                restored = await _restore(transaction, key, before)
             else:
                 await _add(transaction, key, (event_id, label, actor), sample)
+                restored = {}
             correction = await _find(transaction, key, event_id)
             assert correction is not None
             if label == correction.detected:
@@ -134,7 +137,11 @@ class CorrectionStore:
                     f"class: the event was detected as {label}: name another class, or undo its "
                     "correction"
                 )
-            await self._rebuild(transaction, key, correction, label)
+            event = (key.tenant, event_id, earliest_row_us([event_id]))
+            enrichments = await transaction.fetchval(_SQL["enrichments"], *event)
+            await self._rebuild(transaction, key, correction, label, restored)
+            if label is None and enrichments:
+                await transaction.execute(_SQL["set_aside"], *event, enrichments)
         return correction
 
     async def undo(self, key: CameraKey, event_id: str) -> None:
@@ -144,15 +151,25 @@ class CorrectionStore:
             if correction is None:
                 raise no_correction(key, event_id)
             await transaction.execute(_SQL["remove"], key.tenant, event_id)
-            await _restore(transaction, key, correction)
-            await self._rebuild(transaction, key, correction, correction.detected)
+            restored = await _restore(transaction, key, correction)
+            await self._rebuild(transaction, key, correction, correction.detected, restored)
 
     async def _rebuild(
-        self, transaction: Transaction, key: CameraKey, correction: Correction, label: str | None
+        self,
+        transaction: Transaction,
+        key: CameraKey,
+        correction: Correction,
+        label: str | None,
+        restored: Mapping[str, str],
     ) -> None:
         """Compute the event again, with all that depends on its class."""
         events = [correction.event_id]
         await add_contributions(transaction, key.tenant, ContributionKind.DETECTION, [], events)
+        if caption := restored.get("description"):
+            at = (key.tenant, *events, caption, restored.get("described_by", ""))
+            rows = await transaction.fetch(_EVENT_SQL["save_caption"], *at)
+            before = [{**row, "description": ""} for row in rows]
+            await publish_changes(transaction, key.tenant, before, rows)
         if label is not None:
             since_us = earliest_row_us(events)
             await transaction.execute(_SQL["follow_class"], key.tenant, *events, label, since_us)
@@ -214,12 +231,15 @@ async def _add(
         raise EventsNotFound(f"camera {key.camera!r} has no event {event_id!r}")
 
 
-async def _restore(transaction: Transaction, key: CameraKey, correction: Correction) -> None:
-    """Make the contributions of an event what they were before a correction."""
+async def _restore(
+    transaction: Transaction, key: CameraKey, correction: Correction
+) -> dict[str, str]:
+    """Make an event's contributions what they were; returns the enrichments that were set aside."""
     event, since_us = (key.tenant, correction.event_id), earliest_row_us([correction.event_id])
     empty = dict.fromkeys(ATTRIBUTES, "")
-    await transaction.execute(_SQL["restore_contributions"], *event, empty, since_us)
+    kept = await transaction.fetchval(_SQL["restore_contributions"], *event, empty, since_us)
     await transaction.execute(_SQL["restore_label"], *event, correction.detected, since_us)
+    return dict(kept)
 
 
 async def _find(transaction: Transaction, key: CameraKey, event_id: str) -> Correction | None:

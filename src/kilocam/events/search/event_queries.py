@@ -9,7 +9,6 @@ from uuid import UUID
 from kilocam.core import Clock, Span, SystemClock, now_us
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.analysis_results import StageCount, TimedBox
-from kilocam.core.units import DAY_US
 from kilocam.database import Row, TenantDatabase, Transaction, repeat_on_primary
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
@@ -70,8 +69,6 @@ _MAX_READS = 20
 """Queries for one page, if the caller may see only few of the events."""
 PageStart = tuple[int | None, str | None]
 """Start and id of the event before the page."""
-_RECENT_CAMERAS_US = 31 * DAY_US
-"""The id of a removed camera is understood in a question if it was analysed in this time."""
 
 
 class EventQueries(EventSearch):
@@ -372,7 +369,7 @@ class EventQueries(EventSearch):
         only: Sequence[str] = (),
     ) -> SearchQuery:
         now_us = self._clock.wall_us()
-        cameras = await self._cameras(transaction, tenant, now_us, context)
+        cameras = await self._cameras(transaction, tenant, context)
         zone = context.zone or self._zone
         parse = partial(parse_query, text, cameras=cameras, now_us=now_us, zone=zone)
 
@@ -399,12 +396,12 @@ class EventQueries(EventSearch):
         return replace(query, words=words)
 
     async def _cameras(
-        self, transaction: Transaction, tenant: str, now_us: int, context: QueryContext
+        self, transaction: Transaction, tenant: str, context: QueryContext
     ) -> list[NamedCamera]:
         """Return the cameras that a question can name; the id of any other is only a word."""
-        rows = await transaction.fetch(_SQL["cameras"], tenant, now_us - _RECENT_CAMERAS_US)
-        removed = {row["camera"] for row in rows} - {each.id for each in context.cameras}
-        cameras = [*context.cameras, *(NamedCamera(id=each) for each in sorted(removed))]
+        present = [each.id for each in context.cameras]
+        rows = await transaction.fetch(_SQL["other_cameras"], tenant, present)
+        cameras = [*context.cameras, *(NamedCamera(id=e["camera"], name=e["name"]) for e in rows)]
         return [e for e in cameras if context.permitted is None or e.id in context.permitted]
 
     async def _has_trigrams(self, transaction: Transaction) -> bool:

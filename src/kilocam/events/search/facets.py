@@ -59,7 +59,7 @@ async def count_facets(
     )  # fmt: skip
     return Facets(
         events=_facet_values("all", rows)[0][1],
-        whole=_facet_values("looked", rows)[0][1] < _MAX_EVENTS,
+        whole=_facet_values("all", rows)[0][1] < _MAX_EVENTS,
         classes=_facet_values("class", rows)[:_MAX_VALUES],
         cameras=_facet_values("camera", rows)[:_MAX_VALUES],
         colours=_facet_values("colour", rows)[:_MAX_VALUES],

@@ -7,14 +7,16 @@ from kilocam.database import Row, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.phrases import Phrase
 from kilocam.events.search.query_parser import SearchQuery
-from kilocam.events.search.ranking import earliest_event_start, fetch_events, filter_parameters
+from kilocam.events.search.ranking import (
+    CANDIDATES,
+    earliest_event_start,
+    fetch_events,
+    filter_parameters,
+)
 from kilocam.events.transactions import use_custom_plans
 from kilocam.events.types import EventFilter, SearchMatch
 
 _SQL = load_event_queries("kilocam.events.search")
-
-_CANDIDATES = 10_000
-"""Newest events that may contain a phrase; only these are compared with it."""
 
 
 async def search_phrases(
@@ -36,7 +38,7 @@ async def search_phrases(
             lasting,
             longest_phrase(query.phrases).spellings,
             [each.pattern for each in query.phrases],
-            _CANDIDATES,
+            CANDIDATES,
             *rank,
             list(wanted.zones) or None,
         )

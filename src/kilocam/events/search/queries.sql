@@ -16,18 +16,18 @@ select id::text as id, start as start_us, matched from (
         else $7::timestamptz is null or start >= $7 end
     and text <> '' and (numnode(websearch_to_tsquery('english', $9)) = 0
       or document @@ websearch_to_tsquery('english', $9))
+    and text ~* all($10::text[])
   order by start desc limit $11
 ) newest
-where text ~* all($10::text[])
 order by round((($12 + cardinality(matched))::float8 / $13 * (0.5 + 0.5 * least(score, 1)))::numeric, 4)
   desc, start desc, id limit $14;
 
 -- name: facets
 -- Counts the newest events that pass the filters and contain words ($7) and phrases ($8, $9 as above), by
--- class, camera, colour and hour of the day in a time zone. `looked` is the number of events that were
--- read, `all` that of matches. OCR text of some cameras ($12) does not count.
-with newest as materialized (
-  select class, camera, colours, text, start from event
+-- class, camera, colour and hour of the day in a time zone. `all` is the number of matches.
+-- OCR text of some cameras ($12) does not count.
+with fitting as materialized (
+  select class, camera, colours, start from event
   where tenant = $1 and ($2::text[] is null or camera = any($2))
     and ($3::text[] is null or class = any($3)) and ($13::text[] is null or zones && $13)
     and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
@@ -36,12 +36,10 @@ with newest as materialized (
     and ($8::text is null or numnode(websearch_to_tsquery('english', $8)) = 0
       or document @@ websearch_to_tsquery('english', $8))
     and not (class = 'text' and camera = any($12::text[]))
+    and ($8::text is null or (text <> '' and text ~* all($9::text[])))
   order by start desc limit $10
-), fitting as materialized (
-  select * from newest where text ~* all($9::text[])
 )
-select 'looked' as facet, '' as value, count(*) as events from newest
-union all select 'all', '', count(*) from fitting
+select 'all' as facet, '' as value, count(*) as events from fitting
 union all select 'class', class, count(*) from fitting group by class
 union all select 'camera', camera, count(*) from fitting group by camera
 union all select 'colour', colour, count(*)

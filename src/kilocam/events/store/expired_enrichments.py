@@ -110,6 +110,7 @@ class EnrichmentExpiry:
                     await transaction.execute(_SQL["delete_plates"], *where)
                     await transaction.execute(_SQL["delete_faces"], *where)
                     await transaction.execute(_SQL["delete_tags"], *where)
+                    await transaction.execute(_SQL["delete_dismissed"], *where)
                     await transaction.execute(_SQL["delete_embeddings"], *where)
                     await transaction.execute(_SQL["delete_picture_checks"], *where)
                     await transaction.execute(_SQL["delete_window_pictures"], *where)

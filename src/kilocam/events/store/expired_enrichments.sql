@@ -66,6 +66,14 @@ update contribution set tags = '' from cleared
 where contribution.tenant = cleared.tenant and event = cleared.id
   and start >= $3::timestamptz - interval '1 hour';
 
+-- name: delete_dismissed
+-- Takes captions, plates and tags from dismissed events, so that an undo brings none back.
+update dismissed_contribution d set content = content - 'enrichments'
+from unnest($1::text[], $2::text[]) each (tenant, camera)
+where d.tenant = each.tenant and content->>'camera' = each.camera and start >= $3 and start < $4
+    and coalesce(imported_at(each.tenant, each.camera, (content->>'first')::timestamptz) < $5, true)
+    and content ? 'enrichments';
+
 -- name: delete_embeddings
 -- Deletes the embeddings of some cameras' pictures of [$3, $4).
 delete from likeness using unnest($1::text[], $2::text[]) each (tenant, camera)

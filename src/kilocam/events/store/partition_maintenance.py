@@ -7,6 +7,8 @@ The control process runs this for each day that ended two hours ago, the newest 
 3. For a model with many vectors, build an index by class that holds copies of the vectors. An exact
    search then reads only the wanted class, from neighbouring pages.
 4. Build a vector index (HNSW) for each tenant with many vectors of one model.
+5. Mark the vectors that this index does not find. In its graph, no link may lead to one that is far
+   from all others.
 
 Then it folds the windows of all such days, also those that came late (`window_folding.py`).
 
@@ -28,7 +30,7 @@ from blake3 import blake3
 
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.units import HOUR_US, SECOND_US
-from kilocam.database import ControlDatabase, DatabaseError, SchemaLocation, Transaction
+from kilocam.database import ControlDatabase, DatabaseError, Row, SchemaLocation, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import day_of, day_start_us
 from kilocam.events.store.window_folding import fold_closed_days
@@ -47,6 +49,9 @@ MIN_INDEXED_EVENTS = 50_000
 """Minimum number of events of a day for the index by camera and class."""
 _MAX_COPIED_DIMENSIONS = 1_024
 """An entry of a B-tree has 2704 bytes at most, and a dimension takes two."""
+_MAX_ISOLATED_SHARE = 0.02
+"""Each search compares the isolated vectors one by one."""
+_SAME_DISTANCE = 1e-4
 _WRITE_GRACE_US = 2 * HOUR_US
 """Windows are still written for an hour after the day has ended."""
 _VACUUMED_TABLES = ("event", "contribution", "window_count", "likeness")
@@ -128,6 +133,7 @@ class PartitionMaintenance:
             made += await self._index_vectors(
                 session, day, group["tenant"], group["model"], (from_us, until_us)
             )
+            await self._mark_isolated(session, day, group)
         return made
 
     async def _index_events(self, session: Transaction, day: date) -> None:
@@ -155,6 +161,35 @@ class PartitionMaintenance:
         statement = await session.fetchval(_SQL["vector_index"], name, table, length, tenant, model)
         return await self._build(session, name, statement)
 
+    async def _mark_isolated(self, session: Transaction, day: date, group: Row) -> None:
+        """Search for each vector of an index; the index's comment tells how many it had then."""
+        owner, count = (group["tenant"], group["model"]), group["vectors"]
+        name, started = index_name(day, *owner), time.monotonic()
+        checked_count = await session.fetchval(_SQL["checked_vectors"], name)
+        if checked_count is None or checked_count >= count:
+            return
+        within = day_start_us(day), day_start_us(day + timedelta(days=1))
+        length = await session.fetchval(_SQL["vector_length"], *owner, *within)
+        sql = _SQL["find_isolated"].replace("@day", f"likeness_{day:%Y%m%d}")
+        try:
+            rows = await session.fetch(
+                sql.replace("halfvec(0)", f"halfvec({length})"),
+                *owner,
+                _SAME_DISTANCE,
+                math.ceil(count * _MAX_ISOLATED_SHARE),
+            )
+            starts, ids = [row["start_us"] for row in rows], [row["id"] for row in rows]
+            await session.execute(_SQL["mark_isolated"], *owner, starts, ids)
+            await session.execute(f"comment on index {name} is '{count}'")
+        except DatabaseError as error:
+            _log.warning("checking the index %s failed: %s", name, error)
+            self._build_error = str(error)
+        await self._pause(started)
+
+    async def _pause(self, started: float) -> None:
+        if self._pausing:
+            await asyncio.sleep(min(time.monotonic() - started, _LONGEST_PAUSE_S))
+
     async def _build(self, session: Transaction, name: str, statement: str) -> bool:
         """Build an index unless it is complete; returns whether it is new."""
         whole = await session.fetchval(_SQL["is_index_whole"], name)
@@ -172,8 +207,7 @@ class PartitionMaintenance:
             self._build_error, is_built = str(error), False
         else:
             is_built = True
-        if self._pausing:
-            await asyncio.sleep(min(time.monotonic() - started, _LONGEST_PAUSE_S))
+        await self._pause(started)
         return is_built
 
 

@@ -111,6 +111,41 @@ select id::text as id, {{seen_by}} as seen_by from event e where {{named}};
 -- Takes back one request of an actor.
 delete from seen_mark where tenant = $1 and id = $2::text::uuid and actor = $3;
 
+-- name: short_hours
+-- The $8 hours of some cameras ($4, added at $5) that lack most windows against the camera's best hour,
+-- with the holes of over $7 between their windows, until $6. A window begins at least each 3 s. The best
+-- hour may have holes too. Each is start, end and missing share. Of a site only counts are stored, so
+-- its finished hours stand for their holes.
+with counted as (
+  select camera, since, least(hour + interval '1 hour', $3, $6) as until, sum(windows) as windows,
+    date_part('epoch', least(hour + interval '1 hour', now()) - greatest(hour, added)) as seconds
+  from window_count join unnest($4::text[], $5::timestamptz[]) each (camera, added) using (camera),
+    greatest(hour, added, $2::timestamptz) since
+  where tenant = $1 and hour >= date_trunc('hour', $2::timestamptz, 'UTC') and hour < $3 and windows > 0
+  group by camera, hour, added, since
+), rated as (
+  select *, seconds - windows / greatest(max(windows / seconds) over of_camera, 1 / 3.0) as missing_s,
+    rank() over (of_camera order by windows / seconds desc, since) as place
+  from counted where until - since > $7::bigint * interval '1 microsecond' and seconds > 0
+  window of_camera as (partition by camera)
+)
+select camera, (
+  select coalesce(case when count(*) > 1
+    then jsonb_agg(jsonb_build_array((extract(epoch from after) * 1e6)::bigint,
+      (extract(epoch from start) * 1e6)::bigint, 1))
+      filter (where start - after > $7 * interval '1 microsecond')
+    when until < $6 then jsonb_build_array(jsonb_build_array((extract(epoch from since) * 1e6)::bigint,
+      (extract(epoch from until) * 1e6)::bigint, least(missing_s / seconds, 0.99))) end, '[]')
+  from (
+    select start, coalesce(lag(ends) over (order by start), since) as after from (
+      select start, ends from camera_windows($1, chosen.camera, since, until)
+      union all select until, until) each
+  ) steps
+) as holes
+from (
+  select * from rated where missing_s * 2e6 > $7 or place = 1 order by missing_s desc limit $8
+) chosen;
+
 -- name: faults
 -- The longest faults and erased times of some cameras within a time. Faults that still last end now.
 select camera, class as label, greatest(start, $2) as start_us, until as end_us

@@ -1,10 +1,11 @@
 """Lists, counts and marks incidents. They are computed from events at each request."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from kilocam.core.units import DAY_US
+from kilocam.core import now_us
+from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
@@ -21,6 +22,11 @@ from kilocam.reports.story.facts import NO_PATH, StoryFacts, load_paths
 _EVENT_SQL = load_event_queries()
 _BLINDING_FAULTS = ("offline", "frozen", "black", "covered")
 _MAX_FAULTS = 2000
+_MIN_GAP_US = MINUTE_US
+_PENDING_US = 5 * MINUTE_US
+"""Later windows may still wait for analysis."""
+_MAX_SHORT_HOURS = 50
+"""All their windows are read."""
 
 
 class ReviewService:
@@ -94,6 +100,26 @@ class ReviewService:
                 SQL["faults"], *span, list(selection.cameras), _BLINDING_FAULTS, _MAX_FAULTS
             )
         return [(e["label"], CameraRange(e["camera"], e["start_us"], e["end_us"])) for e in rows]
+
+    async def short_gaps(
+        self, selection: Selection, added_us: Mapping[str, int]
+    ) -> list[tuple[CameraRange, float]]:
+        """The longest gaps within hours that have windows, since each camera was added.
+
+        Each has its missing share: 1, or that of a site's hour, of which only counts are here.
+        """
+        cameras = sorted(selection.cameras & added_us.keys())
+        span = selection.tenant, selection.from_us, selection.to_us
+        limits = now_us() - _PENDING_US, _MIN_GAP_US, _MAX_SHORT_HOURS
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
+            rows = await transaction.fetch(
+                SQL["short_hours"], *span, cameras, [added_us[each] for each in cameras], *limits
+            )
+        return [
+            (CameraRange(row["camera"], after_us, before_us), share)
+            for row in rows
+            for after_us, before_us, share in row["holes"]
+        ]
 
     async def mark(
         self,

@@ -27,6 +27,7 @@ from kilocam.fleet import load_camera_rules
 
 _SQL = load_event_queries("kilocam.retention.erased_rows", "events.sql")
 _LASTING_SQL = load_event_queries("kilocam.events.store", "lasting_events.sql")
+_CORRECTED_SQL = load_event_queries("kilocam.events.store", "corrected_events.sql")
 
 BATCH_EVENTS = 100
 """Of one transaction, for which the writers of the camera's partition wait."""
@@ -58,6 +59,9 @@ async def erase_events(
         if dismissed := await transaction.fetch(_SQL["drop_dismissed"], *scope, BATCH_ROWS):
             ids = {row["id"] for row in dismissed}
             await mark_erased_events(transaction, tenant, ids)
+            await transaction.execute(
+                _CORRECTED_SQL["clear_enrichments"], tenant, sorted(ids), earliest_row_us(ids)
+            )
             await _run_for_events(transaction, "drop_references", tenant, ids)
             return after
         events = await transaction.fetch(_SQL["next_events"], *scope, *after, BATCH_EVENTS)

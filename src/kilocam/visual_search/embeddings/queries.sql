@@ -8,11 +8,19 @@ order by at desc, model;
 -- name: nearest
 -- The embeddings of a model that are nearest to a vector. `halfvec(0)` is a placeholder for the vector
 -- length, which an index fixes. Days with an index for this tenant and model
--- (`partition_maintenance.py`) use it; on others all vectors are compared.
-select event::text as id, camera, label, start as start_us, halfvec_send(vector) as vector from (
-  select event, camera, label, start, vector from likeness
+-- (`partition_maintenance.py`) use it, and compare those that it misses; on others all are compared.
+with wanted as not materialized (
+  select event, camera, label, start, vector, is_isolated from likeness
   where tenant = $1 and model = $2 and ($3::text[] is null or camera = any($3))
     and ($4::text[] is null or label = any($4)) and start >= $5 and start < $6
+), indexed as (
+  select * from wanted order by vector::halfvec(0) <=> $7::text::halfvec(0) limit $8
+)
+select event::text as id, camera, label, start as start_us, halfvec_send(vector) as vector from (
+  select * from (
+    select * from indexed
+    union all select * from wanted where is_isolated and event not in (select event from indexed)
+  ) each
   order by vector::halfvec(0) <=> $7::text::halfvec(0) limit $8
 ) near;
 

@@ -9,6 +9,7 @@ from tests.integration.events.conftest import EventsFixture
 from kilocam.core import CameraKey, format_time
 from kilocam.core.units import find_timezone
 from kilocam.events import EventFilter, EventQueries, Facets
+from kilocam.events.search import facets, phrase_search
 
 pytestmark = pytest.mark.asyncio
 ALL = EventFilter()
@@ -44,6 +45,20 @@ async def test_phrases_match_consecutive_words(env: EventsFixture) -> None:
         for question in ASKED
     }
     assert found == ASKED
+
+
+async def test_phrase_of_stop_words_is_found_behind_many_texts(
+    env: EventsFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(phrase_search, "CANDIDATES", 2)
+    monkeypatch.setattr(facets, "_MAX_EVENTS", 2)
+    for number, text in enumerate(("to be or not", "be to", "exit", "gate 7")):
+        event = replace(make_contribution(number, number, label="text"), text=text)
+        await env.windows.write(make_result(number, event))
+    answer = await env.queries.search("default", '"to be"', ALL)
+    assert [each.event.text for each in answer.found] == ["to be or not"]
+    counted = await env.queries.facets("default", answer)
+    assert (counted.events, counted.whole) == (1, True)
 
 
 async def test_facets_count_by_class_camera_colour_and_hour(env: EventsFixture) -> None:

@@ -9,7 +9,10 @@ from tests.integration.events.conftest import EventsFixture
 from kilocam.analysis import Contribution, TimedBox, event_id
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import SPEECH, TEXT, AudioProgress, ResultRejected
+from kilocam.core.units import DAY_US
+from kilocam.database import NoPartition
 from kilocam.events import EnrichmentStore, EventFilter
+from kilocam.events.partitions import PARTITION_REQUEST_TOPIC, create_requested_partitions
 
 pytestmark = pytest.mark.asyncio
 ALL = EventFilter()
@@ -172,6 +175,28 @@ async def test_audio_progress_and_transcripts_are_separate_by_tenant(
     assert await texts(env, tenant="other") == []
     assert (await enrichments.audio_progress(FOREIGN))[0].until_us == T0 + 4 * S
     assert await enrichments.save_transcript(FOREIGN, T0, T0, T0 + 9 * S, []) is False
+
+
+async def test_text_and_speech_request_their_day(
+    env: EventsFixture, enrichments: EnrichmentStore
+) -> None:
+    said_us, number = T0 - 9 * DAY_US, -10 * DAY_US // (2 * S)
+    said = [speech(said_us, said_us + S, "hello")]
+    await enrichments.start_live_audio(GATE, said_us)
+    writes = (
+        lambda: enrichments.save_transcript(GATE, said_us, said_us, said_us + S, said),
+        lambda: enrichments.save_ocr_text(window_at(number), [text(number, number, "EXIT")]),
+    )
+    for write in writes:
+        with pytest.raises(NoPartition):
+            await write()
+    async with env.control.all_tenants() as transaction:
+        sql = "select tenant, topic, body from kilocam.outbox where topic = $1"
+        requests = await transaction.fetch(sql, PARTITION_REQUEST_TOPIC)
+    for request, write in zip(requests, writes, strict=True):
+        await create_requested_partitions(env.control, **request)
+        await write()
+    assert sorted(await texts(env)) == ["EXIT", "hello"]
 
 
 async def test_enrichments_of_an_unknown_tenant_are_refused(

@@ -1,7 +1,10 @@
 """Past days are vacuumed, and tenants with many vectors get an index."""
 
 import math
+import random
+from dataclasses import replace
 
+import numpy as np
 import pytest
 from bench.harness.sample_windows import (
     GATE,
@@ -23,6 +26,7 @@ from kilocam.events import EventFilter, PartitionMaintenance, SimilarEvent, Simi
 from kilocam.events.partitions import day_of
 from kilocam.events.store import partition_maintenance
 from kilocam.events.store.partition_maintenance import MIN_INDEXED_VECTORS, index_name
+from kilocam.visual_search.embeddings.stored_vectors import read_vectors
 
 pytestmark = pytest.mark.asyncio
 DAY = 86_400 * S
@@ -92,6 +96,29 @@ async def test_vector_index_finds_the_same_events(env: EventsFixture) -> None:
     await likeness.save_all("default", crowd + portraits(MIN_INDEXED_VECTORS, model="other@1"))
     assert await close(env) >= 1
     assert await _similar_to_first(env) == before
+
+
+async def test_vectors_far_from_all_others_are_found(env: EventsFixture) -> None:
+    rng, likeness = random.Random(1), SimilarityIndex(env.database)
+
+    def around(centre: list[float], spread: float) -> list[float]:
+        return [each + rng.gauss(0, spread) for each in centre]
+
+    usual, crowd = around([0] * 64, 1), portraits(MIN_INDEXED_VECTORS)
+    objects = [make_contribution(0, 0, ordinal=number) for number in range(30)]
+    await env.windows.write(make_result(0, *objects))
+    unusual = [replace(crowd[0], event_id=e.event_id, vector=around(usual, 1.5)) for e in objects]
+    crowd = [replace(each, vector=around(usual, 0.3)) for each in crowd[1:]]
+    await likeness.save_all("default", unusual + crowd)
+    assert await close(env) == 1
+    wanted = EventFilter(from_us=T0 - DAY, to_us=T0 + DAY)
+    for each in unusual:
+        picture = EmbeddingOutcome(vector=around(each.vector, 0.1), model="eye@1", cost_us=0)
+        found = await likeness.find_by_image_embedding("default", picture, wanted, limit=1)
+        assert [e.event.id for e in found] == [each.event_id]
+        async with read_vectors(env.database, "default") as reader:
+            near = await reader.nearest("eye@1", np.array(picture.vector), wanted, 2)
+        assert near[0].id == each.event_id != near[1].id
 
 
 async def test_busy_past_day_gets_indexes_by_class(

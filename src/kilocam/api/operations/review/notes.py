@@ -1,5 +1,6 @@
 """What the digests of some days say about a list of incidents."""
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -8,7 +9,7 @@ from datetime import date, tzinfo
 from kilocam.api.catalogue import Caller
 from kilocam.api.operations.reports.digest import DigestOperations
 from kilocam.api.operations.review.schemas import BlindTimeOut
-from kilocam.core import format_time, now_us
+from kilocam.core import Span, format_time, merge_spans, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Micro
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
@@ -17,6 +18,8 @@ from kilocam.reports.review.ranges import CameraRange
 
 _MIN_SKIPPED = 0.1
 """With fewer missed windows, an object is still found in the next one."""
+_FAULT_MARGIN_US = 60_000_000
+"""A fault and its gap do not begin and end at the same moment."""
 _MIN_COSTLY_EVENTS = 20_000
 _COSTLY_CACHE_US = 600_000_000
 _MAX_CACHED = 20
@@ -55,23 +58,28 @@ class ReviewDigests:
 
 
 def find_blind_times(
-    digests: Sequence[Digest], faults: Sequence[tuple[str, CameraRange]], cameras: frozenset[str]
+    digests: Sequence[Digest],
+    faults: Sequence[tuple[str, CameraRange]],
+    short_gaps: Sequence[tuple[CameraRange, float]],
+    cameras: frozenset[str],
 ) -> list[BlindTime]:
     """Faults, and what analysis lacks for other reasons."""
     by_camera: dict[str, list[CameraRange]] = {}
     for _, fault in faults:
         by_camera.setdefault(fault.camera, []).append(fault)
-    found = [(cause, time, 1.0) for cause, time in faults] + [
-        (cause, time, share)
-        for digest in digests
-        for cause, time, share in _unanalysed(digest)
-        if time.camera in cameras
-        and not any(
-            fault.from_us <= time.from_us and time.to_us <= fault.to_us
-            for fault in by_camera.get(time.camera, ())
+
+    def is_explained(each: BlindTime) -> bool:
+        """Whether one fault lasted for as much of its time as is missing."""
+        missing_us = (each.to_us - each.from_us) * (1 if each.cause == "skipped" else each.share)
+        return any(
+            min(fault.to_us, each.to_us) - max(fault.from_us, each.from_us)
+            >= max(missing_us - _FAULT_MARGIN_US, missing_us / 2)
+            for fault in by_camera.get(each.camera, ())
         )
-    ]
-    return [BlindTime(*time, cause, share) for cause, time, share in found]
+
+    others = [*_join_gaps(digests, short_gaps), *_skipped(digests)]
+    others = [each for each in others if each.camera in cameras and not is_explained(each)]
+    return [BlindTime(*time, cause, 1) for cause, time in faults] + others
 
 
 def blind_times_out(times: Iterable[BlindTime]) -> list[BlindTimeOut]:
@@ -85,11 +93,26 @@ def blind_times_out(times: Iterable[BlindTime]) -> list[BlindTimeOut]:
     ]  # fmt: skip
 
 
-def _unanalysed(digest: Digest) -> Iterator[tuple[str, CameraRange, float]]:
-    for each in digest.accounts:
-        for gap in each.gaps:
-            yield "no_windows", CameraRange(each.camera, gap.start_us, gap.end_us), 1
-        share = each.missed_windows / max(1, each.missed_windows + each.looked)
-        if share >= _MIN_SKIPPED:
-            until_us = min(digest.to_us, now_us())
-            yield "skipped", CameraRange(each.camera, digest.from_us, until_us), share
+def _join_gaps(
+    digests: Sequence[Digest], short_gaps: Sequence[tuple[CameraRange, float]]
+) -> Iterator[BlindTime]:
+    spans = defaultdict[str, list[Span]](list)
+    for each in (account for digest in digests for account in digest.accounts):
+        spans[each.camera] += each.gaps
+    for time, share in short_gaps:
+        if share == 1:
+            spans[time.camera].append(Span(start_us=time.from_us, end_us=time.to_us))
+        elif share >= _MIN_SKIPPED:
+            yield BlindTime(*time, "few_windows", share)
+    for camera, gaps in spans.items():
+        for gap in merge_spans(gaps):
+            yield BlindTime(camera, gap.start_us, gap.end_us, "no_windows", 1)
+
+
+def _skipped(digests: Sequence[Digest]) -> Iterator[BlindTime]:
+    for digest in digests:
+        for each in digest.accounts:
+            share = each.missed_windows / max(1, each.missed_windows + each.looked)
+            if share >= _MIN_SKIPPED:
+                until_us = min(digest.to_us, now_us())
+                yield BlindTime(each.camera, digest.from_us, until_us, "skipped", share)

@@ -199,9 +199,11 @@ class RegionalReview:
         cameras = selection.cameras
         digests = await self._digests.load(caller, find_timezone(scope.timezone), scope.days)
         accounts = (e for digest in digests for e in digest.accounts if e.camera in cameras)
+        added_us = await self._fleet.enabled_cameras(caller.tenant)
+        gaps = await self._review.short_gaps(selection, added_us)
         return _Notes(
             unusual=await self._unusual(caller, selection, digests),
-            missing=find_blind_times(digests, await self._review.faults(selection), cameras),
+            missing=find_blind_times(digests, await self._review.faults(selection), gaps, cameras),
             is_analysed=any(each.looked or each.skipped for each in accounts),
         )
 
@@ -242,7 +244,7 @@ class RegionalReview:
             present, _ = await self._review.present_state(caller.tenant, from_us)
             as_of = present if as_of is None else min(as_of, present)
         cameras = frozenset(filter(caller.principal.sees, scope.cameras))
-        if scope.zones:  # no index has the zones of events
+        if scope.zones:  # the events of each camera are read in turn
             _, drawn = await self._fleet.rules.zones(caller.tenant)
             cameras = cameras & {e.camera for e in drawn if e.name in scope.zones} or cameras
         return Selection(

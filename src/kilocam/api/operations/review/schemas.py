@@ -160,13 +160,13 @@ class BlindTimeOut(ApiModel):
     cause: Annotated[
         str,
         Field(
-            description="`offline`, `frozen`, `black`, `covered` or `erased`. `no_windows`: full "
-            "hours that were not recorded, or not offered for analysis. `skipped`: analysis has "
-            "missed a part."
+            description="`offline`, `frozen`, `black`, `covered` or `erased`. `no_windows`: it "
+            "was not recorded, or not offered for analysis. `few_windows`: the same for a part of "
+            "a site's hour. `skipped`: analysis has missed a part."
         ),
     ]
     share: Annotated[
-        float, Field(description="For `skipped`: the missed part of the activity.")
+        float, Field(description="For `skipped` and `few_windows`: the missed part.")
     ] = 1
 
 
