@@ -74,6 +74,7 @@ def test_strip_shows_events_and_pictures_and_moves(page, system, start_us):
     expect(page.get_by_test_id("player-event")).to_have_count(2)
     page.mouse.move(**point(strip, 51 / 120))
     expect(page.get_by_test_id("hover-picture")).to_have_js_property("naturalWidth", 320)
+    expect(page.get_by_test_id("exact-picture")).to_have_js_property("naturalWidth", 320)
     expect(page.get_by_test_id("hint")).to_contain_text("Doorbell")
     drag(page, point(page.get_by_test_id("playhead")), point(strip, 20 / 120))
     wait_for_moment(page, start_us - 10 * S)
@@ -89,6 +90,25 @@ def test_strip_shows_events_and_pictures_and_moves(page, system, start_us):
     end = strip.get_attribute("data-to")
     page.reload()
     expect(strip).to_have_attribute("data-to", end)
+
+
+def test_list_and_hits_go_on_beyond_one_answer(page, system, start_us):
+    def list_one(route):
+        route.continue_(url=re.sub(r"limit=\d+", "limit=1", route.request.url))
+
+    def find_one(route):
+        route.continue_(post_data=route.request.post_data_json | {"limit": 1})
+
+    page.route(re.compile(r"/v1/events\?"), list_one)
+    page.route("**/v1/search", find_one)
+    strip = open_paused(page, system, start_us, **{"class": LABEL})
+    expect(page.get_by_test_id("player-event")).to_have_count(2)
+    page.get_by_label("Find in this time").fill(LABEL)
+    page.keyboard.press("Enter")
+    expect(strip).to_have_attribute("data-hits", "1")
+    button(page, "Search further").click()
+    expect(strip).to_have_attribute("data-hits", "2")
+    expect(button(page, "Search further")).to_have_count(0)
 
 
 def test_words_and_a_box_in_the_zoomed_picture_find_events(page, system, start_us):

@@ -111,7 +111,7 @@ async def test_vectors_far_from_all_others_are_found(env: EventsFixture) -> None
     crowd = [replace(each, vector=around(usual, 0.3)) for each in crowd[1:]]
     await likeness.save_all("default", unusual + crowd)
     assert await close(env) == 1
-    wanted = EventFilter(from_us=T0 - DAY, to_us=T0 + DAY)
+    wanted = EventFilter(from_us=T0 - 7 * DAY, to_us=T0 + DAY)  # less is compared exactly
     for each in unusual:
         picture = EmbeddingOutcome(vector=around(each.vector, 0.1), model="eye@1", cost_us=0)
         found = await likeness.find_by_image_embedding("default", picture, wanted, limit=1)

@@ -44,6 +44,11 @@ export function EventPanel({ player }: { player: Player }) {
       {!isSearch && <ClassChips player={player} />}
       {trouble ? <p class="trouble">{trouble.message}</p> : !data && <p class="dim">{t("Loading…")}</p>}
       {data?.note && <p class="dim">{data.note}</p>}
+      {isSearch && player.hits.data?.next && (
+        <p>
+          <button onClick={player.hits.searchFurther}>{t("Search further")}</button>
+        </p>
+      )}
       {data?.items.length === 0 && <NothingFound player={player} />}
       <ul onPointerEnter={() => setHeld(true)} onPointerLeave={() => setHeld(false)}>
         {!isSearch && events.hasNewer && (

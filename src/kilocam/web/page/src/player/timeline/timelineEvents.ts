@@ -1,5 +1,5 @@
 // The events of the shown time: marks, hits of a search or of a box, and jumps from one to the next.
-import { useRef } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { api, iso } from "../../api";
 import { Pictured } from "../../events/EventPicture";
 import { formatWhen, shownZone } from "../../format";
@@ -13,14 +13,14 @@ import { Playback } from "../usePlayback";
 import { PeriodLoad, SELDOM_MS, renewalMs, usePeriodLoad } from "./usePeriodLoad";
 import { ShownPeriod } from "./useShownPeriod";
 
-export const MAX_LISTED = 500;
+export const PAGE_SIZE = 500; // the most that the API gives at once
 const LEAD_MS = 1000; // video begins so long before an event
 const SAME_EVENT_MS = 4000; // so long after a jump, the next one counts from its event
 
 export type Mark = Period & { camera: string; label: string; events: number };
 export type ListedEvent = Pictured & FaceFields & { at: string; end: string; class: string };
 type Target = Pick<ListedEvent, "id" | "at">;
-type Hits = { items: ListedEvent[]; note: string };
+type Hits = { items: ListedEvent[]; note: string; next?: string | null };
 
 /** The name of a CSS variable. */
 export const colourOf = (label: string): string => (label in FAULT_NAMES ? "bad" : classFamily(label));
@@ -50,31 +50,43 @@ export const useMarks = (ids: string[], shown: ShownPeriod): PeriodLoad<Mark[]> 
   });
 
 /** Searches cost more than marks, so they are repeated only when the period moves or ends now. */
-export function useHits(ids: string[], shown: ShownPeriod, { area, words }: Selection): PeriodLoad<Hits> {
+export function useHits(ids: string[], shown: ShownPeriod, selection: Selection) {
   const everyMs = shown.to > Date.now() ? 5 * renewalMs(shown) : Infinity;
-  return usePeriodLoad<Hits>(area?.join() ?? words.trim(), shown, everyMs, async (range) => {
-    const wanted = { ...range, limit: MAX_LISTED };
-    if (area) {
-      const { items, more_before } = await api("search_area", { id: ids[0]!, part: area.join(), ...wanted });
-      const note =
-        more_before &&
-        t("Searched back to {0}. Move the timeline for more.", formatWhen(Date.parse(more_before)));
-      return { items, note: note ?? "" };
+  const subject = selection.area?.join() ?? selection.words.trim();
+  const [pages, setPages] = useState(1);
+  useEffect(() => setPages(1), [subject]);
+  const period = { ...shown, moves: shown.moves + pages };
+  const loaded = usePeriodLoad<Hits>(subject, period, everyMs, async (range) => {
+    const found = new Map<string, ListedEvent>();
+    let page: Hits | undefined;
+    for (let number = 0; number < pages && (!page || page.next); number++) {
+      page = await findHits(ids, selection, range, page?.next);
+      for (const each of page.items) found.set(each.id, each);
     }
-    const found = await api("search", {
-      query: words,
-      cameras: ids,
-      order: "time",
-      timezone: shownZone(),
-      ...wanted,
-    });
-    const items = found.items.map((each) => ({ ...each, id: each.event_id, at: each.start }));
-    const more = found.more ? t("Only {0} are shown. Choose a shorter time.", MAX_LISTED) : "";
-    return {
-      items: items.sort((a, b) => Date.parse(b.at) - Date.parse(a.at)),
-      note: `${found.note} ${more}`.trim(),
-    };
+    const items = [...found.values()].sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
+    const more = page!.next && !selection.area ? t("Only {0} are shown. Choose a shorter time.", items.length) : "";
+    return { items, note: `${page!.note} ${more}`.trim(), next: page!.next };
   });
+  return { ...loaded, searchFurther: () => setPages(pages + 1) };
+}
+
+async function findHits(
+  ids: string[],
+  { area, words }: Selection,
+  range: { from: string; to: string },
+  cursor?: string | null,
+): Promise<Hits> {
+  const wanted = { ...range, limit: PAGE_SIZE };
+  if (area) {
+    const place = { id: ids[0]!, part: area.join(), to: cursor ?? range.to };
+    const { items, more_before: next } = await api("search_area", { ...wanted, ...place });
+    const note = next && t("Searched back to {0}. Move the timeline for more.", formatWhen(Date.parse(next)));
+    return { items, note: note ?? "", next };
+  }
+  const search = { query: words, cameras: ids, timezone: shownZone(), cursor: cursor ?? undefined };
+  const found = await api("search", { ...wanted, ...search, order: "time" });
+  const items = found.items.map((each) => ({ ...each, id: each.event_id, at: each.start }));
+  return { items, note: found.note ?? "", next: found.more };
 }
 
 /** While there are `hits`, which are newest first, the jumps go through them. */

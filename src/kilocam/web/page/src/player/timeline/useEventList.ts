@@ -1,9 +1,9 @@
 // The events for the list, newest first. In the past it begins a few events after the moment shown.
 import { useEffect, useState } from "preact/hooks";
 import { api, iso } from "../../api";
-import { t } from "../../i18n";
+import { EventList } from "../../operations";
 import { Player } from "../usePlayer";
-import { ListedEvent, MAX_LISTED, eventRenewalMs } from "./timelineEvents";
+import { ListedEvent, PAGE_SIZE, eventRenewalMs } from "./timelineEvents";
 import { usePeriodLoad } from "./usePeriodLoad";
 import { contains } from "./useShownPeriod";
 
@@ -35,12 +35,16 @@ export function useEventList(player: Player, isWanted: boolean, count: number, i
   const everyMs = isHeld ? Infinity : 3 * eventRenewalMs(shown);
   const subject = isWanted && marks.data ? `class ${label}` : "";
   const loaded = usePeriodLoad(subject, period, everyMs, async ({ from, to }) => {
-    const wanted = { camera: ids.join(), class: label, limit: Math.min(MAX_LISTED, count + 1) };
-    const { items } = await api("list_events", { ...wanted, from, to: end ? iso(end) : to });
-    return {
-      items: items.map((each): ListedEvent => ({ ...each, at: each.start })),
-      note: items.length === MAX_LISTED ? t("Only {0} are shown. Choose a shorter time.", MAX_LISTED) : "",
-    };
+    const wanted = { camera: ids.join(), class: label, from, to: end ? iso(end) : to };
+    const items: ListedEvent[] = [];
+    let cursor: string | null = null;
+    do {
+      const limit = Math.min(PAGE_SIZE, count + 1 - items.length);
+      const page: EventList = await api("list_events", { ...wanted, limit, cursor });
+      items.push(...page.items.map((each) => ({ ...each, at: each.start })));
+      cursor = page.next_cursor;
+    } while (cursor && items.length <= count);
+    return { items, note: "" };
   });
   const oldest = loaded.data?.items[count - 1];
   const isListed = contains({ from: oldest ? Date.parse(oldest.at) - SLACK_MS : 0, to: end || now }, now);
