@@ -22,6 +22,12 @@ CHROMIUM_ARGUMENTS = [
     "--no-sandbox", "--disable-gpu", "--disable-background-networking",
     "--disable-component-update", "--no-first-run", "--disable-sync",
 ]  # fmt: skip
+LEAN_ARGUMENTS = [
+    "--js-flags=--no-turbofan --no-maglev --single-threaded-gc --min-semi-space-size=32",
+    "--in-process-gpu",
+    "--enable-features=NetworkServiceInProcess2",
+]
+"""For tests: a page that lives for seconds gains nothing from optimised code and more processes."""
 _KILOCAM = [sys.executable, "-m", "kilocam"]
 BOOT_S = 180.0
 REFUSED = "rtsp://127.0.0.1:9/nobody"
@@ -29,14 +35,16 @@ REFUSED = "rtsp://127.0.0.1:9/nobody"
 
 
 @contextmanager
-def launch_chromium() -> Iterator[Browser]:
+def launch_chromium(*arguments: str) -> Iterator[Browser]:
     """Playwright holds the event loop of this thread meanwhile."""
     require("chromium")
     program = find_chromium(is_headless=True)
     expect.set_options(timeout=30_000)  # a busy machine may take long
     with (
         sync_playwright() as playwright,
-        playwright.chromium.launch(executable_path=program, args=CHROMIUM_ARGUMENTS) as it,
+        playwright.chromium.launch(
+            executable_path=program, args=[*CHROMIUM_ARGUMENTS, *arguments]
+        ) as it,
     ):
         yield it
 

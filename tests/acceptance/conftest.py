@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from functools import partialmethod
 
 import pytest
-from bench.harness.page_user import launch_chromium
+from bench.harness.page_user import LEAN_ARGUMENTS, launch_chromium
 from playwright.sync_api import APIRequestContext, Browser
 
 
@@ -20,5 +20,5 @@ def repeated_requests() -> Iterator[None]:
 
 @pytest.fixture(scope="module")
 def chromium() -> Iterator[Browser]:
-    with launch_chromium() as browser:
+    with launch_chromium(*LEAN_ARGUMENTS) as browser:
         yield browser

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from bench.harness.page_user import launch_chromium
+from bench.harness.page_user import LEAN_ARGUMENTS, launch_chromium
 from playwright.sync_api import Browser, Page
 from tests.acceptance.page.screen import DESKTOP, PHONE, NewPage
 from tests.acceptance.page.shared_system import RunningSystem, running_system
@@ -16,8 +16,8 @@ _shared = ExitStack()
 
 
 @cache
-def _start_once(start: Any) -> Any:
-    return _shared.enter_context(start())
+def _start_once(start: Any, *arguments: str) -> Any:
+    return _shared.enter_context(start(*arguments))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -38,7 +38,7 @@ def system() -> RunningSystem:
 
 @pytest.fixture(scope="module")
 def chromium() -> Browser:
-    return _start_once(launch_chromium)
+    return _start_once(launch_chromium, *LEAN_ARGUMENTS)
 
 
 @pytest.fixture
