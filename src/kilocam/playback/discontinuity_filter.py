@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from kilocam.core import CameraKey, CameraSession, Gap, Piece, PieceFlag, Span, Track
 from kilocam.core.cache import Cache
-from kilocam.playback.footage_source import FootageSource
+from kilocam.playback.footage_source import DISCONTINUITY, FootageSource
 from kilocam.record import PieceRef
 
 _BREAK = PieceFlag.DISCONTINUITY | PieceFlag.LOST
@@ -64,7 +64,7 @@ class DiscontinuityFilter:
         false, last_us = 0, 0
         for n, mark in enumerate(marks):
             entry = mark.entry
-            if not entry.flags & PieceFlag.DISCONTINUITY or not n:
+            if not entry.flags & DISCONTINUITY or not n:
                 continue
             if marks[n - 1].entry.session != entry.session:
                 continue

@@ -8,6 +8,8 @@ from kilocam.record import IndexEntry, PieceRef
 
 MAX_JITTER_US = 2_000_000
 """A longer time without packets is a break; the recorder uses the same limit."""
+DISCONTINUITY = int(PieceFlag.DISCONTINUITY)
+"""For loops over a day's pieces: `&` with the enum is far slower."""
 
 
 class FootageSource(Protocol):
@@ -44,7 +46,7 @@ def has_break(before: IndexEntry, after: IndexEntry) -> bool:
     """Whether media time breaks between two stored pieces."""
     return (
         before.session != after.session
-        or bool(after.flags & PieceFlag.DISCONTINUITY)
+        or bool(after.flags & DISCONTINUITY)
         or after.wall_us - before.end_us > MAX_JITTER_US
     )
 

@@ -4,7 +4,8 @@
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
+from functools import partial
 from itertools import chain, groupby, islice, pairwise
 
 from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag
@@ -41,7 +42,7 @@ _BLOCK_US = 120_000_000
 _MAX_CACHED = 50_000
 _PEEK = 4096
 """Bytes of a key frame that hold its parameter sets, besides its first packet."""
-_LOSSY = PieceFlag.LOST | PieceFlag.DAMAGED
+_LOSSY = int(PieceFlag.LOST | PieceFlag.DAMAGED)
 _NEAR = 3
 """A key frame usually ends within this many pieces; a loss in them may affect it."""
 _MAX_PIECES = 8
@@ -192,7 +193,7 @@ class KeyframeIndex:
         pieces = _ReadAhead(
             self._source, marks, lambda mark: mark.sequence not in wanted or self._is_known(mark)
         )
-        lossy = {n for n, mark in enumerate(marks) if mark.entry.flags & int(_LOSSY)}
+        lossy = {n for n, mark in enumerate(marks) if mark.entry.flags & _LOSSY}
         for samples, between in blocks:
             found = [self._keyframe(marks, n, pieces, certain=True) for n in samples]
             if not (first := found[0]) or not all(
@@ -200,9 +201,12 @@ class KeyframeIndex:
             ):
                 continue
             sound = all(each and each.sound for each in found)
+            make = partial(
+                Keyframe, session=first.session, format=first.format, sound=sound, idr=True
+            )
             for n in between:
                 if lossy.isdisjoint(range(n, n + _NEAR)) and not self._is_known(marks[n]):
-                    yield n, replace(first, at_us=marks[n].entry.key_us, sound=sound)
+                    yield n, make(at_us=marks[n].entry.key_us)
 
     def _is_known(self, mark: PieceRef) -> bool:
         return _name(mark) in self._known
@@ -233,7 +237,7 @@ class KeyframeIndex:
             tracks = playable_tracks(session)
         except NotPlayable:
             return None
-        if any(PieceFlag(mark.entry.flags) & _LOSSY for mark in marks[:_NEAR]):
+        if any(mark.entry.flags & _LOSSY for mark in marks[:_NEAR]):
             rest = (p for s, p in self._source.read(marks[1:]) if s == session)
             unit = _whole_unit(session, piece, rest)
             if unit is None:
