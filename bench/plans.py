@@ -32,6 +32,7 @@ from kilocam.ask.plan import QuestionPlan, UnsupportedQuestion
 from kilocam.ask.public_plan import Plan, to_public
 from kilocam.ask.question_reader import QuestionReader
 from kilocam.core import format_time, parse_time
+from kilocam.core.schedules.weekly import ranges_of
 from kilocam.core.types.plates import KnownPlates
 from kilocam.core.units import HOUR_US
 from kilocam.events import stored_labels
@@ -296,8 +297,9 @@ def _is_other_side(other: QuestionPlan | None, value: str) -> bool:
 def _field_text(plan: QuestionPlan, name: str) -> str:
     value = getattr(plan, name)
     if name == "hours":
-        days = "".join(map(str, value.days)) if value and len(value.days) < 7 else ""
-        return f"{value.start}-{value.end} {days}".strip() if value else ""
+        ranges = ranges_of(value) if value else ()
+        texts = (f"{each.start}-{each.end} {''.join(map(str, each.days))}" for each in ranges)
+        return ", ".join(each.removesuffix(" 0123456") for each in texts)
     return " ".join(value) if isinstance(value, tuple) else str(value).replace(_CITED, "cited")
 
 

@@ -151,11 +151,11 @@ async def _keep_in_time(scope: MatchScope, matches: Sequence[Match]) -> list[Mat
         zone = condition.zone_or(scope.zone)
         stay = StayCondition(
             zones=condition.zones, min_seconds=condition.min_seconds, timezone=zone,
-            hours=None if condition.rules else condition.hours, since_us=match.watch.since_us,
+            hours=None if condition.rules else condition.times, since_us=match.watch.since_us,
         )  # fmt: skip
         active_us = event.end_us if event.is_fault else match.at_us
         at_us = stay.last_fit_us(event.id, (event.start_us, event.end_us), visits, active_us)
-        if at_us is None or (condition.rules and not condition.hours.include(match.at_us, zone)):
+        if at_us is None or (condition.rules and not condition.times.include(match.at_us, zone)):
             continue
         # A hit has its own time, and so has the start of a fault.
         kept.append(match if condition.rules or event.is_fault else replace(match, at_us=at_us))
@@ -166,4 +166,4 @@ PLATE_LISTS = Check(lambda condition: condition.plates, _keep_listed)
 WORDS = Check(lambda condition: condition.words, _keep_words)
 CYCLISTS = Check(lambda condition: asks_for_cyclists(condition.classes), _keep_ridden)
 PARKED = Check(lambda condition: not condition.rules, _keep_moved)
-TIMES = Check(lambda each: each.min_seconds or each.hours != ALL_HOURS, _keep_in_time)
+TIMES = Check(lambda each: each.min_seconds or each.times != ALL_HOURS, _keep_in_time)

@@ -7,6 +7,7 @@ from typing import Annotated, Literal
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints
 
 from kilocam.core import ConfigError
+from kilocam.core.schedules.weekly import ActiveTimes, WeeklySchedule
 from kilocam.core.types.active_hours import ActiveHours, ClockTime
 from kilocam.core.types.analysis_results import SOUND, TEXT
 from kilocam.core.types.event_attributes import (
@@ -160,6 +161,10 @@ class Condition(BaseModel):
         _Names, Field(description="The face of a known person, or a listed plate, has one of them.")
     ] = ()
     hours: ActiveHours = ALL_HOURS
+    schedule: Annotated[
+        WeeklySchedule | None,
+        Field(description="In place of `hours`: several ranges, or sunset and sunrise."),
+    ] = None
     timezone: Annotated[
         OptionalName, Field(description="Of `hours`. Default: the present one of the tenant.")
     ] = ""
@@ -223,13 +228,18 @@ class Condition(BaseModel):
             state_boxes=(self.state_box,) if self.state_box else (), faces=self.faces,
         )  # fmt: skip
 
+    @property
+    def times(self) -> ActiveTimes:
+        """`schedule`, or else `hours`."""
+        return self.schedule or self.hours
+
     def zone_or(self, tenant_zone: tzinfo) -> tzinfo:
         """The time zone of `hours`."""
         return find_timezone(self.timezone) if self.timezone else tenant_zone
 
     def is_in_hours(self, at_us: int, tenant_zone: tzinfo) -> bool:
-        """Whether a moment lies within `hours`."""
-        return self.hours.include(at_us, self.zone_or(tenant_zone))
+        """Whether a moment lies within its times."""
+        return self.times.include(at_us, self.zone_or(tenant_zone))
 
     def covers(self, camera: str, groups: Collection[str]) -> bool:
         """Whether `cameras` and `groups` allow a camera that is in these groups."""
@@ -348,6 +358,8 @@ def _time_mistakes(given: Condition) -> Iterator[tuple[str, str]]:
         find_timezone(given.timezone)
     except ConfigError as error:
         yield "timezone", str(error)
+    if given.schedule and given.hours != ALL_HOURS:
+        yield "schedule", "it replaces `hours`: make these one of its ranges"
     if (absence := given.absence) is None:
         return
     if (absence.by is None) == (absence.for_s is None):

@@ -45,7 +45,7 @@ class PastMatcher:
         zone = await self.matcher.zone_of(tenant, condition)
         words = "" if condition.plate else " ".join(e for e in condition.words if " or " not in e)
         whole = Span(start_us=from_us, end_us=max(from_us, to_us))
-        for part in reversed(active_parts(condition.hours, whole, zone)):
+        for part in reversed(active_parts(condition.times, whole, zone)):
             start_us, end_us = part.start_us, part.end_us
             watch = Watch(name="preview", condition=condition, since_us=start_us)
             wanted = EventFilter(

@@ -13,7 +13,7 @@ from kilocam.alerts.search_terms import find_plate, search_words
 from kilocam.ask.grammar.noun_phrases import find_subjects, split_words
 from kilocam.ask.grammar.refusals import NO_LIST
 from kilocam.ask.plan import NO_CONDITION, Intent, QuestionPlan, UnusableAlert, group_labels
-from kilocam.ask.text_format import join_parts
+from kilocam.ask.text_format import describe_hours, join_parts
 from kilocam.ask.wording.event_text import quote_all
 from kilocam.ask.wording.question_words import (
     english_or,
@@ -21,10 +21,12 @@ from kilocam.ask.wording.question_words import (
     quote_words,
 )
 from kilocam.core.languages import translate
+from kilocam.core.schedules.weekly import split_times
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.core.types.plates import looks_like_plate, name_words
 from kilocam.core.types.reported_events import SIGNAL_LABELS
+from kilocam.core.units import find_timezone
 from kilocam.events.search import lexicon
 from kilocam.events.search.back_translation import translate_back
 from kilocam.events.search.lexicon import CYCLIST
@@ -86,6 +88,8 @@ def condition_of_plan(
     except InvalidField as error:
         text = english_or(f"{error.field}: {error}", translate("This alert cannot be saved."))
         raise UnusableAlert(text) from error
+    if condition.schedule:
+        note = join_parts(note, condition.schedule.describe_location(find_timezone(timezone)))
     return AlertReading(condition, plan, note, missing_model)
 
 
@@ -130,6 +134,7 @@ def _make_condition(plan: QuestionPlan, timezone: str, regions: Collection[str])
     needs_all = len(plan.colours) > 1 and not plan.any_colour
     has_groups = plan.groups and set(plan.groups).isdisjoint(regions)
     has_subject = plan.labels or plan.colours or words or phrases or plan.plate_words
+    hours, schedule = split_times(plan.hours)
     return Condition.model_validate({
         **dict(further),
         "cameras": [e for e in plan.cameras if not has_groups or e in plan.places],
@@ -138,7 +143,8 @@ def _make_condition(plan: QuestionPlan, timezone: str, regions: Collection[str])
         "any_event": not has_subject and further == NO_CONDITION,
         "colours": () if needs_all else plan.colours,
         "words": (*words, *plan.colours) if needs_all else words, "phrases": phrases,
-        "plate": plate or further.plate, **_listed_plates(plan), "hours": plan.hours or ALL_HOURS,
+        "plate": plate or further.plate, **_listed_plates(plan), "hours": hours or ALL_HOURS,
+        "schedule": schedule or further.schedule,
         "timezone": timezone if plan.hours or further.absence else "",
         "min_seconds": plan.min_seconds, "description": plan.description,
     })  # fmt: skip
@@ -189,7 +195,10 @@ def _describe_limits(plan: QuestionPlan) -> str:
     left_out = [*(plan.looks if plan.searches_text else ()), *(() if is_checked else moves)]
     signals = [word for word in _words(plan) if word in SIGNAL_LABELS and not plan.labels]
     signal, unseen = quote_words(signals[:1]), quote_words([plan.unseen])
+    hours = describe_hours(plan.hours or ALL_HOURS)
     parts = (
+        plan.guesses_hours
+        and translate("I took these times, for every week: {hours}. Check them.", hours=hours),
         signals and not _names_sound(plan)
         and translate("Only cameras that report {words} give this alert.", words=signal),
         plan.unseen and translate("One picture cannot show {words}.", words=unseen),

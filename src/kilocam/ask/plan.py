@@ -8,7 +8,7 @@ from typing import Literal, Self
 
 from kilocam.alerts.condition import Condition
 from kilocam.core.languages import translatable
-from kilocam.core.types.active_hours import ActiveHours
+from kilocam.core.schedules.weekly import ActiveTimes
 from kilocam.core.types.plates import PlateFilter
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
@@ -170,7 +170,9 @@ class QuestionPlan:
     unseen: str = ""
     """A part that no single picture shows, such as "leaves"; matches may then be something else."""
     zones: tuple[str, ...] = ()
-    hours: ActiveHours | None = None
+    hours: ActiveTimes | None = None
+    guesses_hours: bool = field(default=False, compare=False)
+    """The words for `hours` can also mean other times, so an alert must name its reading."""
     min_seconds: int = 0
     """Objects must stay so long."""
     versus: "QuestionPlan | None" = None

@@ -25,6 +25,7 @@ from kilocam.ask.plan import (
 )
 from kilocam.core.languages import translate
 from kilocam.core.names import NamedCamera
+from kilocam.core.schedules.weekly import WeeklySchedule, split_times
 from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.api_model import ApiModel, Ids
 from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST, singular
@@ -91,6 +92,7 @@ class Plan(PlanPart):
     ] = ()
     zones: Annotated[tuple[Ids, ...], Field(max_length=50)] = ()
     hours: Annotated[ActiveHours | None, Field(description="Only at these times of day.")] = None
+    schedule: Annotated[WeeklySchedule | None, Field(description="In place of `hours`.")] = None
     min_seconds: Annotated[
         int, Field(ge=0, le=MAX_STAY_S, description="Only objects that stay so long.")
     ] = 0
@@ -136,12 +138,14 @@ class Plan(PlanPart):
 def to_public(plan: QuestionPlan) -> Plan:
     """Return the plan for clients; `from_public` reads it again."""
     words = plan.description.split() if plan.is_foreign and not plan.labels else plan.remainder
+    hours, schedule = split_times(plan.hours)
     return Plan(
         **dict(_public_part(plan)),
         intent=plan.intent,
         words=tuple(words[:MAX_REMAINDER_WORDS]),
         zones=plan.zones,
-        hours=plan.hours,
+        hours=hours,
+        schedule=schedule,
         min_seconds=plan.min_seconds,
         versus=_public_part(plan.versus) if plan.versus else None,
         unit=plan.unit,
@@ -171,7 +175,8 @@ def from_public(plan: Plan, *, cameras: Sequence[str | NamedCamera], now_us: int
     options: dict[str, Any] = dict.fromkeys(plan.options, True)  # Any: they are keyword arguments
     is_about_one = plan.intent in (Intent.EVENT, Intent.SIMILAR)
     common = QuestionPlan(
-        intent=plan.intent, zones=plan.zones, hours=plan.hours, min_seconds=plan.min_seconds,
+        intent=plan.intent, zones=plan.zones, hours=plan.schedule or plan.hours,
+        min_seconds=plan.min_seconds,
         unit=plan.unit, route=plan.route, plate_words=plan.plates, remainder=tuple(words),
         event=str(plan.event or (is_about_one and plan.cited) or ""), cited=str(plan.cited or ""),
         further=plan.further or NO_CONDITION, per=plan.per, ever=plan.ever, action=plan.action,

@@ -13,6 +13,8 @@ from kilocam.ask.grammar.clauses import QuestionContext
 from kilocam.ask.grammar.recognition.plans import settle_plan
 from kilocam.ask.grammar.recognition.sounds import with_sound_words
 from kilocam.ask.grammar.refusals import refusal
+from kilocam.ask.grammar.remainder import QUOTED
+from kilocam.ask.grammar.schedules.reader import SeparateTimes, UnreadTime, read_schedule
 from kilocam.ask.plan import (
     EXAMPLES,
     MAX_REMAINDER_WORDS,
@@ -188,13 +190,16 @@ class QuestionReader:
     def _parse_search(self, text: str) -> SearchQuery | None:
         """None if it has a time, a negation or an exception, which a search would lose."""
         finder = self._finder
-        if without_negation(self._sentence.english.lower()) is not None:
+        english = self._sentence.english.lower()
+        if without_negation(english) is not None:
             return None
         try:
+            if read_schedule(QUOTED.sub(" ", english)).times:
+                return None
             query = parse_query(
                 text, cameras=finder.cameras, now_us=finder.now_us, zone_names=self._zone_names
             )
-        except InvalidEventRequest:
+        except (InvalidEventRequest, UnreadTime, SeparateTimes):
             return None
         query = without_fillers(query)
         return query if query.from_us is None and not query.exclusion_word else None

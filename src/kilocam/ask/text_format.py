@@ -10,7 +10,8 @@ from typing import Literal
 from kilocam.core.languages import NounPhrase, join_all, translatable, translate
 from kilocam.core.languages.formats import format_length as format_length  # noqa: PLC0414
 from kilocam.core.names import NamedCamera
-from kilocam.core.types.active_hours import ActiveHours
+from kilocam.core.schedules.weekly import SUNRISE, SUNSET, ActiveTimes, WeeklyRange, ranges_of
+from kilocam.core.types.zone_name import ZoneName
 from kilocam.core.units import DAY_US, SECOND_US
 
 _WITHOUT_SECONDS = timedelta(minutes=2)
@@ -23,6 +24,7 @@ _WEEKDAYS = (
 _zone: ContextVar[tzinfo] = ContextVar("zone", default=UTC)
 _now_us: ContextVar[int | None] = ContextVar("now_us", default=None)
 _names: ContextVar[Mapping[str, str]] = ContextVar("names")
+_zone_titles: ContextVar[Mapping[str, str]] = ContextVar("zone_titles")
 
 
 @contextmanager
@@ -54,6 +56,22 @@ def use_camera_names(cameras: Sequence[NamedCamera]) -> Iterator[None]:
         yield
     finally:
         _names.reset(before)
+
+
+@contextmanager
+def use_zone_titles(zones: Sequence[str]) -> Iterator[None]:
+    """Show these zones by their titles, in this task and in tasks that it starts."""
+    before = _zone_titles.set({str(e): e.shown for e in zones if isinstance(e, ZoneName)})
+    try:
+        yield
+    finally:
+        _zone_titles.reset(before)
+
+
+def format_zones(zones: Iterable[str]) -> list[str]:
+    """Return the title of each zone, or else its name."""
+    titles = _zone_titles.get({})
+    return [(isinstance(e, ZoneName) and e.shown) or titles.get(e) or e for e in zones]
 
 
 def format_camera(camera: str) -> str:
@@ -156,8 +174,12 @@ def format_period(from_us: int | None, to_us: int, now_us: int) -> str:
     return translate("between {start} and {end}", start=first, end=last)
 
 
-def describe_hours(hours: ActiveHours) -> str:
+def describe_hours(times: ActiveTimes) -> str:
     """Describe times of day: `from 22:00 to 06:00`, `on Saturday and Sunday`, `at any time`."""
+    return "; ".join(map(_describe_range, ranges_of(times)))
+
+
+def _describe_range(hours: WeeklyRange) -> str:
     days, parts = sorted(set(hours.days)), []
     names = [translate(_WEEKDAYS[day]) for day in days]
     if len(days) < len(_WEEKDAYS):
@@ -168,8 +190,10 @@ def describe_hours(hours: ActiveHours) -> str:
             else translate("on {weekdays}", weekdays=join_words(names))
         )
     if hours.start != hours.end or (parts and hours.start != "00:00"):
-        end = "24:00" if hours.end == "00:00" else hours.end
-        parts.append(translate("from {start} to {end}", start=hours.start, end=end))
+        sun = {SUNRISE: translate("sunrise"), SUNSET: translate("sunset")}
+        start = sun.get(hours.start, hours.start)
+        end = "24:00" if hours.end == "00:00" else sun.get(hours.end, hours.end)
+        parts.append(translate("from {start} to {end}", start=start, end=end))
     return " ".join(parts) or translate("at any time")
 
 

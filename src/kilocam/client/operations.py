@@ -143,6 +143,7 @@ from kilocam.client.schemas import (
     UserList,
     UserOut,
     VideoUpload,
+    WeeklySchedule,
     ZoneList,
 )
 from kilocam.client.transport import operation
@@ -330,6 +331,7 @@ class ClientOperations:
         faces: list[str] = ...,
         names: list[str] = ...,
         hours: ActiveHours = ...,
+        schedule: WeeklySchedule | None = ...,
         timezone: str = ...,
         min_seconds: int = ...,
         description: str = ...,
@@ -780,6 +782,37 @@ class ClientOperations:
     def get_footage(self, *, id: str, from_: str, to: str) -> FootageOut:
         """List the recorded ranges of a camera, and its gaps with their causes."""
 
+    @operation("POST", "/v1/cameras/{id}/imports/shift", {"idempotency_key": "Idempotency-Key"})
+    def shift_imported_footage(
+        self,
+        *,
+        id: str,
+        idempotency_key: str | None = ...,
+        by_s: float | None = ...,
+        start: str | None = ...,
+        from_: str | None = ...,
+        to: str | None = ...,
+    ) -> FootageImport:
+        """Move imported footage with its events to another time, and erase the old time."""
+
+    @operation(
+        "POST",
+        "/v1/cameras/{id}/imports/shift",
+        {"idempotency_key": "Idempotency-Key"},
+        is_async=True,
+    )
+    def start_shift_imported_footage(
+        self,
+        *,
+        id: str,
+        idempotency_key: str | None = ...,
+        by_s: float | None = ...,
+        start: str | None = ...,
+        from_: str | None = ...,
+        to: str | None = ...,
+    ) -> OperationStatus:
+        """Begin `shift_imported_footage` as an operation."""
+
     @operation("POST", "/v1/events")
     def add_event(
         self,
@@ -1120,37 +1153,6 @@ class ClientOperations:
         name: str = ...,
     ) -> OperationStatus:
         """Begin `import_footage` as an operation."""
-
-    @operation("POST", "/v1/cameras/{id}/imports/shift", {"idempotency_key": "Idempotency-Key"})
-    def shift_imported_footage(
-        self,
-        *,
-        id: str,
-        idempotency_key: str | None = ...,
-        by_s: float | None = ...,
-        start: str | None = ...,
-        from_: str | None = ...,
-        to: str | None = ...,
-    ) -> FootageImport:
-        """Move imported footage with its events to another time, and erase the old time."""
-
-    @operation(
-        "POST",
-        "/v1/cameras/{id}/imports/shift",
-        {"idempotency_key": "Idempotency-Key"},
-        is_async=True,
-    )
-    def start_shift_imported_footage(
-        self,
-        *,
-        id: str,
-        idempotency_key: str | None = ...,
-        by_s: float | None = ...,
-        start: str | None = ...,
-        from_: str | None = ...,
-        to: str | None = ...,
-    ) -> OperationStatus:
-        """Begin `shift_imported_footage` as an operation."""
 
     @operation("GET", "/v1/uploads/limits")
     def get_upload_limits(self) -> UploadLimits:

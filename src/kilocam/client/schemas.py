@@ -113,6 +113,22 @@ class ActiveHours(TypedDict):
     days: NotRequired[list[int]]
 
 
+class WeeklyRange(TypedDict):
+    start: NotRequired[str]
+    end: NotRequired[str]
+    days: NotRequired[list[int]]
+
+
+class Location(TypedDict):
+    latitude: float
+    longitude: float
+
+
+class WeeklySchedule(TypedDict):
+    ranges: list[WeeklyRange]
+    location: NotRequired[Location | None]
+
+
 PlanPart = TypedDict(
     "PlanPart",
     {
@@ -152,6 +168,7 @@ class Condition(TypedDict):
     faces: NotRequired[list[str]]
     names: NotRequired[list[str]]
     hours: NotRequired[ActiveHours]
+    schedule: NotRequired[WeeklySchedule | None]
     timezone: NotRequired[str]
     min_seconds: NotRequired[int]
     description: NotRequired[str]
@@ -203,6 +220,7 @@ Plan = TypedDict(
         "words": NotRequired[list[str]],
         "zones": NotRequired[list[str]],
         "hours": NotRequired[ActiveHours | None],
+        "schedule": NotRequired[WeeklySchedule | None],
         "min_seconds": NotRequired[int],
         "versus": NotRequired[PlanPart | None],
         "unit": NotRequired[Literal["hour", "day", "camera"]],
@@ -384,6 +402,7 @@ class NotificationRuleOut(TypedDict):
     faces: NotRequired[list[str]]
     names: NotRequired[list[str]]
     hours: NotRequired[ActiveHours]
+    schedule: NotRequired[WeeklySchedule | None]
     timezone: NotRequired[str]
     min_seconds: NotRequired[int]
     description: NotRequired[str]
@@ -409,6 +428,7 @@ class NotificationRuleOut(TypedDict):
     obstacle: Literal["no_camera", "no_zone", "other_objects", "no_search"] | None
     outdated_regions: NotRequired[list[str]]
     warning: NotRequired[str]
+    note: NotRequired[str]
 
 
 class NotificationRuleList(TypedDict):
@@ -443,6 +463,7 @@ class RuleConditions(TypedDict):
     faces: NotRequired[list[str]]
     names: NotRequired[list[str]]
     hours: NotRequired[ActiveHours]
+    schedule: NotRequired[WeeklySchedule | None]
     timezone: NotRequired[str]
     min_seconds: NotRequired[int]
     description: NotRequired[str]
@@ -1087,6 +1108,25 @@ class FootageOut(TypedDict):
     key_frames_only: list[SpanOut]
 
 
+FootageImport = TypedDict(
+    "FootageImport",
+    {
+        "camera": str,
+        "from": str,
+        "to": str,
+        "files": int,
+        "stored_s": float,
+        "existing_s": float,
+        "erased_s": float,
+        "truncated": bool,
+        "converted": bool,
+        "events": int,
+        "notes": list[str],
+        "link": str,
+    },
+)
+
+
 class EventList(TypedDict):
     silent_regions: NotRequired[list[str]]
     items: list[EventOut]
@@ -1324,25 +1364,6 @@ class FetchOut(TypedDict):
 class FileToImport(TypedDict):
     upload: str
     start: NotRequired[str | None]
-
-
-FootageImport = TypedDict(
-    "FootageImport",
-    {
-        "camera": str,
-        "from": str,
-        "to": str,
-        "files": int,
-        "stored_s": float,
-        "existing_s": float,
-        "erased_s": float,
-        "truncated": bool,
-        "converted": bool,
-        "events": int,
-        "notes": list[str],
-        "link": str,
-    },
-)
 
 
 class UploadLimits(TypedDict):

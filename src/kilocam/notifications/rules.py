@@ -23,7 +23,7 @@ from kilocam.events import Event
 from kilocam.fleet import DisplayName, Document, InvalidField, OptionalName, hash_secret
 
 FaultKind = Literal["offline", "disk", "no_analysis"]
-_FIELDS_OF_ALL_TRIGGERS = ("cameras", "groups", "zones", "classes", "hours", "timezone")
+_FIELDS_OF_ALL_TRIGGERS = ("cameras", "groups", "zones", "classes", "hours", "schedule", "timezone")
 _VAGUE_LABELS = (UNKNOWN, TEXT, "motion", "line")
 """Any object may have caused them, so its message covers them."""
 _WITH_A_PERSON = (*KINDS, SPEECH)
@@ -131,7 +131,7 @@ class RuleConditions(Condition):
                 raise InvalidField(
                     "problems", f"{kind!r} is no kind of problem: see GET /v1/problem-kinds"
                 )
-        check_condition(Condition(timezone=self.timezone))
+        check_condition(Condition(hours=self.hours, schedule=self.schedule, timezone=self.timezone))
 
 
 class RuleLanguage(BaseModel):

@@ -121,7 +121,7 @@ def test_editing_an_alert_drops_no_field(join, system):  # noqa: F811
         },
         "calls": {
             "any_event": True, "words": ["help or fire"], "phrases": ["let me in"],
-            "absence": {"for_s": 5400},
+            "absence": {"for_s": 5400}, "schedule": {"ranges": [night, {"start": "sunset"}]},
         },
         "faults": {"trigger": "health", "faults": ["disk"], "problems": ["not_copied"]},
     }  # fmt: skip

@@ -188,7 +188,10 @@ def test_drawn_line_counts_crossings(view: Page, system: RunningSystem) -> None:
 def test_zone_is_moved_by_touch_and_keys_and_renamed(phone: Page, system: RunningSystem) -> None:
     night = {
         "time_zone": "Asia/Tokyo",
-        "hours": [{"days": ["sat"], "from": "22:00", "to": "06:00"}],
+        "hours": [
+            {"days": ["sat"], "from": "22:00", "to": "06:00"},
+            {"days": ["mon", "tue"], "from": "12:00", "to": "24:00"},
+        ],
     }
     zone = {"kind": "zone", "classes": ["dog", "cat"], "schedule": night}
     asked(system, "PUT", "rules/door", zone | {"polygon": [[0.2, 0.2], [0.6, 0.2], [0.6, 0.6]]})

@@ -1,4 +1,6 @@
-"""Which events share a message, and which a mute holds back."""
+"""Which events share a message, and which a mute or a schedule holds back."""
+
+from datetime import UTC, datetime
 
 import pytest
 from tests.fakes.whole_api import GATE, T0, YARD, S, ok, refused_field
@@ -30,6 +32,17 @@ async def test_unknown_thing_in_a_group_notifies_when_it_is_a_person(api):
     assert await inbox(api, ann, "label") == [("car",)]
     await api.see(GATE, 2, "person", opened_in=1)
     assert await inbox(api, ann, "label") == [("car",), ("person",)]
+
+
+async def test_event_must_lie_in_a_range_of_the_schedule(api):
+    ann = await api.user("Ann", role="admin")
+    today = datetime.fromtimestamp(T0 // S, UTC).weekday()
+    dusk = {"days": [(today + 3) % 7], "start": "sunset"}
+    for name, day in {"in": today, "out": (today + 2) % 7}.items():
+        schedule = {"ranges": [dusk, {"days": [day]}]}
+        assert "18:00" in ok(await put_rule(ann, name, schedule=schedule, timezone="UTC"))["note"]
+    await api.see()
+    assert await inbox(api, ann, "rule_name") == [("in",)]
 
 
 async def test_mute_ends_by_itself(api):

@@ -76,7 +76,9 @@ class LocalEvidence:
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> FitPage:
         """See `AbsenceEvidence`."""
-        condition = condition.model_copy(update={"absence": None, "hours": ALL_HOURS})
+        condition = condition.model_copy(
+            update={"absence": None, "hours": ALL_HOURS, "schedule": None}
+        )
         if condition.states and condition.implied_classes == (STATE,):  # also one that only lasts
             condition = condition.model_copy(update={"min_seconds": condition.min_seconds or 1})
         matches: list[Match] = []

@@ -4,9 +4,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import tzinfo
 
-from kilocam.alerts.active_times import active_parts, daily_periods
+from kilocam.alerts.active_times import active_parts
 from kilocam.alerts.condition import Condition
 from kilocam.core import Span
+from kilocam.core.schedules.weekly import daily_periods
 from kilocam.core.spans import merge_spans
 from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.units import DAY_US, SECOND_US
@@ -27,7 +28,7 @@ class Timetable:
 
     def periods(self, searched: Span) -> list[Span]:
         """The whole periods of the deadlines in `searched`, or the parts of the hours in it."""
-        absence, hours = self.condition.absence, self.condition.hours
+        absence, hours = self.condition.absence, self.condition.times
         if absence and absence.by:
             # The days are those of the deadline, also if the period begins on the evening before.
             days = tuple((day - (absence.by <= absence.since)) % 7 for day in hours.days)

@@ -54,7 +54,7 @@ class RegionView:
         )
         if (named or groups) and not cameras:
             return None
-        timezone = given.timezone or (self.timezone if given.hours != ALL_HOURS else "")
+        timezone = given.timezone or (self.timezone if given.times != ALL_HOURS else "")
         changes = {"cameras": tuple(cameras), "groups": (), "timezone": timezone, "absence": None}
         return given.plain_condition().model_copy(update=changes | any_list(given))
 

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.headline import Doubt, mark_doubt
-from kilocam.ask.text_format import format_length, join_parts, join_words
+from kilocam.ask.text_format import format_length, format_zones, join_parts, join_words
 from kilocam.ask.types import Reply, Step
 from kilocam.ask.wording.event_text import describe_event, quote
 from kilocam.core.languages import (
@@ -99,9 +99,10 @@ def _describe_problem(caption: ActionCaption) -> str:
 def _describe_facts(event: Event, facts: str) -> str:
     length = format_length(event.end_us - event.start_us)
     is_still = event.still and event.shows_object
+    zones = format_zones(event.zones)
     return join_parts(
         facts or f"{capitalise(describe_event(event))}.",
         translate("{length}, from the first to the last picture.", length=length),
         translate("It was not moving when it was last seen.") if is_still else "",
-        translate("Zones: {zones}.", zones=join_words(event.zones)) if event.zones else "",
+        translate("Zones: {zones}.", zones=join_words(zones)) if zones else "",
     )

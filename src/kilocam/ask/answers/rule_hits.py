@@ -65,7 +65,7 @@ async def resolve_rules(finder: EventFinder, plan: QuestionPlan) -> QuestionPlan
         rules = await _load_named(finder.data, plan)
     elif (plan.rules or plan.words) and not plan.event:
         plan, named = await _find_in_words(finder.data, plan, plan.cameras or finder.names)
-        zones = sorted({each.name for each in named if each.kind == "zone"})
+        zones = sorted({ZoneName(e.name, e.title) for e in named if e.kind == "zone"})
         plan = replace(plan, zones=tuple(dict.fromkeys((*plan.zones, *zones))))
         rules = [each for each in named if each.kind != "zone"]
     direction = plan.further.direction or plan.direction

@@ -15,6 +15,7 @@ from kilocam.ask.plan_result import MAX_CITATIONS
 from kilocam.ask.text_format import (
     format_clock,
     format_length,
+    format_zones,
     join_parts,
     join_words,
 )
@@ -110,7 +111,7 @@ def _lead(plan: QuestionPlan, event: Event, now_us: int) -> str:
 def _describe(event: Event) -> str:
     parts = [f"{capitalise(describe_event(event))}."]
     if event.zones:
-        parts.append(translate("Zones: {zones}.", zones=join_words(event.zones)))
+        parts.append(translate("Zones: {zones}.", zones=join_words(format_zones(event.zones))))
     if caption := translate_caption(event.description, ENGLISH):
         parts.append(translate("A model says of it: {caption}.", caption=quote(caption)))
     return join_parts(*parts)

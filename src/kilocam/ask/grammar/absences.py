@@ -73,7 +73,7 @@ def add_absence(plan: QuestionPlan, text: str) -> QuestionPlan:
     """
     if _MIN_S <= plan.min_seconds <= _MAX_S:
         return replace(plan.with_further(absence=Absence(for_s=plan.min_seconds)), min_seconds=0)
-    if plan.min_seconds or plan.hours is None or not _HAS_END.search(text):
+    if plan.min_seconds or not isinstance(plan.hours, ActiveHours) or not _HAS_END.search(text):
         raise UnusableAlert(translate(
             'For something that does not happen, say by when or for how long, as in "by 9 am" or '
             '"for 20 minutes". It can be one minute to seven days.'

@@ -10,7 +10,7 @@ from kilocam.ask.grammar.places import find_places, unknown_camera_error, with_c
 from kilocam.ask.grammar.refusals import NO_RELATION, refusal, refuse_impossible
 from kilocam.ask.grammar.remainder import QUOTED
 from kilocam.ask.grammar.subjects import is_content
-from kilocam.ask.grammar.times import read_times
+from kilocam.ask.grammar.times import protect_times, read_times
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.recognition_setup import NO_SETUP, RecognitionSetup
 from kilocam.core.names import NamedCamera
@@ -73,6 +73,7 @@ def read_clause(text: str, context: QuestionContext, intent: Intent = Intent.FIN
     rest = re.sub(r"~ ?(?=\d)", "around ", rest).replace(CAMERA_MARK, " ")
     phrases = tuple(QUOTED.findall(rest))
     rest = " ".join(QUOTED.sub(" ", rest).split())
+    rest = protect_times(rest)
     zones, zoneless = extract_zones(
         _INTO_ZONE.sub("in ", rest), context.zone_names, context.cameras
     )

@@ -17,8 +17,8 @@ _WEEKDAY, _PART = "|".join(WEEKDAYS), "|".join(PARTS_OF_DAY)
 _DAY = rf"(?:{_WEEKDAY}|today|yesterday|this)"
 _SHORT_DAY = re.compile(
     r"\b(?:mon|tues?|weds?|thu(?:rs?)?|fri)\b\.?|(?:(?<=\bon )|(?<=last )|(?<=since )|(?<=[~-] )"
-    rf"|(?<=-))(?:sat|sun)\b|\b(?:sat|sun)(?= (?:{_PART}|[ap]m\b|\d+(?::| ?[ap]m|th)|(?:and"
-    r"|or) sun)|-sun)|(?<=sat and )sun\b|(?<=sat or )sun\b"
+    rf"|(?<=-))(?:sat|sun)\b|\b(?:sat|sun)(?= (?:{_PART}|[ap]m\b|\d+(?::|-| ?[ap]m|th)|(?:and"
+    r"|or) sun)|-sun)|(?<=sat and )sun\b|(?<=sat or )sun\b|(?<=, )s(?:at|un)(?= all day)"
 )
 """Without a word of time, "sat" is a verb and "sun" a thing."""
 _HOUR_MINUTE = r"([01]\d|2[0-4])([0-5]\d)"

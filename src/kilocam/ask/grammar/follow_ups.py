@@ -13,7 +13,8 @@ from kilocam.ask.grammar.intents import (
 from kilocam.ask.grammar.merging import SUBSET, merge_parts, merge_subject
 from kilocam.ask.grammar.noun_phrases import split_words
 from kilocam.ask.grammar.places import unknown_camera_error, with_cameras
-from kilocam.ask.grammar.refusals import NO_DATE, NOT_UNDERSTOOD, refusal
+from kilocam.ask.grammar.refusals import NO_DATE, NO_RELATION, NOT_UNDERSTOOD, refusal
+from kilocam.ask.grammar.schedules.ranges import join_ranges, subtract_ranges
 from kilocam.ask.grammar.subjects import is_content
 from kilocam.ask.plan import (
     FOOTAGE_INTENTS,
@@ -22,6 +23,7 @@ from kilocam.ask.plan import (
     QuestionPlan,
 )
 from kilocam.core.languages import translatable
+from kilocam.core.schedules.weekly import WeeklyRange, ranges_of
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.search.lexicon import kind_of
 from kilocam.events.search.place_words import is_place
@@ -37,6 +39,7 @@ _MARKER = re.compile(
     r"|as well)(?=\W{0,3}$)|(?:(?<=^show )|(?<=^show me ))(?:only|just) "
 )
 _ADDS = re.compile(r"\b(?:also|too|as well|plus)\b")
+_EXCEPTS = re.compile(r"^(?:and |but )?(?:not|never|except|excluding|outside|out of)\b")
 _ALL_CAMERAS = re.compile(
     r"\b(?:everywhere|anywhere|(?:all|any|every)(?: of)?(?: the| my)? cameras?)\b"
 )
@@ -166,9 +169,21 @@ def read_fragment(clause: Clause, context: QuestionContext, sentence: str) -> Qu
     if plan.intent is Intent.ALERT and own.from_us is not None:
         raise refusal(NO_DATE)
     if _ADDS.search(sentence) or (
-        plan.intent is Intent.ALERT and sentence.startswith("and ") and "only" not in sentence
+        plan.intent is Intent.ALERT
+        and re.match(r"and (?!not|never)", sentence)
+        and "only" not in sentence
     ):
         own = _added(own, plan, context)
+        if own.hours and plan.hours:
+            hours = join_ranges([*ranges_of(plan.hours), *ranges_of(own.hours)])
+            own, plan = replace(own, hours=None), replace(plan, hours=hours)
+    if own.hours and plan.hours and _EXCEPTS.search(sentence):
+        try:
+            excepted = subtract_ranges([WeeklyRange()], ranges_of(own.hours))
+            hours = join_ranges(subtract_ranges(ranges_of(plan.hours), excepted))
+        except ValueError:
+            raise refusal(NO_RELATION) from None
+        own, plan = replace(own, hours=None), replace(plan, hours=hours)
     plan = merge_subject(merge_parts(plan, _on_same_day(own, clause, context)), own, clause.text)
     plan = plan.with_further(**own.further.model_dump(exclude_defaults=True))
     if _OTHER_CAMERAS.search(clause.text) and plan.cameras:

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from kilocam.ask.grammar.noun_phrases import split_phrases, split_words, trim_links
 from kilocam.ask.grammar.remainder import apply_remainder
+from kilocam.ask.grammar.schedules.ranges import change_times
 from kilocam.ask.grammar.subjects import is_content
 from kilocam.ask.plan import (
     Intent,
@@ -38,10 +39,9 @@ def merge_parts(plan: QuestionPlan, own: QuestionPlan) -> QuestionPlan:
             present=False,
         )  # fmt: skip
     hours = own.hours or plan.hours
-    if own.hours and plan.hours:  # days and times of day are two parts
-        times = plan.hours if own.hours.start == own.hours.end else own.hours
-        days = plan.hours.days if len(own.hours.days) == 7 else own.hours.days
-        hours = times.model_copy(update={"days": days})
+    if own.hours and plan.hours:
+        hours = change_times(plan.hours, own.hours)
+    plan = replace(plan, guesses_hours=own.guesses_hours or plan.guesses_hours)
     return replace(plan, hours=hours, min_seconds=own.min_seconds or plan.min_seconds)
 
 

@@ -7,20 +7,23 @@ from datetime import datetime, tzinfo
 
 from kilocam.ask.grammar.dates import write_dates, write_times
 from kilocam.ask.grammar.idioms import compile_replacements, replace_all
-from kilocam.ask.grammar.refusals import NO_DATE, refusal
-from kilocam.ask.plan import PRESENT_US, Intent, QuestionPlan
-from kilocam.core.languages import translatable
-from kilocam.core.types.active_hours import ActiveHours
+from kilocam.ask.grammar.refusals import NO_DATE, NO_RELATION, ONE_AT_A_TIME, refusal
+from kilocam.ask.grammar.schedules.reader import (
+    BETWEEN,
+    DAYS,
+    SeparateTimes,
+    UnreadTime,
+    read_schedule,
+)
+from kilocam.ask.plan import PRESENT_US, Intent, QuestionPlan, UnusableAlert
+from kilocam.core.languages import translatable, translate
+from kilocam.core.schedules.weekly import ActiveTimes
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.back_translation import translate_phrase_back
 from kilocam.events.search.clock_times import (
     CLOCK_PATTERN,
-    DAY_MINUTES,
     PARTS_OF_DAY,
-    parse_clock_range,
-    parse_clock_time,
-    part_of_day_minutes,
 )
 from kilocam.events.search.lexicon import LINGERING_VERBS
 from kilocam.events.search.time_parser import (
@@ -34,7 +37,6 @@ _LINGERING_S = 60
 """How long somebody "hangs around", unless the sentence says it."""
 _RECURRING_US = 28 * DAY_US
 """How far a question about "weekends" goes back."""
-_DAWN_MINUTE = part_of_day_minutes("night")[1] - DAY_MINUTES
 _WEEKDAY, _PART = "|".join(WEEKDAYS), "|".join(PARTS_OF_DAY)
 _HOUR_WORDS = "|".join(word for word, number in NUMBERS.items() if number <= 12)
 _NUMBER_ENDS = rf"(?=\W*$| (?:at|on|in|near|today|yesterday|{_WEEKDAY})\b)"
@@ -114,21 +116,32 @@ _AWAY = re.compile(
 _AT_HOME = re.compile(r"\b(?:while|when|if) (?:i|we) (?:am|are) (?:at )?home\b")
 _NOW = re.compile(r"\b(?:right now|now|currently|at th(?:e|is) moment|at present|rn)\b")
 _TODAY = re.compile(r"\b(?:yet|already|so far|all day)\b")
-_DAYS = re.compile(
-    rf"\b(?:(?:on|at|during|over|from|every|and|or) )?(?:the |a )?"
-    rf"(weekend|weekday|workday|{_WEEKDAY})s?(?: ?(?:to|through|-) ?({_WEEKDAY})s?)?\b"
-)
 _RECURRING_DAYS = re.compile(rf"\b(?:weekend|weekday|workday|{_WEEKDAY})s\b")
 _TIME = rf"({CLOCK_PATTERN}|\d{{1,2}}\b)"
-_BETWEEN = re.compile(
-    rf"\b(?:(outside)(?: of)?|between|from|after|(?=\d[\d:-]* ?[ap]m|\d\d?:\d\d|midnight"
-    rf"|noon)) ?{_TIME} ?(?:(?:and|or|but) before|and|to|until|till|-) ?{_TIME}"
+_NO_LIMIT = re.compile(r"\b(?:today|from now on|again)\b")
+_BUSINESS = r"(?:the |my |our |normal |regular )*(?:business|office|work(?:ing)?|opening) hours\b"
+_CLOSED = re.compile(rf"\b(?:out(?:side)?(?: of)?|after) {_BUSINESS}|\b(?:after|out of)[ -]hours\b")
+_OUTSIDE = re.compile(
+    rf"\boutside (?:of )?(?=the hours|{_BUSINESS}|[\d:]+(?: ?[ap]m)? ?(?:-|to|until))"
+    rf"|\boutside of (?=week|{_WEEKDAY})"
 )
-_LIMIT = re.compile(rf"\b(after|past|from|before|until|till|around) {_TIME}")
-_PART_OF_DAY = re.compile(
-    rf"\b(?:(?:at|in|during|every) )?(?:the |this )?(?:to|over)?({_PART})s?\b"
+_ALERT_TIMES = compile_replacements(
+    (r"\b(?:after (?:dark|sunset)|wh(?:en|ile) it (?:is|gets) dark)\b", "from sunset"),
+    (r"\bin (?:the )?dark(?:ness)?(?=\W*$| (?:at|on|in|and|or|except|but)\b)", "from sunset"),
+    (r"\b(?:during|in) daylight\b|\bwh(?:en|ile) it is light\b", "from sunrise to sunset"),
 )
-_ALWAYS = re.compile(r"\b(?:today|from now on|(?:at )?any ?time|every day|again|day or night)\b")
+_VAGUE = re.compile(
+    rf"\b(?:{_BUSINESS}|today|tonight|this (?:{_PART}|week\w*|\w+day)|(?:after|of|early|small)[ -]"
+    r"hours|lunch|dinner|supper|shift|a?sleep|late\b|early\b|middle of)"
+)
+"""Words that get usual hours, or that mean one day only."""
+_LEFT_OF_ALERT = re.compile(
+    rf"\b(?:{CLOCK_PATTERN}|{_WEEKDAY}|(?:until|till|during|since) \S+(?: \S+)?"
+    r"|sun(?:rise|set|up|down)|utc|gmt|ces?t|[ecmp][sd]t"
+    r"|dawn|dusk|twilight|day(?:break|light|time)|night\w+|(?:week|month|year|hour)ly|holidays?"
+    r"|(?:closing|opening|bed) ?time|(?:after|before) (?:clos|open)\w+|easter|christmas"
+    r"|in (?:the )?(?:spring|summer|autumn|fall|winter)(?=\W*$| (?:at|on|in|only)\b))\b"
+)
 _TWO_TIMES = re.compile(r"\b(?:from|between) ((?:\S+ ){1,4}?)(?:and|to|until|till|through) ")
 _UNREAD = re.compile(
     r"\b(?:dawn|dusk|sunrise|sunset|lunch\w*|breakfast|dinner|shift|holidays?|vacation|hours"
@@ -148,15 +161,18 @@ def read_times(
     today = datetime.fromtimestamp(now_us // 1_000_000, zone).date()
     text = write_dates(write_times(text), today)
     text = _HOUR_WORD.sub(lambda hour: f"{hour[1]} {NUMBERS[hour[2]]}", text)
+    if plan.intent is Intent.ALERT:
+        plan = replace(plan, guesses_hours=bool(_VAGUE.search(text)))
+        text = _write_business_hours(replace_all(_ALERT_TIMES, text))
     text, min_seconds = _read_stay(replace_all(_PLAIN_TIMES, text))
     text, is_away = _AWAY.subn(" ", text)
     plan = replace(plan, min_seconds=min_seconds)
     if plan.intent is Intent.ALERT:
-        text, hours = _read_hours(_ALWAYS.sub(" ", text))
+        text, plan = _read_alert_times(text, plan)
         if _parse_span(text, now_us, zone)[1] is not None:
             raise refusal(NO_DATE)
         text, is_home = _AT_HOME.subn(" ", text)
-        return text, replace(plan, hours=hours, away=bool(is_away or is_home))
+        return text, replace(plan, away=bool(is_away or is_home))
     if not re.search(_PART, text) and (later := _AFTERNOON.sub(r"\1 pm", text)) != text:
         am_us, pm_us = (_read_period(e, plan, now_us, zone)[1].from_us or 0 for e in (text, later))
         text = later if am_us <= pm_us <= now_us else text
@@ -174,6 +190,11 @@ def read_times(
     return text, replace(plan, away=bool(is_away))
 
 
+def protect_times(text: str) -> str:
+    """Reword "outside office hours", of which a group or a camera could take a word."""
+    return _OUTSIDE.sub("out of ", text.replace("office hours", "business hours"))
+
+
 def refuse_unread_time(timeless: str) -> None:
     """Refuse "at dawn", which would otherwise be looked for in pictures."""
     if found := _UNREAD.search(timeless):
@@ -185,6 +206,15 @@ def read_seconds(found: re.Match[str]) -> int:
     number = found["count"]
     count = int(number) if number.isdigit() else {**NUMBERS, "a": 1, "an": 1}.get(number, 2)
     return count * _UNIT_S[found["unit"]]
+
+
+def _write_business_hours(text: str) -> str:
+    """They are from 9 to 5, and on weekdays unless the text names days."""
+    open_, closed = "between 9 am and 5 pm", "between 5 pm and 9 am"
+    if not DAYS.search(text):
+        open_ = f"on weekdays {open_}"
+        closed = f"on weekdays {closed} and on weekends all day and on monday before 9 am"
+    return re.sub(rf"\b(?:(?:during|in|within) )?{_BUSINESS}", open_, _CLOSED.sub(closed, text))
 
 
 def _read_stay(text: str) -> tuple[str, int]:
@@ -206,7 +236,7 @@ def _read_period(
         text, from_us, to_us = _parse_span(text, now_us, zone)
         from_us, to_us = from_us or now_us - _RECURRING_US, to_us or now_us
         return text, replace(plan, from_us=from_us, to_us=to_us, hours=hours)
-    if _BETWEEN.search(text) and re.search(r"\bsince (?!\d\d?\b ?(?:[:ap]|$))", text):
+    if BETWEEN.search(text) and re.search(r"\bsince (?!\d\d?\b ?(?:[:ap]|$))", text):
         text, hours = _read_hours(text, has_days=False)
         plan = replace(plan, hours=hours)
     try:
@@ -237,48 +267,28 @@ def _parse_span(text: str, now_us: int, zone: tzinfo) -> tuple[str, int | None, 
     return rest, from_us, to_us
 
 
-def _read_hours(text: str, *, has_days: bool = True) -> tuple[str, ActiveHours | None]:
-    days = {day for found in _DAYS.finditer(text) for day in _days(found) if has_days}
-    is_either = any(
-        found[0].startswith(("or ", "and ")) for found in list(_DAYS.finditer(text))[:1]
-    ) or re.search(r"\b(?:or|and) (?:on|at|after) (?:the )?(?:week|night|\d)", text)
-    text = _DAYS.sub(" ", text) if days else text
-    part = _PART_OF_DAY.search(text)
-    text = _PART_OF_DAY.sub(" ", text, count=1)
-    text = re.sub(rf"\bbefore {_TIME} (?:or|and) after {_TIME}", r"between \2 and \1", text)
-    text = " ".join(text.split())
-    clock = _BETWEEN.search(text) or _LIMIT.search(text)
-    if not (days or part or clock):
-        return text, None
-    if is_either and days and (part or clock):
-        raise refusal(translatable("I can only use the same times of day on all of these days."))
+def _read_hours(text: str, *, has_days: bool = True) -> tuple[str, ActiveTimes | None]:
     try:
-        minutes = _minutes(clock, part[1] if part else "")
-    except ValueError:
-        words = repr(clock and translate_phrase_back(clock[0]))
-        raise refusal(UNREAD_TIME, words=words) from None
-    start, end = (f"{each // 60 % 24:02}:{each % 60:02}" for each in minutes)
-    hours = ActiveHours(start=start, end=end, days=tuple(sorted(days or range(7))))
-    return text.replace(clock[0], " ", 1) if clock else text, hours
+        reading = read_schedule(text, has_days=has_days)
+    except UnreadTime as error:
+        raise refusal(UNREAD_TIME, words=repr(translate_phrase_back(str(error)))) from None
+    except SeparateTimes:
+        raise refusal(NO_RELATION) from None
+    return reading.rest, reading.times
 
 
-def _days(found: re.Match[str]) -> list[int]:
-    if found[1] not in WEEKDAYS:
-        return [5, 6] if found[1] == "weekend" else [0, 1, 2, 3, 4]
-    first, last = WEEKDAYS.index(found[1]), WEEKDAYS.index(found[2] or found[1])
-    return [(first + each) % 7 for each in range((last - first) % 7 + 1)]
-
-
-def _minutes(clock: re.Match[str] | None, part: str) -> tuple[int, int]:
-    """Return the first and the last minute; "after 10 pm" lasts until the morning."""
-    if clock is None:
-        return part_of_day_minutes(part)
-    if clock.re is _BETWEEN:
-        start, end = parse_clock_range(clock[2], clock[3], part)
-        return (end, start) if clock[1] else (start, end)
-    if clock[1] not in ("after", "past", "from"):
-        return parse_clock_time(clock[1], clock[2], part)
-    is_evening = not part and re.fullmatch(r"(?:[1-9]|1[01])(?::\d\d)?", clock[2])
-    start, _ = parse_clock_time("after", f"{clock[2]} pm" if is_evening else clock[2], part)
-    is_day = _DAWN_MINUTE <= start < part_of_day_minutes("evening")[0]
-    return start, DAY_MINUTES if is_day else _DAWN_MINUTE
+def _read_alert_times(text: str, plan: QuestionPlan) -> tuple[str, QuestionPlan]:
+    """Each word about time goes into the plan or its note, or the alert is refused."""
+    try:
+        reading = read_schedule(_NO_LIMIT.sub(" ", text))
+        if found := _LEFT_OF_ALERT.search(reading.rest):
+            raise UnreadTime(found[0])
+    except UnreadTime as error:
+        words = repr(translate_phrase_back(str(error)))
+        if text.strip() == str(error):  # one word alone may be searched for
+            raise refusal(UNREAD_TIME, words=words) from None
+        raise UnusableAlert(translate(UNREAD_TIME, words=words)) from None
+    except SeparateTimes:
+        raise UnusableAlert(translate(ONE_AT_A_TIME)) from None
+    is_guess = plan.guesses_hours or reading.is_guess
+    return reading.rest, replace(plan, hours=reading.times, guesses_hours=is_guess)

@@ -12,6 +12,7 @@ from kilocam.ask.text_format import (
     format_camera,
     format_length,
     format_range,
+    format_zones,
     join_first,
     join_words,
 )
@@ -109,7 +110,7 @@ def describe_subject(plan: QuestionPlan, many: int) -> NounPhrase:
     plate = plan.plate_description if plan.plates else ""
     for detail in filter(None, (plate, quote_all([*searched_words(plan), *plan.phrases], "and"))):
         text = translate("{thing} with {detail}", thing=text, detail=detail)
-    if zones := sorted(plan.zones):
+    if zones := sorted(format_zones(plan.zones)):
         text = translate("{thing} in zone {zones}", thing=text, zones=join_all(zones, either=True))
     return NounPhrase(add_limits(text, plan), classes.form)
 

@@ -8,6 +8,10 @@ from pydantic import BaseModel, ConfigDict, Field
 from kilocam.core.types.camera_rules import Hours, Schedule
 
 ClockTime = Annotated[str, Field(pattern="^([01][0-9]|2[0-3]):[0-5][0-9]$")]
+Weekdays = Annotated[
+    tuple[Annotated[int, Field(ge=0, le=6)], ...],
+    Field(min_length=1, max_length=7, description="Days of `start`; 0 is Monday."),
+]
 
 
 class ActiveHours(BaseModel):
@@ -17,10 +21,7 @@ class ActiveHours(BaseModel):
 
     start: ClockTime = "00:00"
     end: ClockTime = "00:00"
-    days: Annotated[
-        tuple[Annotated[int, Field(ge=0, le=6)], ...],
-        Field(min_length=1, max_length=7, description="Days of `start`; 0 is Monday."),
-    ] = tuple(range(7))
+    days: Weekdays = tuple(range(7))
 
     def include(self, at_us: int, zone: tzinfo) -> bool:
         """Whether a moment lies within them."""

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import tzinfo
 
-from kilocam.core.types.active_hours import ActiveHours
+from kilocam.core.schedules.weekly import ActiveTimes
 from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.database import Transaction
 from kilocam.database.named_queries import load_queries
@@ -31,7 +31,7 @@ class StayCondition:
 
     zones: Sequence[str]
     min_seconds: int
-    hours: ActiveHours | None
+    hours: ActiveTimes | None
     timezone: tzinfo
     since_us: int
     """The hours of earlier days do not count."""

@@ -103,6 +103,7 @@ class NotificationRuleOut(RuleLanguage, RuleConditions, OneNotificationRule):
         str,
         Field(description="What its sound, state, parcel, face or name lacks, in its language."),
     ] = ""
+    note: Annotated[str, Field(description="Whose sun a schedule without a place has.")] = ""
 
 
 class ZoneOut(ApiModel):
@@ -360,6 +361,8 @@ class NotificationRuleOperations(OperationSet):
             warning = await self._targets.warning(
                 search.condition if search else rule, targets, user
             )
+            zone = rule.zone_or(self._service.users.zone(caller.tenant))
+            note = rule.schedule.describe_location(zone) if rule.schedule else ""
         is_unknown = caller.silent_regions and obstacle in ("no_zone", "other_objects")
         return NotificationRuleOut(
             **rule.model_dump(include={*RuleConditions.model_fields, "id", "service_names"}),
@@ -372,6 +375,7 @@ class NotificationRuleOperations(OperationSet):
             last_fired=None if fired_us is None else format_time(fired_us),
             obstacle=None if is_unknown else obstacle,
             warning=warning,
+            note=note,
             outdated_regions=tuple(sorted(name for name in plans if plans[name].lacks(rule))),
         )
 

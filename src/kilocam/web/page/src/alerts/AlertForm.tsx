@@ -33,12 +33,12 @@ export function describeObstacle({ obstacle, warning = "", outdated_regions: reg
 /** What decides when an alert fires. Fields that this page does not know stay in it. */
 function conditionsOf(alert: Draft) {
   const { id, user, paused_until, language, other_language, turn, ...rest } = alert;
-  const { service_names, webhook_host, last_fired, obstacle, outdated_regions, warning, ...conditions } = rest;
+  const { service_names, webhook_host, last_fired, obstacle, outdated_regions, warning, note, ...conditions } = rest;
   return conditions;
 }
 
 /** Store an alert as the server has listed it; its services and its webhook stay. */
-export const putAgain = ({ service_names, webhook_host, last_fired, obstacle, outdated_regions, warning, ...rule }: NotificationRuleOut) =>
+export const putAgain = ({ service_names, webhook_host, last_fired, obstacle, outdated_regions, warning, note, ...rule }: NotificationRuleOut) =>
   api("put_notification_rule", rule);
 
 /** The page never gets the addresses of services and webhooks, so it cannot bring them back. */

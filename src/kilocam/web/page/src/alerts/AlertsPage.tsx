@@ -124,6 +124,7 @@ function AlertCard({ rule, reload }: Given) {
         <b>{name}</b>
         {sentence}
         {obstacle && <p class="trouble">{obstacle}</p>}
+        {rule.note && <small>{rule.note}</small>}
         <small>{[describeLastFired(rule), ...state].join(" · ")}</small>
       </div>
       <IconButton icon={icons.Pencil} label={t("Change {0}", name)} onClick={() => openAlert({ alert: rule }, reload)} />

@@ -3,7 +3,8 @@ import { useState } from "preact/hooks";
 import { api } from "../api";
 import { Check, Choices, Field, Option, cameraOptions, plain } from "../ui/Form";
 import { Condition, NotificationRuleOut } from "../operations";
-import { HoursFields } from "../ui/HoursFields";
+import { WeekFields } from "../ui/WeekFields";
+import { followsSun, rangesOf, timesOf } from "../ui/week";
 import { PROBLEM_KINDS, titleOf } from "../health/problemText";
 import { cameraZone, describeClock, zoneLabel } from "../format";
 import { className } from "../ui/classes";
@@ -180,11 +181,25 @@ export function PlateListFields({ alert, change }: FieldsProps) {
 }
 
 /** A condition can have a clock of its own. The form keeps it, or goes back to that of the cameras. */
-export function TimeFields({ alert: { hours, timezone }, change }: FieldsProps) {
-  const [own] = useState(timezone);
+export function TimeFields({ alert, change }: FieldsProps) {
+  const [own] = useState(alert.timezone);
+  const [ranges, location, zone] = [rangesOf(alert), alert.schedule?.location, alert.timezone || cameraZone()];
+  // What is no pair of numbers goes to the server as such, which refuses it at this field.
+  const locate = (text: string, [latitude = NaN, longitude = NaN, more] = text.split(/[\s,;]+/).filter(Boolean).map(Number)) =>
+    change(timesOf(ranges, text.trim() ? { latitude: more === undefined ? latitude : NaN, longitude } : null));
   return (
-    <div class="field-row">
-      <HoursFields hours={hours} zone={timezone || cameraZone()} onValue={(hours) => change({ hours })} />
+    <div class="form">
+      <WeekFields initial={ranges} zone={zone} hasSun onValue={(next) => change(timesOf(next, location))} />
+      {ranges.some(followsSun) && (
+        <Field
+          name="schedule"
+          label={t("Latitude and longitude")}
+          placeholder="48.14, 11.58"
+          hint={t("For the sun. Without them, the city of the time zone counts: {0}.", zone)}
+          initial={location ? `${location.latitude}, ${location.longitude}` : ""}
+          onValue={locate}
+        />
+      )}
       {own && (
         <Field
           name="timezone"

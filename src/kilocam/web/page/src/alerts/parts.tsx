@@ -11,7 +11,7 @@ import { NameFields, SoundFields, StateFields } from "./recognisedFields";
 import { titleOf } from "../health/problemText";
 import { cameraZone, formatSeconds, listed, zoneLabel } from "../format";
 import { ClassFamily, classFamily } from "../ui/classes";
-import { describeHours } from "../ui/HoursFields";
+import { describeTimes } from "../ui/week";
 import { titleZone, useZoneTitle } from "../rules/useZoneTitle";
 import { useCameraName } from "../session";
 import { t } from "../i18n";
@@ -250,12 +250,12 @@ export const PARTS: Part[] = [
         : t("Not seen for {1}: {0}", sentence, formatSeconds(absence!.for_s ?? 0)),
   },
   {
-    names: ["hours", "timezone"],
+    names: ["hours", "schedule", "timezone"],
     label: t("Times of day"),
     triggers: ALL,
-    isSet: ({ hours }) => !!describeHours(hours),
+    isSet: (alert) => !!describeTimes(alert),
     Fields: fields.TimeFields,
-    say: (sentence, { hours, timezone }) => `${sentence}, ${describeHours(hours)} (${zoneLabel(timezone || cameraZone())})`,
+    say: (sentence, alert) => `${sentence}, ${describeTimes(alert)} (${zoneLabel(alert.timezone || cameraZone())})`,
   },
 ];
 

@@ -3,7 +3,8 @@ import { ComponentChildren } from "preact";
 import { ApiError, iso } from "../api";
 import { Choices, Field, Option, Values, cameraOptions, labelsOf } from "../ui/Form";
 import { describeClock, formatPeriod, formatSeconds, fromInput, listed, midnight, shownZone, toInput } from "../format";
-import { HoursFields, describeHours, readHours } from "../ui/HoursFields";
+import { WeekFields, readRanges } from "../ui/WeekFields";
+import { describeTimes, rangesOf, timesOf } from "../ui/week";
 import { Plan, PlanPart } from "../operations";
 import { useShared } from "../session";
 import { useZoneOptions } from "../alerts/places";
@@ -222,14 +223,13 @@ const PERIOD: Part = {
 
 const HOURS: Part = {
   label: t("Times of day"),
-  describe: ({ hours }) => describeHours(hours),
-  Fields: ({ plan }) => <HoursFields hours={plan.hours} zone={shownZone()} />,
-  read: (values) => {
-    const hours = readHours(values);
-    if (!hours.days.length) throw ApiError.at("days", t("Choose at least one day."));
-    return { hours: describeHours(hours) ? hours : null };
+  describe: describeTimes,
+  Fields: ({ plan }) => <WeekFields initial={rangesOf(plan)} zone={shownZone()} hasSun />,
+  read: (values, plan) => {
+    const times = timesOf(readRanges(values), plan.schedule?.location);
+    return describeTimes(times) ? times : { hours: null, schedule: null };
   },
-  remove: () => ({ hours: null }),
+  remove: () => ({ hours: null, schedule: null }),
   appliesTo: isAboutEvents,
 };
 

@@ -6,9 +6,9 @@ import { BLURRED, KINDS, PARCEL_CLASS, Rule, hidesParts, kindOf } from "./kinds"
 import { Choices, Field, Form, Option, Values } from "../ui/Form";
 import { DRAWING_KEYS } from "./RulesOverlay";
 import { Draft, Rules } from "./useRules";
-import { HoursFields } from "../ui/HoursFields";
+import { WeekFields } from "../ui/WeekFields";
 import { IconButton } from "../ui/IconButton";
-import { chooseName, clockOf, hoursOf, readDefinition, sidesOf } from "./definition";
+import { chooseName, clockOf, rangesOfRule, readDefinition, sidesOf } from "./definition";
 import { className } from "../ui/classes";
 import { forgetZones } from "./useZoneTitle";
 import { removeCorner } from "./drawing";
@@ -130,15 +130,10 @@ function KindFields({ kind, rule, rules }: Draft & { rules: Rule[] }) {
 }
 
 function Times({ rule }: { rule?: Rule }) {
-  const hours = hoursOf(rule?.schedule);
-  if (rule?.schedule?.hours?.[1])
-    return <small>{t("Its times were set through the API, and they stay.")}</small>;
   return (
-    <details open={!!hours}>
+    <details open={!!rule?.schedule?.hours?.length}>
       <summary>{t("Only at certain times")}</summary>
-      <div class="rule-fields">
-        <HoursFields hours={hours} zone={clockOf(rule?.schedule)} />
-      </div>
+      <WeekFields initial={rangesOfRule(rule?.schedule)} zone={clockOf(rule?.schedule)} />
     </details>
   );
 }

@@ -1,12 +1,13 @@
 // From the form of a rule to the request that stores it.
-import { ActiveHours, Operations, Schedule } from "../operations";
+import { Operations, Schedule } from "../operations";
 import { ApiError } from "../api";
 import { Draft } from "./useRules";
 import { KINDS, Kind, Rule } from "./kinds";
 import { Values, newId } from "../ui/Form";
 import { cameraZone, slug } from "../format";
 import { distance } from "./drawing";
-import { readHours } from "../ui/HoursFields";
+import { ALWAYS, Range, describeTimes } from "../ui/week";
+import { readRanges } from "../ui/WeekFields";
 import { t } from "../i18n";
 
 type Definition = Omit<Operations["put_rule"][0], "id" | "name" | "kind"> & { kind: Kind };
@@ -24,23 +25,29 @@ export function chooseName(title: string, rules: Rule[]): string {
 export const sidesOf = (ground?: number[][] | null): string[] =>
   ground ? [0, 1].map((n) => String(Number(distance(ground[n]!, ground[n + 1]!).toFixed(2)))) : [];
 
-export function hoursOf(schedule?: Schedule | null): ActiveHours | undefined {
-  const [first] = schedule?.hours ?? [];
-  if (!first) return undefined;
-  const days = first.days.map((day) => DAYS.indexOf(day));
-  return { start: first.from, end: first.to.replace("24:", "00:"), days };
+export function rangesOfRule(schedule?: Schedule | null): Range[] {
+  if (!schedule?.hours?.length) return [ALWAYS];
+  return schedule.hours.map(({ from, to, days }) => ({
+    start: from,
+    end: to.replace("24:", "00:"),
+    days: days.map((day) => DAYS.indexOf(day)),
+  }));
 }
 
 export const clockOf = (schedule?: Schedule | null): string =>
   schedule?.hours?.length ? (schedule.time_zone ?? "UTC") : cameraZone();
 
 function readSchedule(values: Values, before?: Schedule | null): Schedule | null | undefined {
-  if (!values.has("start")) return before;
-  const { start, end, days } = readHours(values);
-  if (!days.length) throw ApiError.at("days", t("Choose at least one day."));
-  if (start === end && days.length === DAYS.length) return null;
-  const times = start === end ? { from: "00:00", to: "24:00" } : { from: start, to: end };
-  return { time_zone: clockOf(before), hours: [{ days: days.map((day) => DAYS[day]!), ...times }] };
+  if (!values.has("ranges")) return before;
+  const ranges = readRanges(values);
+  if (!describeTimes({ schedule: { ranges } })) return null;
+  const hours = ranges.flatMap(({ start, end, days }) => {
+    const part = (from: string, to: string, later = 0) => ({ from, to, days: days.map((day) => DAYS[(day + later) % 7]!) });
+    if (end === "00:00") return part(start, "24:00");
+    // A rule has no range of 24 hours across midnight.
+    return start === end ? [part(start, "24:00"), part("00:00", end, 1)] : part(start, end);
+  });
+  return { time_zone: clockOf(before), hours };
 }
 
 /** The API also takes areas that are no rectangles. They stay while their sides do. */

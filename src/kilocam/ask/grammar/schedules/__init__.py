@@ -1,0 +1,1 @@
+"""Reads the weekly times of an alert or a question."""
