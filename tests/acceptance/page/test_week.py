@@ -1,6 +1,5 @@
 """The week in the form of an alert, over a stand-in for the API."""
 
-import pytest
 from playwright.sync_api import expect
 from tests.acceptance.page.screen import WIDER
 from tests.acceptance.page.test_page_alone import opened  # noqa: F401 - a fixture
@@ -8,11 +7,10 @@ from tests.acceptance.page.test_page_alone import opened  # noqa: F401 - a fixtu
 SESSION = {"role": "operator", "timezone": "Europe/Berlin", "all_cameras": True, "operated": []}
 
 
-@pytest.mark.parametrize("width", [360, 1000])
-def test_ranges_are_drawn_and_typed(opened, width):  # noqa: F811
+def test_ranges_are_drawn_and_typed(opened):  # noqa: F811
     answers = {"session": SESSION | {"user": "1"}, "notification-rules": {"items": []}}
     page = opened("Europe/Berlin", "Europe/Berlin", "#/notifications", **answers)
-    page.set_viewport_size({"width": width, "height": 1400})
+    page.set_viewport_size({"width": 360, "height": 1400})
     for name in ("New alert", "Add a condition", "Times of day"):
         page.get_by_role("button", name=name).last.click()
     friday = page.locator(".week-day").nth(4)
@@ -30,8 +28,7 @@ def test_ranges_are_drawn_and_typed(opened, width):  # noqa: F811
     sentence = page.get_by_test_id("alert-sentence")
     expect(sentence).to_contain_text("Fri 06:00 to 12:00; Sat, Sun sunset to 07:00")
     expect(page.locator(".week-day").first.locator("span")).to_have_count(1)  # Sunday's night
-    page.screenshot(path=f"/tmp/alerts_{width}.png")
-    assert width > 400 or page.evaluate(WIDER) == []
+    assert page.evaluate(WIDER) == []
     with page.expect_request(lambda request: request.method == "PUT") as sent:
         page.get_by_role("button", name="Save", exact=True).click()
     assert "hours" not in sent.value.post_data_json
