@@ -28,7 +28,7 @@ from kilocam.ask.planner import run_plan
 from kilocam.ask.public_plan import to_public
 from kilocam.ask.question_reader import QuestionReader
 from kilocam.ask.reading.rewording import RewordingModel
-from kilocam.ask.text_format import join_parts, use_camera_names, use_timezone
+from kilocam.ask.text_format import join_parts, use_camera_names, use_timezone, use_zone_titles
 from kilocam.ask.types import BUILT_IN, Question, Reply, ReportStep, Step
 from kilocam.ask.wording.question_words import (
     english_or,
@@ -154,12 +154,14 @@ class AskService:
             data, await data.cameras(), report, now_us=now_us, zone=zone,
             audio_retry_s=self._audio_retry_s, setup=await data.recognition_setup(),
         )  # fmt: skip
+        zones = await data.zone_names()
         reader = await asyncio.to_thread(
-            QuestionReader, question, finder, await data.zone_names(), self._model, self._model_s
+            QuestionReader, question, finder, zones, self._model, self._model_s
         )
         with (
             use_timezone(zone, now_us),
             use_camera_names(finder.cameras),
+            use_zone_titles(zones),
             use_language(reader.language),
         ):
             yield reader, finder
