@@ -5,6 +5,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
+from kilocam.analysis.detection.motion.left_places import learn_left_places
 from kilocam.analysis.detection.motion.motion_detection import (
     HEIGHT,
     MIN_CELLS,
@@ -132,6 +133,8 @@ class PictureAnalysis:
         elif usual and self._learns_change(motion):
             objects = [each.box for each in (boxes if has_run else self._tracker.tracks)]
             learnt = absorb_change(usual, grey, at_us, motion.changed, objects)
+            if has_run and learnt is not usual and self._tracker.tracks:
+                learnt = learn_left_places(learnt, grey, motion, objects)
         if recent or change.changed:
             recent = learn_motion(recent, motion, grey, at_us, self._tracker.moving_boxes(at_us))
             if recent and has_run:

@@ -224,6 +224,29 @@ def test_leaves_make_no_event_and_soon_cost_few_detections():
     assert camera.detector.runs <= 12
 
 
+@pytest.mark.parametrize(("patch", "stay_s"), [(WALKER, 40), (CAR, 150)])
+def test_place_that_an_object_has_left_soon_costs_no_detections(patch, stay_s):
+    camera = camera_with()
+    move(camera, patch, range(20, 40, 2))
+    camera.show(replace(patch, x=40), seconds=stay_s)
+    move(camera, patch, range(42, 94, 2))
+    camera.show(seconds=6)
+    camera.detector.runs = 0
+    camera.show(seconds=20)
+    assert camera.detector.runs == 2  # those without a change
+    assert camera.classes == [patch.label]
+
+
+def test_thing_that_an_object_leaves_behind_stays_a_change():
+    camera = camera_with()
+    move(camera, WALKER, range(20, 40, 2))
+    move(camera, WALKER, range(40, 94, 2), bag := replace(BLOB, x=30))
+    camera.show(bag, seconds=6)
+    camera.detector.runs = 0
+    camera.show(bag, seconds=20)
+    assert camera.detector.runs > 4
+
+
 def test_object_of_a_class_that_is_off_is_no_unknown_thing():
     camera = camera_with(labels=frozenset({"person", "unknown"}))
     move(camera, CAR, range(5, 70, 3))

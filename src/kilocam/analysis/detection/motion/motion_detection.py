@@ -3,8 +3,8 @@
 A reduced grey picture is compared cell by cell with a learnt mean and its learnt noise. Brightness
 and contrast of the whole picture are fitted first, so that exposure, clouds or distant lamps cause
 no change. The background is a small value that is passed from analysis to analysis. Changed cells
-are learnt slowly. If the detector finds no object there (infra-red light, a place somebody has
-left), they are learnt at the normal speed.
+are learnt slowly. If the detector finds no object there (such as infra-red light), they are learnt
+at the normal speed, or at once if somebody has left the place (`left_places.py`).
 """
 
 import math
@@ -117,7 +117,7 @@ def compare_cells(
     This is the reference for `_pixel_loops.c`.
     """
     picture = np.frombuffer(grey, np.uint8).reshape(HEIGHT, WIDTH)
-    now, mean, noise = _as_floats(cells, picture)
+    now, mean, noise = as_floats(cells, picture)
     fitted = fit_light(mean, now)
     step = now - fitted
     deviation = np.abs(step)
@@ -138,7 +138,7 @@ def absorb_change(
     elapsed = at_us - background.at_us
     if elapsed <= 0:
         return background
-    now, mean, noise = _as_floats(background.cells, grey)
+    now, mean, noise = as_floats(background.cells, grey)
     if PIXEL_LOOPS:
         compiled = PIXEL_LOOPS.fit_light(background.cells, grey.tobytes())
         fitted = np.frombuffer(compiled, np.float32).reshape(HEIGHT, WIDTH)
@@ -163,7 +163,7 @@ def _learning_rates(elapsed: int) -> tuple[float, float]:
     return 1 - math.exp(-changed_us / ABSORB_US), 1 - math.exp(-elapsed / LEARN_US)
 
 
-def _as_floats(cells: bytes, grey: Grey) -> tuple[Cells, Cells, Cells]:
+def as_floats(cells: bytes, grey: Grey) -> tuple[Cells, Cells, Cells]:
     """Picture, background and noise."""
     now = grey.astype(np.float32)
     stored = np.frombuffer(cells, np.uint16).reshape(2, HEIGHT, WIDTH)
