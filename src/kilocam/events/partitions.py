@@ -21,16 +21,18 @@ from kilocam.database import (
     SYSTEM,
     ControlDatabase,
     DatabaseError,
+    NoPartition,
     SchemaLocation,
     StatementTimeout,
     TenantDatabase,
     delete_in_batches,
+    load_fenced_tenants,
 )
 from kilocam.events.columns import load_event_queries
-from kilocam.events.state_boxes.expiry import cut_states
 
 _SQL = load_event_queries()
 _IMPORT_SQL = load_event_queries(file="imported_days.sql")
+_STATE_SQL = load_event_queries(file="state_days.sql")
 
 PARTITIONED_TABLES = (
     "window_state", "window_count", "stage_count", "contribution", "event", "rule_hit", "likeness",
@@ -162,7 +164,7 @@ async def drop_partitions(
     Raises:
         StatementTimeout: some tables are in use. The others are dropped; try again later.
     """
-    await cut_states(control, before_us)
+    await _cut_states(control, before_us)
     dropped = await _drop_days(
         control, PARTITIONED_TABLES, before_us, {} if cleared is None else cleared
     )
@@ -182,6 +184,17 @@ async def drop_old_pictures(control: ControlDatabase, now_us: int) -> None:
     """Drop the days of `window_pictures` that are no longer kept; raises like `drop_partitions`."""
     # Writers go by the database's clock, which may be a little behind.
     await _drop_days(control, ["window_pictures"], max(0, now_us - KEEP_PICTURES_US - HOUR_US), {})
+
+
+async def _cut_states(control: ControlDatabase, before_us: int) -> None:
+    """Move the states that last beyond the days which end before a time to the day after."""
+    for location in await control.schema_locations():
+        with suppress(NoPartition):  # the database was off on that day
+            async with control.all_tenants(location) as transaction:
+                fenced = sorted(await load_fenced_tenants(transaction))
+                await transaction.execute(
+                    _STATE_SQL["cut_states"], before_us // DAY_US * DAY_US, fenced
+                )
 
 
 async def _drop_days(
