@@ -65,7 +65,8 @@ DOCUMENTS = {
         camera details, event_address, site, plate list, privacy switches, rule title, time zone,
         model order, muted camera, published problems, presence, notification rule, push device,
         notification cursor, output, retention rule, storage report, footage age, stay period,
-        object store report, erasure delivery, face settings, known person""",
+        object store report, erasure delivery, face settings, known person, central link,
+        state boxes of a site""",
 }
 
 
