@@ -17,7 +17,7 @@ _PLAIN_WORD = re.compile(
 )
 """These sort the files of one camera."""
 _WORD = re.compile(r"(?<![^\W_])[^\W\d_]{2,}(?:[ _-]?\d{1,2})?(?![^\W_])")
-_CHANNEL = re.compile(r"(?<![a-z])(?:ch|channel|cam|camera)[ _-]?0*(\d{1,4})(?!\d)")
+_CHANNEL = re.compile(r"(?<![a-z])(?:ch|channel|cam|camera)[ _-]?0*(\d{1,3})(?!\d)")
 _LAST_WORDS = re.compile(r"[-_ ]+([^\W\d_]{3,}(?:[_ ][^\W\d_]{3,})?)(?:_\d+)?")
 _LENS = re.compile(r"(?:[-_]\d*)?(?:_[a-z]?)?_?[nepm]?([fribac])[hl]?")
 """Dashcams end a name with a letter for the lens: `_F`, `_0012R`, `_NF`, `_001_RH`, `_N_A`."""
@@ -58,9 +58,9 @@ def _folder_words(folders: list[str], *, is_dated: bool) -> list[str]:
 
 
 def _name_words(stem: str) -> list[str]:
-    channels = [f"ch{each}" for each in _CHANNEL.findall(stem)[:1]]
     clock = _CLOCK_FIRST.match(stem)
     around = text_around_time(stem) or (clock and ("", stem[clock.end() :]))
+    channels = [f"ch{each}" for each in _CHANNEL.findall("/".join(around or [stem]))[:1]]
     if not around:
         return channels
     before, after = (_CHANNEL.sub("", each) for each in around)

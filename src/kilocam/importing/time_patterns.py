@@ -40,12 +40,13 @@ UNIX_TIME = re.compile(r"(?<![a-z\d])(1[2-9]\d{8})(?:(\d{3})|\.(\d{1,6}))?(?![a-
 
 _TIMES_BELOW_A_DAY = (
     # Dahua: `001/dav/13/13.05.00-13.10.00[M][0@0][0].dav`
-    rf"/(?:[^/]*/){{0,4}}(?:[^/]*[a-z][^/]*?[-_ ](?=(?:\d\d\D){{3}})|(?=\d\d[-_.:]\d\d)){_CLOCK}",
+    rf"/(?:[^/]*/){{0,4}}(?:[^/]*[a-z][^/]*?[-_ ](?=(?:\d\d\D){{3}})|(?=\d\d?[-_.:]\d\d)){_CLOCK}",
     # Aqara: `130522.mp4`. After a word, or with small values, the digits may be a counter.
     rf"/(?:[^/]*/){{0,4}}(?P<counter>[^/]*?[a-z_ -]|(?=000))?(?=\d{{6}}(?!\d)){_CLOCK}",
+    r"/(?P<hour>[0-2]\d)/(?P=hour)(?P<minute>[0-5]\d)(?!\d)",  # `13/1305.mp4`
     # Wyze: `13/05.mp4`. Yi: `13H/E105M22S38.mp4`.
     r"[-_/ ]?(?P<hour>[0-2]\d)h?/(?:e\d)?(?P<minute>[0-5]\d)"
-    r"(?:[-_.m]?(?P<second>[0-5]\d)(?:s\d*)?)?(?![-_.:]?\d)",
+    r"(?:[-_.m]?(?P<second>[0-5]\d)(?:s\d*)?)?(?!\d|[-_.:]\d\d(?!\d))",
 )
 _FOLDER_DATES = (
     *(date.replace(r"(?!\d)", "") for date in _DATES),
@@ -78,10 +79,12 @@ ZONES_AFTER_CLOCK = tuple(
     for each in (
         rf"[ _(\[]{{0,2}}(?:utc|gmt) ?(?P<sign>[-+\u2212]){_OFFSET}[)\]]?",
         rf"[ _(\[]{{0,2}}(?P<sign>\+|(?<=:\d\d)-|(?<=:\d\d\.\d{{3}})-|-(?=\d\d:)){_OFFSET}[)\]]?",
+        r"(?P<unknown>[ _(\[]{0,2}(?:(?:utc|gmt)? ?\+\d|(?:utc|gmt)[-_ ]\d\d?[._]\d\d?(?!\d)))",
         rf"[-_ (\[]{{0,2}}{_ZONE_NAME}[)\]]?",
         # In a name, `-0530` may also be a number or the end of the video.
         rf"(?P<unsure>[ _]?)(?P<sign>-)(?=(?:0[1-9]|1[0-2])_?[03]0){_OFFSET}",
         r"(?P<unknown>[ (\[]{1,2}(?:(?-i:[A-Z]{1,4}T)|[a-z ]{4,30} time)(?![a-z]))",
+        r"(?P<unknown>[-_ (\[]{1,2}(?:africa|america|asia|australia|europe|pacific)[-_])",
     )
 )
 ZONE_ANYWHERE = re.compile(

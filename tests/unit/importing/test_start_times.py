@@ -71,6 +71,8 @@ def test_unclear_start_is_not_guessed(name, tag, count):
     ("2024-05-21 04.05.09 - 04.06.00 PDT.mp4", 2), ("240521_130509_001_FH.MP4", 2),
     ("21.05.24 13-05-09.avi", 2), ("blink/24-05/24-05-21/11-05-09_Door_001.mp4", 2),
     ("record/2024Y05M21D13H/05M09S38.mp4", 2), ("2024Y05M21D11H/E105M09S51.mp4", 2),
+    ("2024-05-21 13.05.09 GMT+5.5.mp4", 1), ("2024-05-21 13_05_09 (UTC_02_00).mp4", 1),
+    ("2024-05-21 13.05.09 Europe-Berlin.mp4", 1), ("20240521/13/05_09_1.mp4", 2),
     ("20240521/13/05.09.mp4", 2), ("20240521/clip_130509.mp4", 1), ("24-05-21/13-05-09_a.mp4", 2),
 ])  # fmt: skip
 def test_start_is_among_those_that_are_offered(name, count):
@@ -87,6 +89,11 @@ def test_folders_give_the_minute(name):
 @pytest.mark.parametrize("name", ["2024-05-21 06.05.09-0500.mp4", "2024-05-21 06.05.09 CDT.mp4"])
 def test_zone_of_the_cameras_is_not_asked_for(name):
     assert find_start(name, {}, ZoneInfo("America/Chicago"), NOW).start_us == START
+
+
+def test_hour_that_a_name_may_repeat_is_asked_for():
+    found = find_start("20240521/13/1305.mp4", {}, BERLIN, NOW)
+    assert (found.start_us, found.candidates[0].start_us) == (None, START - 9_000_000)
 
 
 def test_name_of_a_dashcam_settles_its_local_tag():
@@ -106,6 +113,7 @@ def test_name_of_a_dashcam_settles_its_local_tag():
     ("usb/NVR_ch1_main_20240521130509_20240521140000.dav", "nvr-ch1"),
     ("zm/2/2024/a.mp4", "zm-ch2"),
     ("a/Front Door 5-21-2024, 7.05.09am EDT - 5-21-2024, 7.06.00am EDT.mp4", "front-door"),
+    ("a/Cam 5-21-2024 13.05.09.mp4", "cam"),
     ("a/gate-1716289509.ts", "gate"), ("blink/24-05/24-05-21/11-05-09_Porch_001.mp4", "porch"),
     ("a/Drive_01_20240521130509.mp4", "drive-01"), ("a/2024-05-21/11/Gate/05.09.mp4", "gate"),
     *((each, "") for each in (

@@ -201,10 +201,11 @@ def _open_container(file: NamelessFile, name: str) -> InputContainer:
     try:
         with warnings.catch_warnings():  # PyAV 19 warns of options that only other demuxers have
             warnings.filterwarnings("ignore", ".*did not use these options")
-            return av.open(
+            container: InputContainer = av.open(
                 file, "r", container_options=dict(_OPTIONS), buffer_size=BUFFER_BYTES,
                 options={"max_pixels": str(MAX_PIXELS)}, **_TAG_DECODING,
             )  # fmt: skip
+            return container
     except (av.FFmpegError, ValueError):
         problem = "is no video in a known format; choose another file, or convert it to MP4"
         if file.peek(4, 4) == b"ftyp":
