@@ -59,7 +59,7 @@ _FRAMED = ("h264.dav", "hxvs.264", "xiongmai.264")
 CONVERTED = ("mpeg4.avi", "jpeg.avi", "vp8.webm", "mpeg2.ts")
 CONVERTED += ("mpeg1.mpg", "wmv2.wmv", "sorenson.flv")
 UNCHANGED = tuple(n for n in (*_ENCODED, *_COPIED, *_ROTATED, *_FRAMED) if n not in CONVERTED)
-_WITHOUT_TIMES = (".avi", ".h264", ".h265", ".vob")
+_WITHOUT_TIMES = (".avi", ".asf", ".h264", ".h265", ".vob")
 
 
 def ffmpeg(arguments: str, target: Path) -> Path:
@@ -178,7 +178,7 @@ def decode_video(path: Path, fps: float = FPS) -> DecodedVideo:
                 for mono in resampler.resample(frame):
                     places = np.flatnonzero(abs(mono.to_ndarray()[0]) > 0.25)
                     loud += list(frame.time + places / frame.sample_rate)
-    start_s = 0 if path.suffix == ".avi" else times[0] or 0
+    start_s = 0 if path.suffix in (".avi", ".asf") else times[0] or 0
     if path.suffix in _WITHOUT_TIMES:
         times = [start_s + number / fps for number in range(len(times))]
     beeps = np.array(loud[1:])[abs(np.diff(loud)) > 0.5] - start_s
