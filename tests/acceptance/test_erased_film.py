@@ -87,8 +87,9 @@ def test_film_stays_erased_after_import_and_restore(it: RunningKilocam, tmp_path
 
         def repeated() -> bool:
             time.sleep(0.3)
-            listed = ok(http.get("/v1/operations", params={"kind": "erase_footage"}))["items"]
-            return [each["state"] for each in listed] == ["succeeded"] * 2
+            listed = ok(http.get("/v1/operations", params={"kind": "all"}))["items"]
+            states = [each["state"] for each in listed if each["kind"] == "erase_footage"]
+            return states == ["succeeded"] * 2
 
         wait_until(repeated, 120, "the repetition of both erasures")
     assert not places_of(it, *TEXTS)
