@@ -88,7 +88,7 @@ def test_film_stays_erased_after_import_and_restore(it: RunningKilocam, tmp_path
         def repeated() -> bool:
             time.sleep(0.3)
             listed = ok(http.get("/v1/operations", params={"kind": "all"}))["items"]
-            states = [each["state"] for each in listed if each["kind"] == "erase_footage"]
+            states = [each["state"] for each in listed if each["exact_kind"] == "erase_footage"]
             return states == ["succeeded"] * 2
 
         wait_until(repeated, 120, "the repetition of both erasures")
