@@ -52,6 +52,11 @@ def silence(seconds: float, rate: int = 16_000) -> NDArray[np.float32]:
     return np.zeros(round(seconds * rate), dtype=np.float32)
 
 
+def encoder_options(name: str) -> dict[str, str]:
+    """FFmpeg 9's default coder for AAC can loop forever at 16 kHz."""
+    return {"aac_coder": "twoloop"} if name == "aac" else {}
+
+
 def encode_sound(
     pcm: NDArray[np.float32], codec: Codec, rate: int, channels: int = 1
 ) -> EncodedSound:
@@ -61,6 +66,7 @@ def encode_sound(
     assert isinstance(encoder, AudioCodecContext)
     layout = "mono" if channels == 1 else "stereo"
     encoder.sample_rate, encoder.layout, encoder.format = rate, layout, form
+    encoder.options = encoder_options(name)
     encoder.open()
     size = encoder.frame_size or round(rate * PACKET_S)
     whole = np.pad(pcm, (0, -len(pcm) % size + size))
@@ -112,7 +118,7 @@ def film_with_sound(
         pictures = out.add_stream("libx264", rate=10, options=options)
         assert isinstance(pictures, VideoStream)
         pictures.width, pictures.height, pictures.pix_fmt = 96, 64, "yuv420p"
-        heard = out.add_stream(name, rate=rate)
+        heard = out.add_stream(name, rate=rate, options=encoder_options(name))
         assert isinstance(heard, AudioStream)
         heard.codec_context.layout = "mono"
         for number in range(round(seconds * 10)):

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import av
 import numpy as np
+from bench.harness.audio_samples import encoder_options
 from bench.harness.drawn_car import draw_car, draw_passing, draw_road
 from bench.harness.made_sounds import RATE, beeps, in_room
 from PIL import Image, ImageDraw, ImageFont
@@ -20,7 +21,11 @@ CAR_S, VOICE_S, ALARM_S = 4, 4.3, 8
 def write_film(path: Path, pictures: Iterable[Image.Image], pcm: np.ndarray | None = None) -> Path:
     with av.open(str(path), "w") as out:
         video = out.add_stream("libx264", FPS, {"g": str(2 * FPS), "preset": "ultrafast"})
-        audio = None if pcm is None else out.add_stream("aac", rate=RATE, layout="mono")
+        audio = (
+            None
+            if pcm is None
+            else out.add_stream("aac", RATE, encoder_options("aac"), layout="mono")
+        )
         for number, picture in enumerate(pictures):
             if not number:
                 video.width, video.height = picture.size
