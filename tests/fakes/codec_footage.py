@@ -7,6 +7,7 @@ from pathlib import Path
 
 import av
 import numpy as np
+from bench.harness.audio_samples import encoder_options
 from bench.harness.footage import open_log
 from tests.fakes.encoded_footage import T0, Recording
 
@@ -35,7 +36,7 @@ def write_film(file: Path, video: str, audio: str = "", *, seconds: int = 7) -> 
         pictures = out.add_stream(encoder, rate=FPS, options=options)
         pictures.width, pictures.height, pictures.pix_fmt = 320, 96, pixels
         rate = _AUDIO_RATES.get(audio, 8000)
-        sound = out.add_stream(audio, rate=rate, layout="mono") if audio else None
+        sound = audio and out.add_stream(audio, rate, encoder_options(audio), layout="mono")
         if audio == "g723_1":
             sound.bit_rate = 6300
         spec = PatternSpec(width=320, height=96, fps=FPS, seconds=seconds)

@@ -86,6 +86,7 @@ class ProgressDeadline:
 async def progress_timeout(deadline: ProgressDeadline) -> AsyncIterator[None]:
     """Like `asyncio.timeout`: the block ends with `TimeoutError` when the deadline has passed."""
     loop = asyncio.get_running_loop()
+    timer: asyncio.TimerHandle
 
     def check() -> None:
         nonlocal timer
