@@ -8,7 +8,7 @@ from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import GATE, T0, ok
 from tests.integration.notifications.test_imported_footage import ask
 
-from kilocam.core import parse_time
+from kilocam.core import format_time, parse_time
 from kilocam.core.units import DAY_US
 from kilocam.installation.archives import open_archive
 from kilocam.roles.edge import LocalSiteStatus
@@ -33,3 +33,8 @@ async def test_question_about_a_film_needs_no_date(postgres, tmp_path, ten_secon
         assert reply["verdict"] == "yes", reply["answer"]
         reply = await ask(admin, "how many people were at shop-gate between 1 am and 2 am?")
         assert abs(parse_time(reply["plan"]["from"]) - T0) < 2 * DAY_US
+
+        del shop.api.stores.regions.calls["imported_extents"]  # as in 0.4.0
+        day = format_time(T0)[:10]
+        reply = await ask(admin, f"was there a person at shop-gate on {day}?")
+        assert reply["verdict"] == "yes", reply["answer"]

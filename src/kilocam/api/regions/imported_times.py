@@ -6,6 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from kilocam.api.catalogue import Caller, Nothing
+from kilocam.api.regions.site_setups import copy_caller
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError
@@ -32,7 +33,7 @@ class ImportedTimes:
 
         async def ask(region: LinkedSite) -> None:
             with suppress(KilocamError):
-                told = (await self._call.at(caller, region, Nothing())).by_camera
+                told = (await self._call.at(copy_caller(caller), region, Nothing())).by_camera
                 found.update({e: told[e] for e in cameras if e in told and e in region.cameras})
 
         regions = await self._regions.concerned(caller, without_address) if without_address else ()
