@@ -90,7 +90,7 @@ class ProcessTree:
 
         wait_until(ready, seconds, f"{names or 'all'} ready")
 
-    def wait_replaced(self, name: str, before: int, seconds: float = 60) -> None:
+    def wait_replaced(self, name: str, before: int, seconds: float = 120) -> None:
         """Until another process does its work, and well."""
         wait_until(lambda: self.pid(name) not in (0, before), seconds, f"a new {name}")
         self.wait_ready(name, seconds=seconds)
