@@ -12,8 +12,8 @@ select $1, $2, least(min(start), $3), greatest(max(ends), $4), greatest(max(impo
 from joined;
 
 -- name: remove
--- Deletes the ranges within [$3, $4).
-delete from imported_range where tenant = $1 and camera = $2 and start >= $3 and ends <= $4;
+-- Deletes the ranges that end in ($3, $4].
+delete from imported_range where tenant = $1 and camera = $2 and ends > $3 and ends <= $4;
 
 -- name: spans
 -- The ranges of a camera, cut to [$3, $4).

@@ -33,6 +33,8 @@ class ImportClient:
 
     def __init__(self, hosts: Callable[[], Mapping[str, AskHost]]) -> None:
         self._hosts = hosts
+        self._able = ""
+        """The host that answered last. One of an older release refuses shifts, and seems away."""
 
     async def largest_upload(self, tenant: str) -> int:
         """The size of the largest file for which a machine has room."""
@@ -146,11 +148,14 @@ class ImportClient:
     async def _ask_any(self, request: HostRequest) -> HostAnswer:
         """Each machine reads all footage, so any that answers can do it."""
         failure = ImportUnavailable(_NO_HOST)
-        for host in self._hosts_for(request.tenant):
+        for host in sorted(self._hosts_for(request.tenant), key=lambda each: each != self._able):
             try:
-                return await self._ask(_prefix(host), request)
+                answer = await self._ask(_prefix(host), request)
             except ImportUnavailable as error:
                 failure = error
+            else:
+                self._able = host
+                return answer
         raise failure
 
     def _hosts_for(self, tenant: str) -> list[str]:

@@ -28,6 +28,7 @@ class ShiftedCopy:
 
     def try_out(self, times: StoredTimes, trial: ShiftTrial) -> Iterator[None]:
         """Compare the index with the new time, and fill in `trial`; it yields after each part."""
+        trial.is_taken |= self._would_erase_other_footage()
         for marks in self._parts():
             for mark in marks:
                 if mark.epoch != IMPORT_EPOCH:
@@ -55,6 +56,17 @@ class ShiftedCopy:
                         key_us=piece.key_us and piece.key_us + by_us,
                     ),
                 )
+
+    def _would_erase_other_footage(self) -> bool:
+        """Erased parts are erased at their new time too, so that time must be free as well."""
+        erased, key, by_us = self._archive.erasures.current(), self._key, self._by_us
+        for span in self._request.spans:
+            for part in erased.within(key, span.start_us, span.end_us):
+                start_us, end_us = max(part.start_us, span.start_us), min(part.end_us, span.end_us)
+                found, gaps = self._archive.coverage(key, start_us + by_us, end_us + by_us)
+                if found or any(each.cause is GapCause.AWAY for each in gaps):
+                    return True
+        return False
 
     def _parts(self) -> Iterator[list[PieceRef]]:
         key, parts = self._key, list[tuple[int, int]]()

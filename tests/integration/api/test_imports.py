@@ -15,13 +15,14 @@ from kilocam.core import CameraKey, Span, format_time, now_us, parse_time
 from kilocam.core.background import cancel_tasks
 from kilocam.core.files import write_atomic
 from kilocam.core.types.erasures import ERASE_KIND, Erasure
+from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.fleet import SiteCameras
 from kilocam.importing.client import ImportClient
 from kilocam.installation import import_worker, imports
 from kilocam.installation.archives import open_archive
-from kilocam.operations import Finished, OperationKind
+from kilocam.operations import Finished, NewOperation, OperationKind
 from kilocam.retention.rule_file import rules_file
 from kilocam.retention.rule_store import RetentionRuleSet
 
@@ -246,6 +247,33 @@ async def test_shift_keeps_other_footage(api, film, erasures):
     assert stored(api, "two", at_us + 3600 * S) == before == stored(api, moved, at_us + 3601 * S)
     assert [(each.start_us, each.end_us) for each in erasures] == [(at_us, at_us + 6_400_000)]
     ok(await api.admin().get("/v1/cameras/two"))
+
+
+async def test_shift_neither_counts_erased_time_nor_moves_it_onto_footage(api, film, erasures):
+    at_us, later_us = parse_time(START), parse_time(START) + 3600 * S
+    async with analyst(api):
+        for each in (at_us, later_us):
+            ok(await order(api, film, format_time(each), "two"))
+        ok(await api.admin().patch("/v1/cameras/two", json={"speech": False}))
+        for first_s, end_s in ((0, 1), (3, 7)):
+            times = {"start_us": at_us + first_s * S, "end_us": at_us + end_s * S}
+            part = Erasure(id=str(first_s), tenant="default", camera="two", **times)
+            api.installation.erasures.add([part])
+        before, start_us = stored(api, "two", later_us), later_us - 4 * S
+        body = {"start": format_time(start_us), "to": format_time(at_us + 2 * S)}
+        moved = ok(await shift(api, "two", **body))["camera"]
+    assert stored(api, "two", later_us) == before
+    assert stored(api, moved, start_us)[0][0] == 0
+    assert ok(await api.admin().get(f"/v1/cameras/{moved}"))["speech"] is False
+
+
+async def test_shift_and_import_of_one_camera_exclude_each_other(api, film):
+    store = api.stores.operations.store
+    for kind in (IMPORT_KIND, SHIFT_KIND):
+        await store.create("default", NewOperation(kind, {}, title=kind, cameras=[kind[:5]]))
+        await api.stores.fleet.ensure_camera("default", kind[:5], actor="test")
+    assert (await shift(api, IMPORT_KIND[:5], by_s=1)).status_code == 409
+    assert (await order(api, film, camera=SHIFT_KIND[:5])).status_code == 409
 
 
 async def test_card_of_a_week_fits_one_request(api):

@@ -22,11 +22,11 @@ from kilocam.api.operations.footage.import_footage import (
     FootageImport,
     finish_import,
     refuse_site_camera,
+    refuse_while_open,
 )
-from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, Span, format_time, merge_spans, now_us
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.late_footage import SHIFT_KIND
+from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
 from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
 from kilocam.events.backfill.import_orders import ImportAnalysisOrders
 from kilocam.events.imported_ranges import ImportedRanges
@@ -119,16 +119,21 @@ class ShiftOperations(OperationSet):
     async def _prepare(self, caller: Caller, given: ShiftFootage) -> NewOperation:
         tenant, store = caller.tenant, self.long.store
         refuse_site_camera(await self.fleet.camera(tenant, given.id))
-        order = _read_order(
-            given, await self.ranges.spans(CameraKey(tenant, given.id), 0, now_us())
-        )
-        others = await store.newest(tenant, kind=SHIFT_KIND)
-        if any(each.is_open and given.id in each.cameras for each in others):
-            raise Problem(409, "conflict", f"camera {given.id!r} is being shifted: wait for that")
+        await refuse_while_open(store, tenant, given.id, SHIFT_KIND, IMPORT_KIND)
+        order = _read_order(given, await self._imported(CameraKey(tenant, given.id)))
         async with store.transaction(tenant) as transaction:
             erasure = _erasure(order, order.camera, order.whole).erasure(tenant)
             refuse_if_held(given.id, list_cases(await find_holding_cases(transaction, erasure)))
         return NewOperation(SHIFT_KIND, order.model_dump(), title=given.id, cameras=[given.id])
+
+    async def _imported(self, key: CameraKey) -> list[Span]:
+        """The imported times of a camera, each from its first moment that is not erased."""
+        spans = []
+        for each in await self.ranges.spans(key, 0, now_us()):
+            erased = self.playback.erased(key, each.start_us, each.start_us)
+            if (start_us := erased[0].end_us if erased else each.start_us) < each.end_us:
+                spans.append(Span(start_us=start_us, end_us=each.end_us))
+        return spans
 
     async def _step(self, run: OperationRun) -> NextStep | Finished:
         order = _Order.model_validate(run.input)
@@ -144,14 +149,19 @@ class ShiftOperations(OperationSet):
             await self._erase_next(run, progress, report)
         elif not analysis.is_open:
             if progress.leaves_camera:
-                with suppress(FleetNotFound):
-                    actor = run.record.actor["subject"]
-                    await self.fleet.remove_camera(run.tenant, order.camera, actor=actor)
+                await self._remove_empty_camera(run, order.camera)
             if not analysis.result:
                 report.add_note("its analysis has ended early: import the files at their new time")
             return finish_import(key, report, analysis)
         share = STORING_SHARE + (1 - STORING_SHARE) * analysis.progress
         return NextStep(progress.model_dump(), share, FOLLOW_S)
+
+    async def _remove_empty_camera(self, run: OperationRun, camera: str) -> None:
+        """It stays if it has got an address meanwhile."""
+        with suppress(FleetNotFound):
+            if not (await self.fleet.camera(run.tenant, camera)).has_address:
+                actor = run.record.actor["subject"]
+                await self.fleet.remove_camera(run.tenant, camera, actor=actor)
 
     async def _plan(self, run: OperationRun, order: _Order) -> _Progress:
         """Choose the camera, and the times to erase: few, and none with other footage."""
@@ -186,8 +196,10 @@ class ShiftOperations(OperationSet):
         name = (details.name or old) if keeps_name else f"{(details.name or old)[:73]} {new[-6:]}"
         await fleet.ensure_camera(tenant, new, actor=actor)
         await fleet.documents.put(tenant, details.replace(id=new, name=name))
-        if keep_us := (await fleet.camera(tenant, old)).keep_us:
-            await fleet.update_camera(tenant, new, CameraChange(keep_us=keep_us), actor=actor)
+        source = await fleet.camera(tenant, old)
+        switches = {"ocr": source.options.ocr, "speech": source.options.speech}
+        change = CameraChange(keep_us=source.keep_us, options=switches)
+        await fleet.update_camera(tenant, new, change, actor=actor)
         for kept in await fleet.documents.list(tenant, StoredRetentionRule, [f"camera/{old}"]):
             await fleet.documents.put(tenant, kept.replace(id=f"camera/{new}", declared=False))
         rules = await fleet.rules.rules(tenant, old)

@@ -11,7 +11,7 @@ from kilocam.api.operations.footage.uploads import MAX_IMPORT_FILES, UploadId
 from kilocam.api.problems import Problem
 from kilocam.core import SITE_SCHEME, CameraKey, Span, format_time, merge_spans, now_us, url_scheme
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.late_footage import IMPORT_KIND
+from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
 from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ImportAnalysisOrders
 from kilocam.events.imported_ranges import ImportedRanges
@@ -28,6 +28,7 @@ from kilocam.operations import (
     OperationRecord,
     OperationRun,
     OperationState,
+    OperationStore,
 )
 
 STORING_SHARE = 0.2
@@ -105,6 +106,7 @@ class ImportOperations(OperationSet):
             raise Problem(422, "invalid", "files: an upload is named twice; name each once")
         files = await self._client.find(tenant, wanted)
         spans = {each.id: _time_of(each, wanted[each.id]) for each in files}
+        await refuse_while_open(self._long.store, tenant, given.id, SHIFT_KIND)
         refuse_site_camera(
             await self._fleet.ensure_camera(tenant, given.id, actor=caller.actor, name=given.name)
         )
@@ -173,6 +175,14 @@ class ImportOperations(OperationSet):
         except ImportingError:
             if run.record.failures < _MAX_UNDO_FAILURES:
                 raise
+
+
+async def refuse_while_open(store: OperationStore, tenant: str, camera: str, *kinds: str) -> None:
+    """A shift would erase footage that arrives while it runs."""
+    for kind in kinds:
+        if any(e.is_open and camera in e.cameras for e in await store.newest(tenant, kind=kind)):
+            doing = "being shifted" if kind == SHIFT_KIND else "importing"
+            raise Problem(409, "conflict", f"camera {camera!r} is {doing}: wait for that")
 
 
 def refuse_site_camera(camera: Camera) -> None:
