@@ -92,7 +92,7 @@ class PartitionMaintenance:
                     continue  # another control process does it
                 await session.execute(_SQL["limit_memory"], _MEMORY)
                 moves = await session.fetchval(_SQL["moves_seen"])  # they add rows to past days
-                days = dict.fromkeys(_days_over(now_us, since_us), 0)
+                days = dict.fromkeys(await _days_over(session, now_us, since_us), 0)
                 for day, imported_us in (days | await _imported_days(session, now_us)).items():
                     key = place, (moves, imported_us), day
                     if now_us >= self._due_us.get(key, 0):
@@ -228,7 +228,9 @@ def _first_open_day(now_us: int) -> date:
     return day_of(now_us - _WRITE_GRACE_US).date()
 
 
-def _days_over(now_us: int, since_us: int) -> list[date]:
-    """Days that get no more windows, the newest first."""
-    today, first = _first_open_day(now_us), day_of(since_us).date()
-    return [today - timedelta(days=back) for back in range(1, (today - first).days + 1)]
+async def _days_over(session: Transaction, now_us: int, since_us: int) -> list[date]:
+    """Stored days that get no more windows, the newest first; `since_us` may be decades ago."""
+    before = _first_open_day(now_us).isoformat()
+    rows = await session.fetch(_SQL["old_days"], list(_VACUUMED_TABLES), before)
+    days = {date.fromisoformat(row["name"][-8:]) for row in rows}
+    return sorted((each for each in days if each >= day_of(since_us).date()), reverse=True)

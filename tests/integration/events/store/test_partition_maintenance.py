@@ -211,3 +211,16 @@ async def test_failed_build_shows_in_health_until_it_is_repeated(
     await maintenance.run(LATER_US + partition_maintenance.REBUILD_AFTER_US, T0)
     assert not [each for each in current_failures() if "by zero" in each.detail]
     assert list((await indexes(env, "%_camera_class")).values()) == [True]
+
+
+async def test_days_without_partitions_cost_nothing(env: EventsFixture, monkeypatch) -> None:
+    days = []
+
+    async def note(_maintenance, _session, day) -> int:
+        days.append(day)
+        return 0
+
+    monkeypatch.setattr(PartitionMaintenance, "_maintain_day", note)
+    await PartitionMaintenance(env.control, pausing=False).run(LATER_US, 0)
+    assert TODAY in days
+    assert len(days) < 10
