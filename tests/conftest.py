@@ -25,6 +25,9 @@ settings.load_profile("kilocam")
 SHARED_WORKER = {
     "tests/acceptance/page/test_first_day.py": "first day",  # it has a Kilocam of its own
     "tests/acceptance/page/test_walks.py": "walks",
+    "tests/acceptance/page/test_import_and_erase.py": "import",
+    # One worker for all of them would still run when the others have ended.
+    **{f"tests/acceptance/page/test_{letter}": "page, second half" for letter in "rstuvw"},
     "tests/acceptance/page/": "page",
     "tests/integration/object_store/": "store",
     "tests/integration/evidence/test_clip_": "store",
@@ -33,9 +36,14 @@ SHARED_WORKER = {
 """Files that run in one worker, by the start of their paths: they share a slow server."""
 LONGEST = (
     "page",
+    "page, second half",
     "tests/chaos/test_analysis.py",
     "first day",
     "walks",
+    "tests/acceptance/test_enrichment_search.py",
+    "tests/released/test_region_releases.py",
+    "tests/acceptance/test_large_machine.py",
+    "import",
     "tests/acceptance/test_site_link.py",
     "tests/released/test_released.py",
     "tests/acceptance/test_recording_bad_input.py",

@@ -85,7 +85,7 @@ def grab(page: Page, name: str) -> ScreenPicture:
 
 def eventually(page: Page, holds: Callable[[], object]) -> None:
     """Wait until a condition holds, and handle the page's requests meanwhile."""
-    deadline = time.monotonic() + 30
+    deadline = time.monotonic() + 120  # 24 videos start slowly beside other tests
     while not holds():
         assert time.monotonic() < deadline, "it never came"
         page.wait_for_timeout(50)
