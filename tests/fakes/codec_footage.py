@@ -36,7 +36,8 @@ def write_film(file: Path, video: str, audio: str = "", *, seconds: int = 7) -> 
         pictures = out.add_stream(encoder, rate=FPS, options=options)
         pictures.width, pictures.height, pictures.pix_fmt = 320, 96, pixels
         rate = _AUDIO_RATES.get(audio, 8000)
-        sound = audio and out.add_stream(audio, rate, encoder_options(audio), layout="mono")
+        coder = encoder_options(audio)
+        sound = out.add_stream(audio, rate, coder, layout="mono") if audio else None
         if audio == "g723_1":
             sound.bit_rate = 6300
         spec = PatternSpec(width=320, height=96, fps=FPS, seconds=seconds)
