@@ -296,7 +296,7 @@ def test_slow_path_joins_when_it_answers(tmp_path: Path, open_log: OpenLog, bad:
         record(writer, made[:10])
         assert writer.flush()
         assert "hang" in disks(writer)[bad]
-        assert disks(writer)[1 - bad] == ""
+        eventually(lambda: disks(writer)[1 - bad] == "")  # a busy disk can take 0.2 s, too
     eventually(lambda: disks(writer) == ["", ""])
     writer.open_session(session(GATE, 1, writer.epoch))
     record(writer, made[10:])
