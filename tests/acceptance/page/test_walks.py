@@ -186,9 +186,10 @@ def test_guard_finds_the_frozen_camera_and_follows_a_person_into_a_case(new_pers
         expect(stops).to_contain_text(["Front door", "Yard", "Car park"], timeout=120_000)
         guard.wait(PICTURES)
         guard.check("follow")
+        expect(stops).to_have_count(len(route), timeout=120_000)  # the three above may not be all
         guard.click("Save as a case")
         guard.sees("SHA-256")
         guard.check("case")
         [case] = client.list_cases()["items"]
-        assert all(shows(*pair) for pair in zip(case["clips"], route, strict=True))
+        assert all(shows(*pair) for pair in zip(case["clips"], route, strict=True)), (case, route)
         page.close()
