@@ -47,7 +47,7 @@ class _Meter:
         self._before_s = family_cpu_s(os.getpid())
 
     def pytest_runtest_protocol(self, item: pytest.Item, nextitem: pytest.Item | None) -> None:
-        self._is_last = nextitem is None or nextitem.path != item.path or "EACH" in os.environ
+        self._is_last = nextitem is None or nextitem.path != item.path
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self) -> Generator[None, pytest.TestReport, pytest.TestReport]:
