@@ -291,12 +291,12 @@ def test_slow_path_joins_when_it_answers(tmp_path: Path, open_log: OpenLog, bad:
     paths = [tmp_path / "one", tmp_path / "two"]
     made = stretch(pieces=20)
     with hanging(paths[bad]):
-        options = LogOptions(reserve=0, gather_us=1000, hang_us=200_000)
+        options = LogOptions(reserve=0, gather_us=1000, hang_us=2_000_000)
         writer = opened(open_log(*paths, options=options))
         record(writer, made[:10])
         assert writer.flush()
         assert "hang" in disks(writer)[bad]
-        eventually(lambda: disks(writer)[1 - bad] == "")  # a busy disk can take 0.2 s, too
+        assert disks(writer)[1 - bad] == ""
     eventually(lambda: disks(writer) == ["", ""])
     writer.open_session(session(GATE, 1, writer.epoch))
     record(writer, made[10:])
