@@ -61,7 +61,8 @@ def use_camera_names(cameras: Sequence[NamedCamera]) -> Iterator[None]:
 @contextmanager
 def use_zone_titles(zones: Sequence[str]) -> Iterator[None]:
     """Show these zones by their titles, in this task and in tasks that it starts."""
-    before = _zone_titles.set({str(e): e.shown for e in zones if isinstance(e, ZoneName)})
+    with_one_title = (name for name, count in Counter(zones).items() if count == 1)
+    before = _zone_titles.set({str(e): e.shown for e in with_one_title if isinstance(e, ZoneName)})
     try:
         yield
     finally:

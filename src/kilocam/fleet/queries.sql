@@ -273,12 +273,12 @@ left join document d on (d.tenant, d.kind, d.id) = (r.tenant, 'rule title', r.ca
 where c.tenant = $1 order by r.name, c.id;
 
 -- name: zone_names
--- Names of the zones of some cameras, or of all. A title stands for a name only if all these zones have it.
-select r.name, case when count(distinct lower(coalesce(d.data->>'title', ''))) = 1
-  then min(d.data->>'title') end as title
+-- Names of the zones of some cameras, or of all; a row for each title of a name.
+select r.name, min(d.data->>'title') as title, array_agg(r.camera order by r.camera) as cameras
 from rule r
 left join document d on (d.tenant, d.kind, d.id) = (r.tenant, 'rule title', r.camera || '/' || r.name)
-where r.definition->>'kind' = 'zone' and ($1::text[] = '{}' or r.camera = any($1)) group by r.name;
+where r.definition->>'kind' = 'zone' and ($1::text[] = '{}' or r.camera = any($1))
+group by r.name, lower(d.data->>'title');
 
 -- name: camera_classes
 -- Cameras of the tenant with their own choice of objects to detect.

@@ -94,7 +94,7 @@ async def load_rule_titles(
 async def load_zone_names(transaction: Transaction, cameras: Sequence[str]) -> Sequence[str]:
     """The zones of these cameras, or else of all, read in a transaction of their tenant."""
     rows = await transaction.fetch(_SQL["zone_names"], cameras)
-    return [ZoneName(row["name"], row["title"] or "") for row in rows]
+    return [ZoneName(row["name"], row["title"] or "", tuple(row["cameras"])) for row in rows]
 
 
 async def find_cameras_with_rules(

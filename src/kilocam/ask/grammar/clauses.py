@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import tzinfo
 
 from kilocam.ask.grammar.idioms import replace_idioms
@@ -16,7 +16,7 @@ from kilocam.ask.recognition_setup import NO_SETUP, RecognitionSetup
 from kilocam.core.names import NamedCamera
 from kilocam.events.search.lexicon import kind_of
 from kilocam.events.search.named_cameras import CAMERA_MARK, unquote_names
-from kilocam.events.search.query_parser import correct_spelling, extract_zones
+from kilocam.events.search.query_parser import correct_spelling, extract_zones, narrow_to_zones
 from kilocam.events.search.vocabulary import COMMON_WORDS
 from kilocam.fleet.rules import CameraZone
 
@@ -86,6 +86,10 @@ def read_clause(text: str, context: QuestionContext, intent: Intent = Intent.FIN
         if CAMERA_MARK in rest or not others:
             raise refusal(NO_RELATION)
         plan = with_cameras(plan, others, (), context.cameras)
+    if (ids := narrow_to_zones(plan.cameras, zones, context.cameras)) is None:
+        return read_clause(text, replace(context, zone_names=()), intent)
+    if ids != plan.cameras:
+        plan = with_cameras(plan, ids, plan.groups, context.cameras)
     rest = replace_idioms(correct_spelling(rest), is_question=intent is not Intent.ALERT)
     refuse_impossible(rest)
     rest, plan = read_times(rest, plan, context.now_us, context.zone)

@@ -7,13 +7,15 @@ from typing import Self
 class ZoneName(str):
     """The name that events carry. Questions may also use its `shown` title."""
 
-    __slots__ = ("shown",)
+    __slots__ = ("cameras", "shown")
     shown: str
+    cameras: tuple[str, ...]
+    """Those whose zone of this name has this title, if they are known."""
 
-    def __new__(cls, name: str, shown: str = "") -> Self:
+    def __new__(cls, name: str, shown: str = "", cameras: tuple[str, ...] = ()) -> Self:
         """A name with its title, if it has one."""
         made = super().__new__(cls, name)
-        made.shown = shown
+        made.shown, made.cameras = shown, cameras
         return made
 
 

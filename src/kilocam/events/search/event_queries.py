@@ -380,7 +380,8 @@ class EventQueries(EventSearch):
 
         query = parse(zone_names=await zone_names(only))
         if query.zones and query.cameras:  # the name of a zone on another camera is only a word
-            query = parse(zone_names=await zone_names(query.cameras))
+            again = parse(zone_names=await zone_names(query.cameras))
+            query = replace(again, cameras=query.cameras) if again.zones else again
         if query.exclusion_word:
             raise InvalidEventRequest(
                 "a search finds what it names and leaves nothing out: ask without "

@@ -18,12 +18,12 @@ from kilocam.events.types import (
 
 
 def merge_zone_names(*lists: Sequence[str]) -> list[str]:
-    """Each name once. A title stands for a name only if all zones of this name have it."""
-    titles: dict[str, dict[str, str]] = {}
-    for name in chain(*lists):
-        title = name.shown if isinstance(name, ZoneName) else ""
-        titles.setdefault(str(name), {})[title.lower()] = title
-    return [ZoneName(name, min(of.values()) if len(of) == 1 else "") for name, of in titles.items()]
+    """Each pair of name and title once, with all its cameras."""
+    merged: dict[tuple[str, str], ZoneName] = {}
+    for each in (e if isinstance(e, ZoneName) else ZoneName(e) for e in chain(*lists)):
+        known = merged.get(key := (each, each.shown.lower()), ZoneName(each, each.shown))
+        merged[key] = ZoneName(each, min(known.shown, each.shown), known.cameras + each.cameras)
+    return [*merged.values()]
 
 
 def divide_candidates(starts: Mapping[str, CandidateStarts]) -> dict[str, CandidateLimits]:

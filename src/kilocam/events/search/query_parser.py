@@ -16,7 +16,7 @@ from functools import lru_cache
 
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.object_classes import CAMERA_GROUPS, OBJECT_GROUPS, UNKNOWN
-from kilocam.core.types.zone_name import spell_zone
+from kilocam.core.types.zone_name import ZoneName, spell_zone
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
 from kilocam.events.search.lexicon import (
@@ -268,6 +268,8 @@ def parse_query(
     zones, unquoted = extract_zones(unquoted, zone_names, named)
     places = find_cameras(unquoted, named, has_meaning)
     places = add_place_words(places, named, is_common, is_search=True)
+    if (ids := narrow_to_zones(places.cameras, zones, named)) is None:
+        return parse_query(text, cameras=cameras, now_us=now_us, zone=zone)
     rest, from_us, to_us = parse_time_expression(correct_spelling(places.text), now_us, zone)
     rest = _SOUND_MAKER.sub("", rest)
     words = _words(name_unknown_things(rest))
@@ -298,8 +300,8 @@ def parse_query(
     reject_unparsed_time(search_words)
     return SearchQuery(
         labels=tuple(labels),
-        cameras=places.cameras,
-        zones=zones,
+        cameras=ids,
+        zones=tuple(map(str, zones)),
         from_us=from_us,
         to_us=to_us,
         phrases=phrases,
@@ -374,7 +376,7 @@ def extract_zones(
     meanings: dict[tuple[str, ...], list[str]] = {}
     for each in names:
         for spelling in spell_zone(each):
-            meanings.setdefault(tuple(split_name(spelling)), []).append(str(each))
+            meanings.setdefault(tuple(split_name(spelling)), []).append(each)
     found: list[str] = []
     for parts in sorted(filter(None, meanings), key=lambda each: -len("-".join(each))):
         name = "-".join(parts)
@@ -385,7 +387,27 @@ def extract_zones(
         text, count = re.subn(rf"\b{lead} +{'[ _-]*'.join(parts)}(?: +zone)?(?![\w-])", " ", text)
         if count:
             found += meanings[parts]
-    return tuple(dict.fromkeys(found)), text
+    return _with_cameras(found, names), text
+
+
+def _with_cameras(found: Sequence[str], names: Sequence[str]) -> tuple[str, ...]:
+    """Each name once. They have cameras only if a zone that is not meant shares one of them."""
+    meant = [each for each in found if isinstance(each, ZoneName)]
+    titles = {(str(each), each.shown) for each in meant}
+    if all((e, e.shown) in titles for e in names if isinstance(e, ZoneName) and e in found):
+        return tuple(dict.fromkeys(map(str, found)))
+    cameras = tuple(sorted({id_ for each in meant for id_ in each.cameras}))
+    shown = {name: " / ".join(sorted(t for of, t in titles if of == name and t)) for name in found}
+    return tuple(ZoneName(name, title, cameras) for name, title in shown.items())
+
+
+def narrow_to_zones(
+    asked: Sequence[str], zones: Sequence[str], cameras: Sequence[NamedCamera]
+) -> tuple[str, ...] | None:
+    """The cameras of a question with the result of `extract_zones`; None if none has its zones."""
+    if not (own := {id_ for each in zones if isinstance(each, ZoneName) for id_ in each.cameras}):
+        return tuple(asked)
+    return tuple(id_ for id_ in asked or [each.id for each in cameras] if id_ in own) or None
 
 
 def _has_other_meaning(name: str, cameras: Sequence[NamedCamera]) -> bool:

@@ -28,3 +28,19 @@ def test_name_with_another_meaning_needs_the_word_zone(name):
     known = {"cameras": ["gate"], "zone_names": [name], "now_us": now_us()}
     assert parse_query(f"person at {name}", **known).zones == ()
     assert parse_query(f"person in zone {name}", **known).zones == (name,)
+
+
+@pytest.mark.asyncio
+async def test_title_means_only_its_own_zones_of_a_shared_name(api):
+    admin, zone = api.admin(), {"kind": "zone", "polygon": [[0, 0], [1, 0], [1, 1], [0, 1]]}
+    for camera, title in (("gate", "Rose Bed"), ("yard", "Sand Pit")):
+        ok(await admin.put(f"/v1/cameras/{camera}/rules/plot", json=zone | {"title": title}))
+    roses, sand = await api.see(GATE), await api.see(YARD)
+    for place, events in (("rose bed", {roses}), ("sand pit", {sand}), ("plot", {roses, sand})):
+        found = ok(await admin.post("/v1/search", json={"query": f"person in the {place}"}))
+        assert ({each["event_id"] for each in found["items"]}, found["unmatched"]) == (events, [])
+    found = ok(await admin.post("/v1/search", json={"query": "person at yard in the rose bed"}))
+    assert "rose" in found["unmatched"]
+    asked = ok(await admin.post("/v1/ask", json={"question": "was anyone in the sand pit?"}))
+    assert (asked["plan"]["cameras"], asked["plan"]["zones"]) == (["yard"], ["plot"])
+    assert "Sand Pit" in asked["answer"]

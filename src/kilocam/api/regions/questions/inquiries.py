@@ -107,7 +107,7 @@ class Inquiries:
             except KilocamError:
                 return
             begun.add(region.name)
-            zones.extend((each.camera, ZoneName(each.name, each.title)) for each in found)
+            zones.extend((e.camera, ZoneName(e.name, e.title, (e.camera,))) for e in found)
 
         waiting = {asyncio.create_task(begin(each)) for each in regions}
         tasks: list[asyncio.Task[object]] = [*waiting]
