@@ -87,3 +87,12 @@ def test_footage_of_a_part_frees_its_decoder_without_the_garbage_collector(monke
         assert alive() is None
     finally:
         gc.enable()
+
+
+@pytest.mark.parametrize("later", ["later", "earlier"])
+def test_parked_car_between_two_files_continues_the_earlier_event(later):
+    """The second case is a repeat after the merge."""
+    places = ("earlier", 70), ("own", 100), (later, 130)
+    before, own, after = (seen(id_, at_s, label="car", still=True) for id_, at_s in places)
+    [findings] = join_events(outcome(own), [before, after])
+    assert findings.objects[0].event_id == "earlier"

@@ -1,5 +1,6 @@
 """Joins the objects of a part to the stored events of the parts and files beside it."""
 
+from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -23,17 +24,28 @@ _ByEvent = dict[str, list[Contribution]]
 
 def join_events(outcome: ImportOutcome, stored: Sequence[Contribution]) -> list[WindowFindings]:
     """The findings with their final ids; `stored` are the detections around the part, by time."""
+    ids, _ = match_events(outcome, stored)
+    return [_with_final_ids(findings, ids) for findings, _ in outcome.analysed]
+
+
+def match_events(
+    outcome: ImportOutcome, stored: Sequence[Contribution]
+) -> tuple[dict[str, str], dict[str, str]]:
+    """The stored event for each own one, and the earlier for each later one that they link."""
     found = [findings for findings, _ in outcome.analysed]
     own = group_by_event(each for findings in found for each in findings.objects)
-    ids: dict[str, str] = {}
-    for mine, other in (
-        *_seen_twice(outcome.shared, stored),
-        *_standing(own, group_by_event(stored)),
-    ):
-        is_free = mine in own and mine not in ids and other not in ids.values()
-        if is_free and (parse_timed_id(other) or 0) - found[0].window.start_us <= MAX_BEFORE_ID_US:
-            ids[mine] = other
-    return [_with_final_ids(findings, ids) for findings in found]
+    theirs, ids, merged = group_by_event(stored), dict[str, str](), dict[str, str]()
+    for mine, other in (*_seen_twice(outcome.shared, stored), *_standing(own, theirs)):
+        if mine not in own or other in merged or other in ids.values():
+            continue
+        if mine not in ids:
+            if (parse_timed_id(other) or 0) - found[0].window.start_us <= MAX_BEFORE_ID_US:
+                ids[mine] = other
+        elif ids[mine] not in merged.values():
+            first, last = sorted((ids[mine], other), key=lambda id_: theirs[id_][0].first_us)
+            if theirs[first][-1].first_us < own[mine][0].first_us < theirs[last][0].first_us:
+                ids[mine] = merged[last] = first
+    return ids, merged
 
 
 def _with_final_ids(findings: WindowFindings, ids: dict[str, str]) -> WindowFindings:
@@ -72,7 +84,10 @@ def _standing(own: _ByEvent, stored: _ByEvent) -> Iterator[tuple[str, str]]:
     """Events of which one ends at rest where the other begins. They report only now and then."""
     for other, theirs in reversed(stored.items()):
         for mine, ours in own.items():
-            if _stays(theirs[-1], ours[0]) or _stays(ours[-1], theirs[0]):
+            # An event that was merged lies on both sides.
+            at = bisect_left(theirs, ours[0].first_us, key=lambda each: each.first_us)
+            before, after = theirs[max(at - 1, 0)], theirs[min(at, len(theirs) - 1)]
+            if _stays(before, ours[0]) or _stays(ours[-1], after):
                 yield mine, other
 
 

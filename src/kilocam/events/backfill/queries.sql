@@ -211,3 +211,19 @@ from camera_windows($1, $2, $3, $4) group by start order by start;
 select event::text as id, label, still, sights, appearance from contribution
 where tenant = $1 and camera = $2 and start >= $3 and start < $4 and sense in ('seen', 'sought')
 order by first, event;
+
+-- name: merge_event
+-- Gives the contributions of the event $2 since $4 to $3, and returns their end. Null: a user has
+-- corrected one of the two, which must not spread to the other.
+with moved as (
+  delete from contribution
+  where tenant = $1 and event = $2::text::uuid and start >= coalesce($4, '-infinity'::timestamptz)
+    and not exists (select from correction where tenant = $1 and event in ($2::uuid, $3::text::uuid))
+  returning *
+), added as (
+  insert into contribution
+  select renamed.* from moved,
+    jsonb_populate_record(null::contribution, to_jsonb(moved) || jsonb_build_object('event', $3)) renamed
+  on conflict do nothing
+)
+select max(last) from moved;

@@ -1,6 +1,7 @@
 """Reads and writes the windows that live analysis has left out, folded or not."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.analysis_results import (
@@ -13,6 +14,7 @@ from kilocam.core.types.analysis_results import (
 from kilocam.database import Row, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
+from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.store.contributions import (
     ContributionKind,
@@ -69,3 +71,14 @@ async def save_late_results(
     touched = await add_contributions(transaction, tenant, ContributionKind.DETECTION, added, lost)
     whole = Window(tenant=tenant, camera=camera, start_us=first.start_us, end_us=last.end_us)
     await apply_rules(transaction, rules_of, whole, touched)
+
+
+async def merge_events(
+    transaction: Transaction, window: Window, merged: Mapping[str, str], rules_of: LoadRules
+) -> None:
+    """Add each event after a window to its earlier one. The caller holds the partition."""
+    for pair in merged.items():
+        tenant, since_us = window.tenant, earliest_row_us(pair)
+        if end_us := await transaction.fetchval(_SQL["merge_event"], tenant, *pair, since_us):
+            await add_contributions(transaction, tenant, ContributionKind.DETECTION, (), pair)
+            await apply_rules(transaction, rules_of, replace(window, end_us=end_us), pair)

@@ -15,7 +15,7 @@ from dataclasses import asdict, dataclass, field, replace
 from kilocam.analysis import PIPELINE_VERSION, PoolOptions, TaskWorkers
 from kilocam.analysis.detection.pipeline import WindowFindings
 from kilocam.analysis.errors import WorkerError, WorkerStartError
-from kilocam.analysis.imports.joined_parts import REACH_US, join_events
+from kilocam.analysis.imports.joined_parts import REACH_US, join_events, match_events
 from kilocam.analysis.imports.types import ImportOutcome, ImportPart, ImportTask, plan_parts
 from kilocam.analysis.workers.worker_pool import WorkerPool
 from kilocam.core import CameraKey, Span, format_time, merge_spans, now_us
@@ -25,7 +25,12 @@ from kilocam.core.types.analysis_results import Contribution, ResultDeferred, Sk
 from kilocam.database import TenantDatabase, Transaction
 from kilocam.events import OBJECT_LABELS, DisabledClassLog, enabled_labels
 from kilocam.events.backfill.import_orders import ImportAnalysisOrders
-from kilocam.events.backfill.skipped_windows import load_objects, load_windows, save_late_results
+from kilocam.events.backfill.skipped_windows import (
+    load_objects,
+    load_windows,
+    merge_events,
+    save_late_results,
+)
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.fleet import load_camera_classes, load_camera_rules
 from kilocam.operations import Finished, NextStep, OperationRun, OperationStore
@@ -183,7 +188,7 @@ class ImportAnalysis:
                 events = sum(each.opens for findings in found for each in findings.objects)
                 counts.update(analysed=len(found), events=events)
                 state = replace(state, stored_us=sorted(task.stored_us), counts=dict(counts))
-                await self._store(run, state, task, found, outcome)
+                await self._store(run, state, task, found, outcome, stored=stored)
         summaries = [
             replace(summary, objects=findings.objects)
             for findings, (_, summary) in zip(found, outcome.analysed, strict=True)
@@ -216,7 +221,10 @@ class ImportAnalysis:
         task: ImportTask,
         found: Sequence[WindowFindings],
         outcome: ImportOutcome,
+        *,
+        stored: Sequence[Contribution],
     ) -> None:
+        _, merged = await asyncio.to_thread(match_events, outcome, stored)
         key, results = task.key, late_results(found, (), now_us())
         skipped = [
             SkippedWindow(window=window, version=PIPELINE_VERSION, partition=key.partition,
@@ -227,6 +235,7 @@ class ImportAnalysis:
         await DisabledClassLog(self.database, lambda _: disabled).save(outcome.windows)
         async with run.transaction(NextStep(asdict(state))) as transaction:
             await save_late_results(transaction, results, load_camera_rules, skipped)
+            await merge_events(transaction, outcome.windows[0], merged, load_camera_rules)
             if await _load_erased(transaction, key, task.part.context) != task.erased:
                 raise ResultDeferred(f"{task.what}: some of it was erased meanwhile")
 

@@ -164,6 +164,19 @@ async def test_a_person_stays_one_event_across_two_files(analyst, order):
     assert any(start < 1 and end > 5 for start, end in await analyst.times_s(camera))
 
 
+async def test_a_file_between_two_others_joins_their_events(analyst):
+    slow = [each for each in analyst.walk[3 * FPS : 4 * FPS] for _ in range(11)]
+    for at_s, pictures in ((0, analyst.walk[: 3 * FPS]), (14, analyst.walk[4 * FPS :]), (3, slow)):
+        apart = await analyst.events("between")
+        enrichments = Enrichments(fails_at=int(at_s == 3))
+        await analyst.analyse(*await analyst.store("between", pictures, at_s), enrichments)
+    joined = {each.id: each for each in await analyst.events("between")}
+    ends_us = {each.end_us for each in apart if each.id not in joined}
+    assert ends_us
+    assert ends_us <= {each.end_us for each in joined.values() if each.start_us < T0 + 3 * S}
+    assert enrichments.ids <= joined.keys()
+
+
 async def test_time_that_is_erased_during_the_analysis_gets_no_event(analyst):
     erasure = Erasure(id="e", tenant="default", camera="gone", start_us=T0, end_us=T0 + 9 * S)
 
