@@ -3,6 +3,7 @@
 import random
 from dataclasses import replace
 from datetime import UTC, datetime
+from unittest.mock import AsyncMock
 
 import pytest
 from bench.harness.many_events import EventSeed, seed_events
@@ -11,6 +12,7 @@ from tests.fakes.whole_api import GATE, SPAN, VAULT, YARD, ok, refused_field
 
 from kilocam.core.units import DAY_US
 from kilocam.events import WindowWriter
+from kilocam.reports.review import incident_scan
 
 pytestmark = pytest.mark.asyncio
 
@@ -92,6 +94,35 @@ async def test_marks_are_shared_and_spare_what_arrived_later(api):
     assert [each["id"] for each in (await get(ann, unseen=True))["items"]] == [yard]
     await api.see(GATE, 9)
     assert await unseen(ann) == 2
+
+
+async def test_count_does_not_read_marked_events_again(api, monkeypatch):
+    admin = api.admin()
+    await seed(api, "gate", 60, zones=["door"])
+    await seed(api, "gate", 180)
+    event = await api.see(YARD)
+    by_zone = await mark(admin, zone="door")
+    await mark(admin, incidents=[(await get(admin, camera="gate"))["items"][0]["id"]])
+    count = await unseen(admin)
+    load = AsyncMock(wraps=incident_scan.load_parts)
+    monkeypatch.setattr(incident_scan, "load_parts", load)
+    assert await unseen(admin) == count
+    ok(await admin.post("/v1/seen", json={"events": [event]}))
+    assert await unseen(admin) == count - 1
+    assert "gate" not in {each.camera for call in load.await_args_list for each in call.args[2]}
+    ok(await admin.delete(f"/v1/incidents/marks/{by_zone}"))
+    assert await unseen(admin) == count
+
+
+async def test_count_that_was_cut_off_finds_older_incidents_later(api, monkeypatch):
+    monkeypatch.setattr("kilocam.api.operations.review.regional.MAX_COUNT", 1)
+    admin = api.admin()
+    for minute in (60, 180, 300):
+        await seed(api, "gate", minute)
+    for card in (await get(admin))["items"]:
+        assert await unseen(admin) == 1
+        await mark(admin, incidents=[card["id"]])
+    assert await unseen(admin) == 0
 
 
 async def test_parked_car_is_unseen_again_when_it_leaves(api):

@@ -14,7 +14,7 @@ from kilocam.events.search.incidents import CONTEXT_US, STEP_US, split_incidents
 from kilocam.reports.review.neighbours import join_neighbours
 from kilocam.reports.review.ranges import SQL, CameraRange, fetch_in_ranges
 from kilocam.reports.review.types import IncidentPart, Position, Selection
-from kilocam.reports.review.unseen_regions import find_unseen_regions
+from kilocam.reports.review.unseen_regions import EarlierScan, find_unseen_regions
 
 _EVENTS_PER_STEP = 10
 _MAX_EVENTS = 20_000
@@ -23,13 +23,20 @@ _MAX_STEPS = 1000
 
 
 async def scan_incidents(
-    transaction: Transaction, selection: Selection, limit: int, before: Position | None = None
+    transaction: Transaction,
+    selection: Selection,
+    limit: int,
+    before: Position | None = None,
+    earlier: EarlierScan | None = None,
 ) -> tuple[list[list[IncidentPart]], Position | None]:
     """The newest incidents before a position, and the position to go on from if there are more."""
     regions, reopened = [selection], []
     if selection.only_unseen:
         regions = await find_unseen_regions(transaction, selection)
         reopened = await _marked_as_unseen(transaction, selection)
+    if earlier:
+        regions = [part for region in regions for part in earlier.narrow(region)]
+        reopened += earlier.unseen
     before, end = before or (selection.to_us, ""), (selection.from_us, "")
     step_count = limit + limit // 2 + 2
     event_count = step_count * _EVENTS_PER_STEP
@@ -114,5 +121,6 @@ async def _fetch_steps(
     transaction: Transaction, region: Selection, before: Position, event_count: int
 ) -> list[Row]:
     return await transaction.fetch(
-        SQL["newest_steps"], *region.parameters, list(region.cameras), *before, event_count, STEP_US
-    )
+        SQL["newest_steps"], *region.parameters, list(region.cameras), *before, event_count,
+        STEP_US, max(region.since, region.changed_since),
+    )  # fmt: skip

@@ -1,9 +1,9 @@
 -- name: newest_steps
 -- The steps of $13 microseconds that hold the newest $12 events of some cameras before a position.
--- No event changed before it arrived, so the index of changes finds few late ones among many.
+-- No event changed before it arrived, so the index of changes ($14) finds few late ones among many.
 select camera, min(start) as first_us, max(start) as last_us, count(*) as events from (
   select camera, start from event e
-  where {{selected}} and e.changed >= $7
+  where {{selected}} and e.changed >= $14
     and case when cardinality($9::text[]) = 1 then camera = $9[1] else camera = any($9) end
     and start <= $10 and (start <> $10 or camera collate "C" < $11)
   order by start desc, camera collate "C" desc limit $12
@@ -108,8 +108,18 @@ from event e where {{named}};
 select id::text as id, {{seen_by}} as seen_by from event e where {{named}};
 
 -- name: drop_marks
--- Takes back one request of an actor.
-delete from seen_mark where tenant = $1 and id = $2::text::uuid and actor = $3;
+-- Takes back one request of an actor. It leaves a row without id and camera for `undone_marks`.
+with dropped as (
+  delete from seen_mark where tenant = $1 and id = $2::text::uuid and actor = $3 returning ends
+)
+insert into seen_mark (tenant, id, camera, start, ends, as_of, seen, whole, actor)
+select $1, '00000000-0000-0000-0000-000000000000', '', max(ends), max(ends), 0, true, false, ''
+from dropped having count(*) > 0;
+
+-- name: undone_marks
+-- A text that changes whenever a mark is taken back.
+select concat(count(*), ' ', max(at)) from seen_mark
+where tenant = $1 and id = '00000000-0000-0000-0000-000000000000';
 
 -- name: short_hours
 -- The $8 hours of some cameras ($4, added at $5) that lack most windows against the camera's best hour,

@@ -3,8 +3,10 @@
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from itertools import chain
 
 from kilocam.core import now_us
+from kilocam.core.cache import Cache
 from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
@@ -17,6 +19,7 @@ from kilocam.reports.review.incident_scan import has_events, load_parts, scan_in
 from kilocam.reports.review.neighbours import join_neighbours
 from kilocam.reports.review.ranges import SQL, CameraRange, fetch_in_ranges
 from kilocam.reports.review.types import ClassTally, IncidentCard, IncidentPart, Position, Selection
+from kilocam.reports.review.unseen_regions import EarlierScan
 from kilocam.reports.story.facts import NO_PATH, StoryFacts, load_paths
 
 _EVENT_SQL = load_event_queries()
@@ -27,6 +30,9 @@ _PENDING_US = 5 * MINUTE_US
 """Later windows may still wait for analysis."""
 _MAX_SHORT_HOURS = 50
 """All their windows are read."""
+_MAX_SCANS = 256
+_SCAN_LIFETIME_US = 5 * MINUTE_US
+"""A zone that is applied to the past does not count as a change of its events."""
 
 
 class ReviewService:
@@ -34,6 +40,7 @@ class ReviewService:
 
     def __init__(self, database: TenantDatabase) -> None:
         self._database = database
+        self._scans = Cache[tuple[object, ...], EarlierScan](_MAX_SCANS)
 
     async def present_state(self, tenant: str, from_us: int) -> tuple[int, list[str]]:
         """The present `as_of`, and the cameras with windows since a time, removed or not."""
@@ -71,7 +78,17 @@ class ReviewService:
     async def count(self, selection: Selection, limit: int) -> tuple[int, bool]:
         """The number of incidents up to a limit, and whether there are more."""
         async with custom_plan_transaction(self._database, selection.tenant) as transaction:
-            incidents, after = await scan_incidents(transaction, selection, limit)
+            undone = await transaction.fetchval(SQL["undone_marks"], selection.tenant)
+            key = (
+                selection.tenant, selection.cameras, selection.from_us, selection.to_us,
+                selection.labels, selection.zones, selection.since, undone,
+            )  # fmt: skip
+            earlier = self._scans.get(key) if selection.only_unseen else None
+            incidents, after = await scan_incidents(transaction, selection, limit, None, earlier)
+        if selection.only_unseen and not earlier:
+            unseen = [CameraRange(e.camera, e.start_us, e.last_us) for e in chain(*incidents)]
+            scan = EarlierScan(selection.as_of, after[0] + 1 if after else 0, unseen)
+            self._scans.put(key, scan, lifetime_us=_SCAN_LIFETIME_US)
         return len(incidents), after is not None
 
     async def has_incidents(self, selection: Selection) -> bool:

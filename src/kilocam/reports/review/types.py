@@ -27,6 +27,8 @@ class Selection:
     """Only events that arrived before this transaction."""
     since: int = 0
     """Only events that arrived in this transaction or later."""
+    changed_since: int = 0
+    """A scan looks for incidents only around events that changed since this transaction."""
     labels: frozenset[str] = frozenset()
     """Empty: all but unknown things, which must not ask for attention."""
     zones: frozenset[str] = frozenset()

@@ -4,16 +4,33 @@ Where a whole list was marked, only later arrivals can be unseen. This only save
 event is seen is decided by the fragment `seen_by` alone.
 """
 
-from collections.abc import Iterator
-from dataclasses import replace
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.database import Row, Transaction
-from kilocam.reports.review.ranges import SQL
+from kilocam.reports.review.ranges import SQL, CameraRange
 from kilocam.reports.review.types import Selection
 
 _MAX_REGIONS = 32
 """Each costs a query."""
+
+
+@dataclass(frozen=True, slots=True)
+class EarlierScan:
+    """Where a scan has found unseen events. All others from `from_us` on were seen at `as_of`."""
+
+    as_of: int
+    from_us: int
+    unseen: Sequence[CameraRange]
+
+    def narrow(self, region: Selection) -> Iterator[Selection]:
+        """The part of a region in which only changes need to be read, and the part before."""
+        if self.from_us < region.to_us:
+            from_us = max(region.from_us, self.from_us)
+            yield replace(region, from_us=from_us, changed_since=self.as_of)
+        if region.from_us < self.from_us:
+            yield replace(region, to_us=min(region.to_us, self.from_us))
 
 
 async def find_unseen_regions(transaction: Transaction, selection: Selection) -> list[Selection]:
