@@ -112,6 +112,13 @@ class EnrichmentService(ABC, Generic[RequestT]):
     def dropped(self, partition: int) -> None:
         """Forget what `looked` has selected of a partition; its new owner makes that up."""
 
+    def unfinished(self) -> Iterable[tuple[CameraKey, int]]:
+        """As `WorkQueue.unfinished`, for work outside of `queues`."""
+        return ()
+
+    def resume(self, partition: int, checkpoint_us: int) -> None:
+        """Note the checkpoint of a new partition; `looked` may have had its windows already."""
+
     def make_up(self, _stored: StoredAnalysis) -> Iterator[None]:
         """Select what an earlier analyst has left undone. Yield after each request."""
         return iter(())

@@ -146,7 +146,7 @@ class EnrichmentLoop:
         now_us = self._checked_us = self._clock.monotonic_us()
         self._missed = deque(e for e in self._missed if self.is_on and e.expires_us > now_us)
         oldest = self._oldest_us = dict[int, int]()
-        unfinished = [*self._running_us.items()]
+        unfinished = [*self._running_us.items(), *self.service.unfinished()]
         for queue in self.service.queues:
             if not self.is_on:
                 queue.remove_where(lambda _: True, "off")

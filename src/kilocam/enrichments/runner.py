@@ -145,6 +145,8 @@ class EnrichmentRunner:
         if not takeover.checkpoints:
             saved, unknown_us = await progress.load(partition), takeover.at_us - _UNKNOWN_US
             takeover.checkpoints = {name: saved.get(name, unknown_us) for name in self.loops}
+            for name in saved.keys() & self.loops.keys():
+                self.loops[name].service.resume(partition, saved[name])
         since_us = max(takeover.loaded_us, min(takeover.checkpoints.values()))
         away = dict(takeover.away)
         cameras = await progress.load_analysis(partition, since_us, takeover.at_us, away)

@@ -1,7 +1,7 @@
 """What an analyst knows of one camera with a parcel area. Does no I/O.
 
-Nothing of it is stored. A new owner of the camera reads the recent footage again, and the store
-refuses a second event for one change.
+Only a checkpoint is stored. A new owner of the camera reads the footage since then again, and the
+store refuses a second event for one change.
 """
 
 from collections.abc import Iterable, Sequence
@@ -28,7 +28,8 @@ MAX_WAITING = 16
 class CameraWatch:
     """The scene of a camera, and its changes that wait for the model."""
 
-    def __init__(self, first: AnalysisSummary, areas: Sequence[ParcelArea]) -> None:
+    def __init__(self, first: AnalysisSummary, areas: Sequence[ParcelArea], owed_us: int) -> None:
+        """From `owed_us` on, an earlier analyst has left changes unjudged."""
         self.key, self.areas = first.key, areas
         self.waiting: list[LastingChange] = []
         self.stored: dict[LastingChange, Contribution] = {}
@@ -39,7 +40,8 @@ class CameraWatch:
         self._detector = LastingChangeDetector()
         self._live_us = now_us = first.window.start_us
         drawn_us = min(each.since_us for each in areas)
-        from_us = max((first.since_us or now_us) - LOOK_BACK_US, now_us - MAX_AGE_US, drawn_us)
+        owed_us = min(owed_us, (first.since_us or now_us) - LOOK_BACK_US)
+        self.from_us = from_us = max(owed_us, now_us - MAX_AGE_US, drawn_us)
         self._step_us = max(MIN_STEP_US, (now_us - from_us) // MAX_STEPS)
         self.replay_us = from_us if from_us + self._step_us < now_us else None
         """The stored picture that comes next; None once live pictures are used."""

@@ -32,6 +32,8 @@ from kilocam.enrichments.parcels.verdicts import ParcelVerdict, judge_place, wit
 RETRY_US, MAX_ATTEMPTS = 5 * SECOND_US, 3
 MAX_BACKLOG_WAIT_US = 60 * SECOND_US
 """After an outage, analysis first gets time to find the people of its backlog."""
+_SCENE_US = 60 * SECOND_US
+"""Footage before a checkpoint, from which the scene is learnt."""
 _NO_MODEL = (
     f"the camera has a parcel area, but the model {DESCRIPTION_MODEL} is missing: add it under "
     f"Settings, or run `kilocam models add {DESCRIPTION_MODEL}`"
@@ -75,6 +77,7 @@ class ParcelService(EnrichmentService[CameraWatch]):
     def __post_init__(self) -> None:
         self._classifier = ParcelClassifier()
         self._watches: dict[CameraKey, CameraWatch] = {}
+        self._owed_us: dict[int, int] = {}
         self._has_model = False
 
     @override
@@ -102,7 +105,9 @@ class ParcelService(EnrichmentService[CameraWatch]):
             self._watches.pop(key, None)
             return
         if (watch := self._watches.get(key)) is None:
-            watch = self._watches[key] = CameraWatch(summary, areas)
+            owed = (at_us for partition, at_us in self._owed_us.items() if key.is_in(partition))
+            owed_us = min(owed, default=summary.window.start_us)
+            watch = self._watches[key] = CameraWatch(summary, areas, owed_us)
             backlog_us = summary.window.start_us - (summary.since_us or summary.window.start_us)
             watch.retry_us = self.clock.monotonic_us() + min(backlog_us // 2, MAX_BACKLOG_WAIT_US)
             _model_failure(key).clear()
@@ -121,6 +126,22 @@ class ParcelService(EnrichmentService[CameraWatch]):
     @override
     def dropped(self, partition: int) -> None:
         self._watches = {k: v for k, v in self._watches.items() if not k.is_in(partition)}
+        self._owed_us.pop(partition, None)
+
+    @override
+    def unfinished(self) -> Iterator[tuple[CameraKey, int]]:
+        to_monotonic_us = self.clock.monotonic_us() - self.clock.wall_us()
+        for key, watch in self._watches.items():
+            if watch.replay_us is not None:
+                yield key, watch.from_us + _SCENE_US + to_monotonic_us
+            yield from ((key, each.before_us + to_monotonic_us) for each in watch.waiting)
+
+    @override
+    def resume(self, partition: int, checkpoint_us: int) -> None:
+        owed_us = self._owed_us[partition] = checkpoint_us - _SCENE_US
+        for key, watch in list(self._watches.items()):
+            if key.is_in(partition) and watch.from_us > owed_us:
+                del self._watches[key]  # its next window starts it again
 
     @override
     def replay_windows(
