@@ -4,6 +4,7 @@ Most analysed windows have one picture, at their start, without motion or boxes.
 here, because their row in `window_state` implies that picture. The others get one of deflated JSON.
 """
 
+import asyncio
 import json
 import zlib
 from collections.abc import Sequence
@@ -12,7 +13,7 @@ from dataclasses import dataclass, replace
 from kilocam.core import CameraKey, Span
 from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.core.types.analysis_results import WindowResult
-from kilocam.core.types.geometry import Box
+from kilocam.core.types.geometry import Box, iou
 from kilocam.core.units import SECOND_US
 from kilocam.database import Row, Transaction
 from kilocam.database.named_queries import load_queries
@@ -32,6 +33,7 @@ _EARLY_PICTURE_US = 100_000
 _NEXT_WINDOW_US = 3 * SECOND_US
 _DEFLATE_BITS = -11
 """No header, and a small history: setting up the usual one takes longer than compressing."""
+_MAX_SAMPLED = 20_000
 _VERDICTS = {each.value: each for each in Verdict}
 
 
@@ -80,6 +82,22 @@ async def load_stored_windows(
     for number in range(1, len(windows)):
         windows[number - 1 : number + 1] = _move_back(windows[number - 1], windows[number])
     return [each for each in windows if each.start_us < span.end_us]
+
+
+async def find_motion(
+    transaction: Transaction, key: CameraKey, span: Span, box: Box, round_number: int
+) -> list[int]:
+    """The times of pictures with motion in a box; the motion that fits it best comes first."""
+    rows = await transaction.fetch(
+        _SQL["sampled_pictures"], *key, span.start_us, span.end_us, _MAX_SAMPLED, round_number
+    )
+    found = (
+        (-overlap, picture.at_us)
+        for row in rows
+        for picture in _unpack(row["pictures"], row["start_us"])
+        if (overlap := max((iou(each, box) for each in picture.motion), default=0))
+    )
+    return [at_us for _, at_us in await asyncio.to_thread(lambda: sorted(found))]
 
 
 def _move_back(earlier: StoredWindow, later: StoredWindow) -> tuple[StoredWindow, StoredWindow]:

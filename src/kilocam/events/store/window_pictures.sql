@@ -25,3 +25,10 @@ from camera_windows($1, $2, $3::timestamptz - interval '1 minute', $4) each
     and stored.start < $4
 where ends > $3
 order by each.start, outcome <> 'looked', version desc;
+
+-- name: sampled_pictures
+-- At most $5 rows of a camera, evenly spread over a range. Each number $6 gives the next ones.
+select start as start_us, pictures from (
+  select start, pictures, row_number() over (order by start) as number, count(*) over () as total
+  from window_pictures where tenant = $1 and camera = $2 and start >= $3 and start < $4
+) each where (number + $6) % (total / $5 + 1) = 0;

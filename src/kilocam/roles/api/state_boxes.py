@@ -13,7 +13,7 @@ def state_box_operations(stores: ApiStores, workers: EmbeddingWorkers) -> list[O
     """They share the worker processes of searches, so the model is loaded once."""
     lookup = stores.state_boxes
     past = StatePastOperations(lookup.store, stores.operations)
-    teaching = StateTeaching(lookup.store, workers, stores.events, stores.playback)
+    teaching = StateTeaching(lookup.store, workers, stores.events, stores.playback, stores.database)
     return [
         StateBoxOperations(lookup, stores.events, stores.fleet, stores.cameras, stores.site_links),
         StateExampleOperations(teaching, past),

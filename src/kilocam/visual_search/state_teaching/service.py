@@ -10,12 +10,15 @@ from functools import partial
 import numpy as np
 from PIL import Image
 
-from kilocam.core import CameraKey, format_time, now_us
+from kilocam.core import CameraKey, Span, format_time, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.types.state_boxes import StateBox, StateDoubt, StateExample, StateWords, TaughtBox
 from kilocam.core.units import SECOND_US
+from kilocam.database import TenantDatabase
 from kilocam.events import EventFilter, EventQueries, EventsNotFound, EventsUnavailable
 from kilocam.events.state_boxes.store import StateBoxStore
+from kilocam.events.store.window_pictures import find_motion
+from kilocam.events.transactions import custom_plan_transaction
 from kilocam.playback import NoFootage, NoPicture, Playback
 from kilocam.visual_search.state_teaching.interfaces import BoxModel
 from kilocam.visual_search.state_teaching.varied_pictures import (
@@ -50,8 +53,10 @@ class StateTeaching:
     """Methods raise `EventsNotFound`, `EventsUnavailable` and `PlaybackError`."""
 
     def __init__(
-        self, store: StateBoxStore, model: BoxModel, events: EventQueries, playback: Playback
-    ) -> None:
+        self, store: StateBoxStore, model: BoxModel, events: EventQueries, playback: Playback,
+        database: TenantDatabase,
+    ) -> None:  # fmt: skip
+        self._database = database
         self.store = store
         self.model = model
         self._events = events
@@ -66,7 +71,10 @@ class StateTeaching:
         recorded = (await self._playback.footage(key, from_us, to_us)).ranges
         wanted = EventFilter(cameras=(key.camera,), from_us=from_us, to_us=to_us)
         events = (await self._events.events(key.tenant, wanted, limit=_MAX_EVENTS)).items
-        moments = choose_moments(recorded, events, taught.box.box, round_number)
+        async with custom_plan_transaction(self._database, key.tenant) as transaction:
+            span = Span(start_us=from_us, end_us=to_us)
+            motion_us = await find_motion(transaction, key, span, taught.box.box, round_number)
+        moments = choose_moments(recorded, events, taught.box.box, round_number, motion_us)
         view = partial(self._view_key_frame, key, taught.box)
         known = {e.at_us: BoxAppearance.from_bytes(e.appearance).grey for e in taught.examples}
         return [each.at_us for each in await find_varied_pictures(view, moments, known, count)]

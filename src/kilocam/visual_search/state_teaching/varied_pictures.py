@@ -17,6 +17,8 @@ from kilocam.visual_search.states.appearance import Floats, edge_vector
 MAX_MOMENTS = 160
 _SEARCH_S = 3.0
 _SETTLE_US = 4 * SECOND_US
+_MOTION_STEP_US = 20 * SECOND_US
+"""Of so much time one motion counts, so that a long one does not take all moments."""
 _SETTLED = 0.3
 """Pictures that are closer than this show the same. The noise of a night reaches 0.25."""
 _GOLDEN = (5**0.5 - 1) / 2
@@ -36,12 +38,14 @@ ViewKeyFrame = Callable[[int], Awaitable[GreyBox | None]]
 
 
 def choose_moments(
-    recorded: Sequence[Span], events: Sequence[Event], box: Box, round_number: int = 0
-) -> list[int]:
+    recorded: Sequence[Span], events: Sequence[Event], box: Box, round_number: int = 0,
+    motion_us: Sequence[int] = (),
+) -> list[int]:  # fmt: skip
     """Moments to look at, so that any first part of them is spread over all the footage.
 
-    Every second one belongs to an event, if possible near the box. Somebody causes most changes,
-    so this finds a gate that was open for a minute of a week.
+    Every third one belongs to an event, if possible near the box. Somebody causes most changes,
+    so this finds a gate that was open for a minute of a week. As many follow `motion_us`, the
+    times of motion in the box, best first: a lamp needs nobody.
     """
     ends = list(accumulate(each.end_us - each.start_us for each in recorded))
     if not ends or not ends[-1]:
@@ -63,7 +67,13 @@ def choose_moments(
         for at_us in (each.end_us + _SETTLE_US, (each.start_us + each.end_us) // 2)
         if recorded[0].start_us <= at_us < recorded[-1].end_us
     ]
-    return [each for each in chain(*zip_longest(spread, caused)) if each][:MAX_MOMENTS]
+    by_step: dict[int, int] = {}
+    for at_us in motion_us:
+        by_step.setdefault(at_us // _MOTION_STEP_US, at_us)
+    moved = [at_us + after_us for at_us in by_step.values() for after_us in (_SETTLE_US, 0)]
+    done = first // 3 % max(1, len(moved))
+    moved = moved[done:] + moved[:done]
+    return [each for each in chain(*zip_longest(spread, caused, moved)) if each][:MAX_MOMENTS]
 
 
 async def find_varied_pictures(
