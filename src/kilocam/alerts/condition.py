@@ -364,5 +364,3 @@ def _time_mistakes(given: Condition) -> Iterator[tuple[str, str]]:
         return
     if (absence.by is None) == (absence.for_s is None):
         yield "absence", "give either a time of day in `by`, or a duration in `for_s`"
-    if given.description:
-        yield "description", "pictures are not checked for an absence: leave it out"

@@ -75,8 +75,8 @@ def condition_of_plan(
     if problem := _unsupported_part(plan) or _impossible_match(plan):
         raise UnusableAlert(problem)
     note, missing_model = _describe_limits(plan), ""
-    if plan.description and (plan.further.absence or not has_vision_model):
-        missing_model = "" if plan.further.absence else VISION_MODEL
+    if plan.description and not has_vision_model:
+        missing_model = VISION_MODEL
         plan, unchecked = _without_description(plan)
         note = join_parts(unchecked, note)
     try:
@@ -172,17 +172,13 @@ def _without_description(plan: QuestionPlan) -> tuple[QuestionPlan, str]:
         description=quote_description(plan.description),
         command=f"kilocam models add {VISION_MODEL}",
     )  # fmt: skip
-    if plan.further.absence:
-        text = translate(
-            "An absence cannot be told of {words}.", words=quote_description(plan.description)
-        )
     words = split_words(plan.description)
     nouns = [at for at, word in enumerate(words) if word not in lexicon.LINKS | COLOURS]
     last = max(find_subjects(words), default=len(words))
-    if plan.further.absence:  # no model could help with "no delivery truck"
+    if plan.further.absence:  # "no delivery truck" is of use also by its class
         nouns = [at for at in nouns if at >= last]
     if {"without", "or"} & {*words[last:]} or not all(lexicon.kind_of(words[at]) for at in nouns):
-        raise UnusableAlert(text) if plan.further.absence else MissingModel(text, VISION_MODEL)
+        raise MissingModel(text, VISION_MODEL)
     others = [label for at in nouns if at > last for label in lexicon.labels_of(words[at])]
     plan = plan.with_further(with_classes=(*plan.further.with_classes, *group_labels(others)))
     text = join_parts(text, translate("This alert goes by the class alone."))

@@ -106,6 +106,7 @@ class AbsenceWatcher:
         """The absences of the last week; or those of a shorter time, and its start."""
         now_us = self._service.clock.wall_us()
         week = Span(start_us=now_us - 7 * DAY_US, end_us=now_us)
+        rule = rule.model_copy(update={"description": ""})  # no model sees a week of pictures
         subjects = (replace(each, is_preview=True) for each in await self._subjects(user, rule))
         results = [await self._search(each, week) for each in subjects]
         since_us = max((searched.start_us for _, _, searched in results), default=week.start_us)
@@ -159,15 +160,22 @@ class AbsenceWatcher:
             progress.from_us = max((e.end_us for e in busy if e.end_us < until_us), default=from_us)
         else:
             progress.from_us = until_us
-        return timetable.next_due_us(busy, known)
+        due_us = timetable.next_due_us(busy, known)
+        if not subject.rule.description:
+            return due_us
+        # Pictures are checked as they come, because at the deadline there is no time for all.
+        for period in timetable.periods(Span(start_us=until_us, end_us=due_us)):
+            if period.start_us < until_us:
+                await self._load_busy(subject, replace(period, end_us=until_us), needs_all=False)
+        return min(due_us, until_us + MINUTE_US)
 
     async def _notify(self, subject: _Subject, quiet: Span) -> bool:
         """Deliver an absence; return False to be asked again."""
         user, rule, cameras = subject.user, subject.rule, subject.cameras
         blind = await self._blind_cameras(subject, quiet)
+        if (await self._load_busy(subject, quiet, needs_all=False, blind=blind))[0]:
+            return False  # it was analysed meanwhile
         if blind and self._service.clock.wall_us() < quiet.end_us + _PATIENCE_US:
-            return False
-        if (await self._load_busy(subject, quiet, needs_all=False))[0]:  # it was analysed meanwhile
             return False
         muted = await load_muted_cameras(self._service.documents, user.tenant)
         named = sorted(
@@ -217,9 +225,12 @@ class AbsenceWatcher:
         return timetable.quiet_times(busy, searched), busy, searched
 
     async def _load_busy(
-        self, subject: _Subject, period: Span, *, needs_all: bool
+        self, subject: _Subject, period: Span, *, needs_all: bool, blind: set[str] | None = None
     ) -> tuple[list[Span], int]:
-        """The times with fits in a period, and since when the answer is sure."""
+        """The times with fits in a period, and since when the answer is sure.
+
+        `blind` gets the cameras of events whose picture may fit the description.
+        """
         busy: list[Span] = []
         tenant, condition = subject.user.tenant, subject.rule.plain_condition()
         to_us = period.end_us
@@ -227,17 +238,28 @@ class AbsenceWatcher:
             page = await self._evidence.fits(
                 tenant, condition, subject.cameras, period.start_us, to_us
             )
-            busy += [
-                each
-                for fit in await self._select_visible(subject, page.fits)
-                for each in fit.times
-                if each.end_us > period.start_us and each.start_us < period.end_us
-            ]
+            for fit in await self._select_visible(subject, page.fits):
+                times = [
+                    e
+                    for e in fit.times
+                    if e.end_us > period.start_us and e.start_us < period.end_us
+                ]
+                if verdict := await self._visible_verdict(subject, fit):
+                    busy += times
+                elif verdict is None and times and blind is not None:
+                    blind.add(fit.event.camera)
             if (to_us := page.since_us) <= period.start_us or (busy and not needs_all):
                 return busy, period.start_us
             if pages >= _MAX_PAGES and (busy or subject.is_preview):
                 break
         return busy, to_us
+
+    async def _visible_verdict(self, subject: _Subject, fit: Fit) -> bool | None:
+        """The model sees no masks, so near one both a yes and a no would tell too much."""
+        if not subject.rule.description:
+            return True
+        is_shown = await self._service.shows_picture(subject.user, fit.event.camera, fit.event.box)
+        return fit.verdict if is_shown else None
 
     async def _select_visible(self, subject: _Subject, fits: Sequence[Fit]) -> list[Fit]:
         """A missing message must not tell of a plate or a text behind a mask."""

@@ -187,7 +187,8 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
     @property
     def needs_picture_checks(self) -> bool:
         """A pause ends them until its last minute, so that they run again when it is over."""
-        return bool(self.description) and self.active_from_us < now_us() + MINUTE_US
+        is_checked = bool(self.description) and not self.absence  # its watcher asks the model
+        return is_checked and self.active_from_us < now_us() + MINUTE_US
 
     def with_language(self, code: str) -> Self:
         """The rule with its messages in this language."""

@@ -4,6 +4,7 @@ import asyncio
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
+from unittest.mock import AsyncMock
 
 import pytest
 import pytest_asyncio
@@ -36,6 +37,7 @@ class Dock:
 
     def __init__(self, api, ann):
         self.api, self.ann, self.clock = api, ann, FakeClock(T0)
+        self.check_picture = AsyncMock()
         self.restart()
 
     def restart(self):
@@ -46,6 +48,7 @@ class Dock:
             service.past,
             BackfillRequestStore(stores.database, 1),
             service.abilities,
+            self.check_picture,
         )
         targets = ConditionTargets(service, stores.fleet.rules, stores.cameras, stores.regions)
         self.watcher = AbsenceWatcher(service, evidence, targets.watched_cameras)
@@ -104,6 +107,28 @@ async def test_what_could_not_be_seen_is_not_said_to_be_absent(dock, cause):
         await DisabledClassLog(database, lambda _: ["person"]).save([window_at(60, YARD)])
     assert await dock.told(_DEADLINE_S + 25) == []
     assert await dock.told(_DEADLINE_S + 65) == [("dock", "blind", "yard")]
+
+
+async def test_description_is_checked_in_pictures_that_the_user_may_see(dock, monkeypatch):
+    call = dock.api.stores.regions.calls["has_vision_model"]
+    verdicts = {"a cook": True, "a nurse": False, "a guard": None}
+    dock.check_picture.side_effect = lambda _tenant, _event, text, _limit_s: verdicts[text]
+    ben = await dock.api.user("Ben", role="operator")
+    with monkeypatch.context() as patch:
+        patch.setattr(type(call), "gather", AsyncMock(return_value={"": True}))
+        for text in verdicts:
+            for prefix, client in ("", dock.ann), ("ben-", ben):
+                await dock.watch(prefix + text[2:], BY, client, description=text)
+    [user] = [e for e in ok(await dock.ann.get("/v1/users"))["items"] if e["name"] == "Ben"]
+    ok(await dock.ann.patch(f"/v1/users/{user['id']}", json={"role": "viewer"}))
+    await draw(dock.ann, private={"kind": "mask", "polygon": [[0, 0], [0.3, 0], [0.3, 1], [0, 1]]})
+    await film(dock.api, track("person", 60, [0.2, 0.3]))
+    await dock.skip()
+    assert await dock.told(170) == []
+    assert dock.check_picture.await_count  # the deadline must not find hours of pictures waiting
+    late_s = _DEADLINE_S + 65
+    assert await dock.told(late_s) == [("guard", "blind", "gate"), ("nurse", "nothing", "gate")]
+    assert [kind for _, kind, _ in await dock.told(late_s, ben)] == ["blind"] * 3
 
 
 async def test_analysis_that_is_behind_is_waited_for(dock):

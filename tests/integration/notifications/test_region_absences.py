@@ -1,6 +1,8 @@
 """Absences at the cameras of a region, and of a site that sends its events."""
 
 from dataclasses import replace
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 import pytest_asyncio
@@ -16,6 +18,7 @@ from kilocam.api.regions.absence_evidence import RegionEvidence
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.events import BackfillRequestStore, SiteEvent, SiteEventStore
 from kilocam.notifications.absences import AbsenceWatcher
+from kilocam.visual_search.picture_checks.service import PictureCheckService
 
 pytestmark = pytest.mark.asyncio
 _LATE_S = 400
@@ -85,3 +88,15 @@ async def test_event_on_its_way_from_a_site_is_no_absence(north, has_arrived):
         await SiteEventStore(north.dock.api.stores.database).save("default", [copy])
     blind = [] if has_arrived else [("dog", "blind", "north-gate")]
     assert await north.dock.told(_LATE_S) == [*blind, ("person", "nothing", "north-gate")]
+
+
+@pytest.mark.parametrize("events", ["stay"])
+async def test_region_checks_the_description_in_its_own_pictures(north, monkeypatch):
+    verdicts = {"poodle": True, "collie": False, "pug": None}
+    check = AsyncMock(side_effect=lambda _pictures, _event, text, _limit_s: verdicts[text])
+    monkeypatch.setattr(PictureCheckService, "check_event", check)
+    monkeypatch.setattr(PictureCheckService, "models", lambda _: SimpleNamespace(vision="any"))
+    for text in verdicts:
+        await north.dock.watch(text, BY, classes=["dog"], cameras=["north-gate"], description=text)
+    told = [each[:2] for each in await north.dock.told(_LATE_S)]
+    assert told == [("collie", "nothing"), ("person", "nothing"), ("pug", "blind")]

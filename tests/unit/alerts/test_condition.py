@@ -25,7 +25,6 @@ from kilocam.notifications import RuleConditions
         ({"timezone": "Mars/Olympus"}, "timezone"),
         ({"absence": {}}, "absence"),
         ({"absence": {"by": "09:00", "for_s": 600}}, "absence"),
-        ({"absence": {"by": "09:00"}, "description": "a van"}, "description"),
         ({"sounds": ["purring"]}, "sounds"),
         ({"sounds": ["siren"], "zones": ["porch"]}, "zones"),
         ({"sounds": ["siren"], "states": ["open"]}, "states"),

@@ -8,7 +8,7 @@ from bench.harness.clock import FakeClock
 from tests.unit.ask.test_service import NOW, FakeData, ask
 
 from kilocam.alerts.condition import Condition
-from kilocam.ask import AskService, CameraRule, Plan, Question
+from kilocam.ask import AskService, CameraRule, Plan, Question, alert_conditions
 from kilocam.core.types.plates import KnownPlate, KnownPlates
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.fleet.rules import CameraZone
@@ -162,7 +162,7 @@ REFUSALS = {
     "a person is at the gate and a car is in the street": "two alerts",
     'someone says "fire" or "help me"': "two alerts",
     "between 3 and 5 people come": "least number",
-    "no delivery has come by noon": "absence",
+    "no delivery has come by noon": "vision model",
     "a dog is speeding": "Add a rule",
     "a car is faster than 50 km/h": "speeding",
     "a cat but not a cat comes": "excludes all",
@@ -309,3 +309,12 @@ def test_name_of_a_zone_comes_before_other_words_for_a_camera(text, fields):
     data.stored_rules.append(CameraRule(camera="gate", name="dock", kind="zone"))
     reading = read(text, data)
     assert (spell(reading.condition), reading.note) == (set(fields.split()), "")
+
+
+def test_absence_keeps_its_description_with_a_vision_model(monkeypatch):
+    def with_model(plan, timezone, **_):
+        return alert_conditions.condition_of_plan(plan, timezone, has_vision_model=True)
+
+    monkeypatch.setattr("kilocam.ask.answers.alert_proposals.condition_of_plan", with_model)
+    condition = read("no person with a helmet has come by noon").condition
+    assert (condition.absence.by, condition.description) == ("12:00", "a person with a helmet")

@@ -1,15 +1,18 @@
 """What an alert for an absence reads: the events that fit, and the cameras that could not tell."""
 
-from collections.abc import Sequence
+import time
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Protocol
 
 from kilocam.alerts.abilities import AbilityReader, CameraAbility
+from kilocam.alerts.check_queue import MAX_CHECK_S
 from kilocam.alerts.checks import is_parked
 from kilocam.alerts.condition import ALL_HOURS, Condition
 from kilocam.alerts.match import Match
 from kilocam.alerts.past import PastMatcher
-from kilocam.core import Span
+from kilocam.core import KilocamError, Span
 from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_STRANGER, STATE
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.types.plates import PLATE_LABELS
@@ -28,6 +31,8 @@ HIDING_FAULTS = ("frozen", "black", "covered", "moved", "out_of_focus")
 _MAX_EVENTS = 500
 _REPORT_S = 40
 """Lasting states and the progress in quiet sound are stored at least so often."""
+CheckPicture = Callable[[str, Event, str, float], Awaitable[bool | None]]
+"""See `EventJudge.check_event`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +41,8 @@ class Fit:
 
     event: Event
     times: Sequence[Span]
+    verdict: bool | None = None
+    """Whether its picture fits the description; None: not checked, as by an older region."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +78,7 @@ class LocalEvidence:
     past: PastMatcher
     backfills: BackfillRequestStore
     abilities: AbilityReader
+    check_picture: CheckPicture | None = None
 
     async def fits(
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
@@ -90,7 +98,22 @@ class LocalEvidence:
                 break
         in_zones = [each.event for each in matches] if condition.zones else []
         visits = await self.past.hits.zone_visits(tenant, in_zones) if in_zones else {}
-        return FitPage([Fit(each.event, _times_of(each, visits)) for each in matches], since_us)
+        verdicts = await self._check_pictures(tenant, matches, condition.description)
+        fits = [Fit(e.event, _times_of(e, visits), verdicts.get(e.event.id)) for e in matches]
+        return FitPage(fits, since_us)
+
+    async def _check_pictures(
+        self, tenant: str, matches: Sequence[Match], description: str
+    ) -> dict[str, bool | None]:
+        """The model's answers are stored, so the next call gets further in its time."""
+        verdicts, deadline_s = {}, time.monotonic() + MAX_CHECK_S
+        for event in (each.event for each in matches if description):
+            if self.check_picture and (left_s := deadline_s - time.monotonic()) > 0:
+                with suppress(KilocamError):
+                    verdicts[event.id] = await self.check_picture(
+                        tenant, event, description, left_s
+                    )
+        return verdicts
 
     async def blind_cameras(
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import TypeVar
 
-from kilocam.alerts.absence.evidence import AbsenceEvidence, FitPage
+from kilocam.alerts.absence.evidence import AbsenceEvidence, Fit, FitPage
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.watch_cache import parse_condition
 from kilocam.api.camera_lookup import CameraLookup
@@ -98,6 +98,8 @@ class RegionEvidence:
 
     async def _is_behind(self, site: LinkedSite, question: _Question) -> bool:
         """Whether the newest event that could fit has not arrived from a site yet."""
+        unchecked = {name: e for name, e in question.condition.items() if name != "description"}
+        question = replace(question, condition=unchecked)  # its pictures are checked here
         if (page := await self._ask(self._fits, site, question)) is None:
             return True
         try:
@@ -125,8 +127,10 @@ class RegionEvidence:
         page = await self._local.fits(caller.tenant, condition, cameras, given.from_us, given.to_us)
         visible = await self._cameras.redact_events(caller, [each.event for each in page.fits])
         shown = {each.id: each for each in visible}
+        judged = (each.event for each in page.fits if each.verdict is not None)
+        clear = {e.id for e in judged if await self._cameras.shows_picture(caller, e.camera, e.box)}
         return replace(page, fits=[
-            replace(each, event=shown[each.event.id])
+            Fit(shown[each.event.id], each.times, each.verdict if each.event.id in clear else None)
             for each in page.fits
             if may_know(condition, each.event, shown.get(each.event.id))
         ])  # fmt: skip

@@ -57,6 +57,7 @@ from kilocam.api.sites.region_route import mount_region_calls
 from kilocam.api.sites.tunnel_route import TunnelRoute
 from kilocam.core.metrics import Metrics
 from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events import Event
 from kilocam.evidence import CaseExporter, ClipFiles, OperationFiles
 from kilocam.fleet import (
     AddressCipher,
@@ -128,7 +129,11 @@ async def build_application(
     sign_in = _user_sign_in(installation, stores, identity, GuessLimit(peers=peers))
     allowed = installation.settings.security.tenant_networks
     networks = TenantNetworks(allowed, stores.fleet.camera_hosts)
-    notifying = build_notifying(installation, stores, catalogue, networks)
+
+    async def check_picture(tenant: str, event: Event, text: str, limit_s: float) -> bool | None:
+        return await alerts.judge.check_event(tenant, event, text, limit_s)  # it is built below
+
+    notifying = build_notifying(installation, stores, catalogue, networks, check_picture)
     notifications, health = notifying.service, notifying.health
     clips = open_clip_files(installation, stores.database)
     written, sites = OperationFiles(clips), SiteCameras(stores.database, stores.fleet)

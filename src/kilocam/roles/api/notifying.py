@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from kilocam.alerts.abilities import AbilityReader
-from kilocam.alerts.absence.evidence import LocalEvidence
+from kilocam.alerts.absence.evidence import CheckPicture, LocalEvidence
 from kilocam.alerts.past import PastMatcher
 from kilocam.analysis.models.manifest import (
     SOUND_MODEL,
@@ -76,8 +76,9 @@ class Notifying:
 
 
 def build_notifying(
-    installation: Installation, stores: ApiStores, catalogue: Catalogue, networks: TenantNetworks
-) -> Notifying:
+    installation: Installation, stores: ApiStores, catalogue: Catalogue, networks: TenantNetworks,
+    check_picture: CheckPicture,
+) -> Notifying:  # fmt: skip
     """Rules act by the operations of `catalogue`, which may be added later."""
     documents = stores.fleet.documents
     notified = NotifiedEvents(stores.events, stores.playback, stores.cameras, stores.regions)
@@ -99,7 +100,9 @@ def build_notifying(
         region_faults=follower.faults,
     )  # fmt: skip
     backfills = BackfillRequestStore(stores.database, installation.limits.shares.divide(1).backfill)
-    local = LocalEvidence(stores.database, notifications.past, backfills, notifications.abilities)
+    local = LocalEvidence(
+        stores.database, notifications.past, backfills, notifications.abilities, check_picture
+    )
     evidence = RegionEvidence(local, stores.events, stores.cameras, stores.regions)
     rules = NotificationRuleOperations(
         notifications, stores.fleet.rules, stores.cameras, stores.regions, actions=actions,
