@@ -6,7 +6,7 @@ can seek (`clip_file.py`).
 
 from collections.abc import Generator, Iterator, Mapping
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TypeAlias
 
 from kilocam.core import GapCause, format_time
@@ -26,6 +26,9 @@ from kilocam.playback.playable_tracks import AUDIO_TRACK_ID, VIDEO_TRACK_ID, med
 from kilocam.playback.timeline_muxer import TimelineMuxer, units_until
 
 _FRAGMENT_BYTES = 1 << 20
+_UNCHANGED_LEAD_US = 100_000
+"""A decoder of sound needs the frames just before the start."""
+_LEAD_SPEED = 500
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,6 +38,8 @@ class ClipHeader:
     tracks: tuple[MediaTrack, ...]
     starts: Mapping[int, int] | None = None
     """By track id, the media time at which playback begins."""
+    lead_us: int = 0
+    """Time from the first key frame to that beginning."""
     duration_us: int = 0
     """Duration of the clip; 0 if unknown."""
     fragment_bytes: int = _FRAGMENT_BYTES
@@ -60,7 +65,7 @@ class Clip:
     @property
     def chunks(self) -> Iterator[bytes]:
         """The bytes of a fragmented MP4 made from `parts`."""
-        return _fragmented(self.parts)
+        return _fragmented(_shorten_lead(self.parts))
 
 
 @dataclass(slots=True)
@@ -150,7 +155,40 @@ def _header(found: ClipLayout, origin_us: int, wanted: FootageRange) -> ClipHead
     )
     # A range may end in the future; the file must not announce footage that it does not hold.
     shown_us = found.end_us - max(wanted.from_us, origin_us)
-    return ClipHeader(tracks=tracks, starts=starts, duration_us=max(0, shown_us))
+    return ClipHeader(
+        tracks=tracks, starts=starts, lead_us=skipped_us, duration_us=max(0, shown_us)
+    )
+
+
+def _shorten_lead(parts: ClipParts) -> ClipParts:
+    """Let the hidden pictures before the start take almost no time, and drop their sound.
+
+    In a fragmented file, FFmpeg and Chromium add the time that an edit list hides to its end.
+    """
+    leads: dict[int, int] = {}
+    delays: dict[int, int] = {}
+
+    def move(track: int, time: int, delay: int = 0) -> int:
+        hidden = min(time - delay, leads[track])
+        return time - hidden + (hidden // _LEAD_SPEED if track == VIDEO_TRACK_ID else 0)
+
+    def move_sample(old: Sample) -> Sample:
+        pts, dts = move(old.track, old.pts, delays[old.track]), move(old.track, old.dts)
+        duration = move(old.track, old.dts + old.duration) - dts
+        return replace(old, pts=pts, dts=dts, duration=duration)
+
+    with closing(parts):
+        for part in parts:
+            if isinstance(part, ClipHeader) and part.starts and part.lead_us > _UNCHANGED_LEAD_US:
+                for each in part.tracks:
+                    leads[each.id] = (part.lead_us - _UNCHANGED_LEAD_US) * each.timescale // 10**6
+                    delays[each.id] = part.starts[each.id] - part.lead_us * each.timescale // 10**6
+                yield replace(part, starts={n: move(n, at) for n, at in part.starts.items()})
+            elif isinstance(part, list) and leads:
+                kept = (e for e in part if e.track == VIDEO_TRACK_ID or e.dts >= leads[e.track])
+                yield [*map(move_sample, kept)]
+            else:
+                yield part
 
 
 def _fragmented(parts: ClipParts) -> Iterator[bytes]:

@@ -154,6 +154,17 @@ def test_clip_is_no_longer_than_its_footage(
     assert duration / MOVIE_TIMESCALE == pytest.approx(length_s, abs=0.2)
 
 
+@pytest.mark.parametrize("b_frames", [0, 2])
+def test_time_before_a_clip_does_not_count_as_its_length(tmp_path: Path, b_frames: int) -> None:
+    stored = store_playable_log(tmp_path, FootageSpec(seconds=8, sound=True, b_frames=b_frames))
+    file = tmp_path / "a.mp4"
+    file.write_bytes(b"".join(clip(stored.library, stored.range(3.85, 5.85)).chunks))
+    check_decodes(file)
+    end_s = numbers_in(file)[-1][0] + 0.1
+    with av.open(str(file)) as container:  # Chromium has the same demuxer
+        assert container.duration / 1e6 == pytest.approx(end_s, abs=0.5)
+
+
 def test_a_camera_that_is_off_at_night_is_exported(tmp_path: Path) -> None:
     night = Outage(from_s=4, to_s=14 * 3600)
     stored = store_playable_log(
