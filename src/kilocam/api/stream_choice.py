@@ -21,6 +21,9 @@ STORED_AFTER_US = 3_000_000
 """Footage of this age can be read from both streams."""
 _MAX_MISSING_US = 5_000_000
 """So much of a range the sub stream may lack: the streams never connect at the same moment."""
+_LOW_BYTES_PER_S = 500_000 / 8
+"""What `quality=low` may take, with sound and the headers of packets."""
+_MEASURED_US = 10_000_000
 
 
 class StreamParams(ApiModel):
@@ -30,7 +33,8 @@ class StreamParams(ApiModel):
         Literal["main", "sub", "auto"],
         Field(
             description="`sub`: the camera's sub stream (`detect_url`). `auto`: the sub stream if "
-            "it can stand in for the main one; it is then not converted for `quality=low`."
+            "it can stand in for the main one; it is then not converted for `quality=low`. Nor is "
+            "a main stream of up to 500 kbit/s."
         ),
     ] = "main"
 
@@ -98,6 +102,7 @@ class StreamRequest:
     span: Span | None = None
     """None: live."""
     with_sound: bool = True
+    takes_h265: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +121,19 @@ class StreamChooser:
             return sub_stream_key(key), view
         if request.stream == "auto" and await self._can_stand_in(request):
             return sub_stream_key(key), replace(view, low=False)
+        if request.stream == "auto" and view.low and not (view.hidden or view.flat):
+            main = await self._measure_main(request)
+            plain = replace(view, low=False, codecs=frozenset(["h265"] * request.takes_h265))
+            if plain.keeps(main.codec, 0) and 0 < main.bytes_per_s <= _LOW_BYTES_PER_S:
+                return key, plain
         return key, view
+
+    async def _measure_main(self, request: StreamRequest) -> StreamFigures:
+        """At the start of a range, so that a playlist keeps its quality while it grows."""
+        at_us = now_us() - STORED_AFTER_US
+        if request.span and (spans := await self._recorded(request.key, request.span)):
+            at_us = min(at_us, spans[0].start_us + _MEASURED_US, spans[0].end_us - 1)
+        return (await self.reports.report(request.key, at_us)).main
 
     async def _check_sub_stream(self, request: StreamRequest) -> None:
         key, name = request.key, f"camera {request.key.camera!r}"

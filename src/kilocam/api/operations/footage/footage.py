@@ -348,9 +348,10 @@ class FootageOperations(OperationSet):
         self, key: CameraKey, view: ViewOptions, given: ClipIn | PlaylistIn, end_us: int
     ) -> tuple[CameraKey, ViewOptions]:
         span = Span(start_us=given.start, end_us=end_us)
-        return await self._cameras.stream(
-            StreamRequest(key=key, view=given.shown(view), stream=given.stream, span=span)
-        )
+        return await self._cameras.stream(StreamRequest(
+            key=key, view=given.shown(view), stream=given.stream, span=span,
+            takes_h265=given.h265 == "yes",
+        ))  # fmt: skip
 
     def _guard(self, caller: Caller, key: CameraKey, view: ViewOptions, given: RangeIn) -> _Guard:
         """Ends a download when its masks change, or when some of its time is erased."""
