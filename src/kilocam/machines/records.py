@@ -73,6 +73,9 @@ class MachineReport(SharedValue):
     """`tenant/name` of each output in its settings; None from versions that do not report it."""
     failures: tuple[FailureReport, ...] = ()
     """The lasting failures of its processes, for Health."""
+    not_ready: tuple[str, ...] = ()
+    """Names of processes."""
+    cpu_share: float = 0.0
     is_stopping: bool = False
     has_stopped: bool = False
 

@@ -37,6 +37,8 @@ class MachineState(BaseModel):
     """The footage that only it has; None if that is unknown."""
     problems: dict[str, str] = {}
     failures: tuple[FailureReport, ...] = ()
+    not_ready: tuple[str, ...] = ()
+    cpu_share: float = 0.0
 
 
 class MachineStates(BaseModel):
@@ -80,6 +82,8 @@ def describe_machines(view: MachinesView, own_keys: str) -> MachineStates:
             away_since_us=view.stamps[name].at_us if is_away else None,
             uncopied=report.uncopied if report.recorders else UncopiedFootage(),
             failures=() if is_away else report.failures,
+            not_ready=() if is_away or report.is_stopping else report.not_ready,
+            cpu_share=0.0 if is_away else report.cpu_share,
         ))  # fmt: skip
     return MachineStates(
         machines=tuple(machines),

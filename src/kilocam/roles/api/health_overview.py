@@ -56,6 +56,7 @@ def health_operations(
         outputs=partial(_wanted_outputs, installation, stores),
         machines=MachineAdmin(installation, fleet.documents),
         is_shared=installation.is_shared,
+        own_name=installation.machine_name,
         readiness=lambda: asyncio.to_thread(read_readiness, run_dir),
         model_report=model_report,
         model_catalogue=models,
@@ -74,6 +75,7 @@ def health_operations(
     efforts_of = partial(list_efforts, statuses, efforts)
     overview = HealthOperations(
         checks, failures, fleet, system.storage, clock, efforts=efforts_of,
+        measure_cpu=system.measure_cpu,
         is_checker=notifying.service.checks_health if notifying else None,
     )  # fmt: skip
     overview.add(site_check(stores.regions, overview.health))

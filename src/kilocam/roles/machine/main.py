@@ -12,6 +12,8 @@ import time
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import suppress
 
+import psutil
+
 from kilocam import __version__
 from kilocam.bus import Bus, BusError, StreamPosition
 from kilocam.core import RetryDelay
@@ -42,7 +44,7 @@ from kilocam.roles.machine.overview import MachineOverview
 from kilocam.roles.machine.recording import MachineRecording, RecordingState
 from kilocam.roles.machine.uncopied_files import UncopiedFiles
 from kilocam.supervisor.role_process import RoleProcess
-from kilocam.supervisor.status import read_failures
+from kilocam.supervisor.status import read_failures, read_readiness
 
 HANDOVER_S = 10.0
 """How long a machine that stops waits until others record its cameras."""
@@ -55,6 +57,8 @@ _PROBE_EVERY_S = 5.0
 _PROBE_S = 3.0
 _FAILURES_EVERY_S = 5.0
 _MAX_FAILURES = 100
+_CPU_EVERY_S, _CPU_STEP = 30.0, 0.05
+"""Each change of a report makes all machines check their plan."""
 _OLD_RELEASE_EVERY_S = 15.0
 _OLD_RELEASE = (
     "a Kilocam that knows only one machine uses the queue, and the others cannot read its footage: "
@@ -105,6 +109,8 @@ class _Machine:
         )
         self._uncopied: UncopiedFootage | None = None
         self._failures: tuple[FailureReport, ...] = ()
+        self._not_ready: tuple[str, ...] = ()
+        self._cpu_share = 0.0
         self._declaration: Declaration | None = None
         self._address = self._assign_error = ""
         self._missed_probes: dict[str, int] = {}
@@ -123,6 +129,7 @@ class _Machine:
             "looking for an old release": (self._find_old_release, _OLD_RELEASE_EVERY_S),
             "writing the list of machines": (self._show, 0.25),
             "reading the failures of processes": (self._read_failures, _FAILURES_EVERY_S),
+            "measuring the CPU load": (self._measure_cpu, _CPU_EVERY_S),
         }
         if self._recording is not None:
             steps["assigning cameras"] = self._assign, 0.1
@@ -153,6 +160,8 @@ class _Machine:
             outputs=tuple(f"{each.tenant}/{each.name}" for each in settings.stream),
             uncopied=self._uncopied,
             failures=self._failures,
+            not_ready=self._not_ready,
+            cpu_share=self._cpu_share,
             is_stopping=self._is_stopping,
             has_stopped=has_stopped,
         )
@@ -196,6 +205,14 @@ class _Machine:
     async def _read_failures(self) -> None:
         found = await asyncio.to_thread(read_failures, self._child.run_dir)
         self._failures = tuple(found[:_MAX_FAILURES])
+        with suppress(OSError, ValueError, KeyError):  # no current status.json
+            readiness = await asyncio.to_thread(read_readiness, self._child.run_dir)
+            self._not_ready = tuple(name for name, is_ready in readiness.items() if not is_ready)
+
+    async def _measure_cpu(self) -> None:
+        share = psutil.cpu_percent() / 100  # since the last call in this thread
+        if abs(share - self._cpu_share) >= _CPU_STEP:
+            self._cpu_share = share
 
     async def _follow_erasures(self) -> None:
         await follow_erasures(self._installation, records=self._recording is not None)

@@ -21,10 +21,12 @@ from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import CameraFaultStore, CameraWindowCounts
 from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.installation.tenant_home import TenantHome
+from kilocam.machines import MachineState, MachineStates
 from kilocam.outputs.cursors import OutputCursorStore
 from kilocam.outputs.home_assistant.bridge import HomeBridge
 from kilocam.retention.storage_reports import StorageReport
 from kilocam.roles.api.health_overview import health_operations
+from kilocam.roles.api.machine_admin import MachineAdmin
 
 pytestmark = pytest.mark.asyncio
 
@@ -93,6 +95,22 @@ async def test_each_user_sees_only_own_problems(api):
         own = ok(await client.get("/v1/health"))
         assert (own["count"], own["problems"][0]["kind"], own["usage"]) == (1, kind, None)
         assert not any(e in str(own) for e in ("yard", "north", "2 days", "/path", "machines"))
+
+
+async def test_processes_and_cpu_load_are_those_of_all_machines(api, monkeypatch):
+    report(api, ready=False)
+    own, clock = api.installation.machine_name, FakeClock(T0)
+    states = MachineStates(machines=(
+        MachineState(name=own, state="running", not_ready=("recorder-0",), cpu_share=0.1),
+        MachineState(name="south", state="running", not_ready=("analyst-0",), cpu_share=0.73),
+    ))  # fmt: skip
+    monkeypatch.setattr(MachineAdmin, "states", lambda _: asyncio.sleep(0, states))
+    server = start_server(api, clock)
+    await server.health(OWNER, HealthIn())
+    clock.advance(300 * S)
+    found = await server.health(OWNER, HealthIn())
+    down = sorted(each.subject for each in found.problems if each.kind == "process_down")
+    assert (down, found.usage.cpu_share) == (["analyst-0, south", f"recorder-0, {own}"], 0.73)
 
 
 async def test_health_says_how_closely_each_camera_is_watched(api):

@@ -9,7 +9,6 @@ from functools import partial
 from itertools import chain
 from typing import Annotated, Literal
 
-import psutil
 from pydantic import AfterValidator, Field
 
 from kilocam import __version__
@@ -77,7 +76,7 @@ class HealthAreaOut(ApiModel):
 
 
 class HealthUsageOut(ApiModel):
-    """The processor of the machine that answers, and the space for footage on all machines."""
+    """The processor of the busiest machine, and the space for footage on all machines."""
 
     cpu_share: float
     used_bytes: int
@@ -139,6 +138,7 @@ class HealthOperations:
         clock: Clock,
         *,
         efforts: Callable[[Caller, Sequence[HealthFinding]], Awaitable[list[CameraEffortOut]]],
+        measure_cpu: Callable[[], Awaitable[float]],
         is_checker: Callable[[str], Awaitable[bool]] | None = None,
     ) -> None:
         self._is_checker = is_checker
@@ -147,6 +147,7 @@ class HealthOperations:
         self._fleet = fleet
         self._storage = storage
         self._efforts = efforts
+        self._measure_cpu = measure_cpu
         self._clock = clock
         self._results = SharedResults[list[HealthFinding]](_MAX_RESULTS, clock)
         self._usage = SharedResults[HealthUsageOut](1, clock)
@@ -256,7 +257,7 @@ class HealthOperations:
     async def _measure_usage(self) -> HealthUsageOut:
         reports = await self._storage.current()
         return HealthUsageOut(
-            cpu_share=round(await asyncio.to_thread(psutil.cpu_percent, 0.2) / 100, 2),
+            cpu_share=round(await self._measure_cpu(), 2),
             used_bytes=sum(each.used_bytes for each in reports),
             capacity_bytes=sum(each.capacity_bytes for each in reports),
         )

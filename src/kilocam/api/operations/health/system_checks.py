@@ -1,9 +1,13 @@
 """The checks of disks, outputs, machines and models, from the reports that exist of them."""
 
+import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
+
+import psutil
 
 from kilocam.api.operations.health.checks import STARTING_US, HealthCheck
 from kilocam.api.operations.system.machines import MachineSource
@@ -35,6 +39,7 @@ class SystemChecks:
     """The outputs of a tenant that should run."""
     machines: MachineSource
     is_shared: bool
+    own_name: str
     readiness: Callable[[], Awaitable[Mapping[str, bool]]]
     model_report: Callable[[], Awaitable[str | None]]
     model_catalogue: ModelSource
@@ -57,6 +62,15 @@ class SystemChecks:
             return all("analyst" not in e.roles for e in (await self.machines.states()).machines)
         except MachineError:
             return False
+
+    async def measure_cpu(self) -> float:
+        """The load of the busiest machine, from 0 to 1."""
+        with suppress(MachineError):
+            if shares := [
+                e.cpu_share for e in (await self.machines.states()).machines if e.cpu_share
+            ]:
+                return max(shares)
+        return await asyncio.to_thread(psutil.cpu_percent, 0.2) / 100
 
     async def _check_disks(self, _tenant: str) -> list[HealthFinding]:
         reports, owners = await self.storage.current(), Audience.OWNING_OPERATORS
@@ -108,6 +122,9 @@ class SystemChecks:
                 finding(kind="machine_problem", detail="; ".join(states.problems.values()))
             )
         waiting = [name for name, is_ready in (await self.readiness()).items() if not is_ready]
+        if others := [each for each in states.machines if each.name != self.own_name]:
+            waiting = [f"{name}, {self.own_name}" for name in waiting]
+            waiting += [f"{name}, {each.name}" for each in others for name in each.not_ready]
         return found + [
             HealthFinding(kind="process_down", subject=name, usual_for_us=STARTING_US)
             for name in waiting
