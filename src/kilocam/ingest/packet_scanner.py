@@ -28,7 +28,7 @@ from kilocam.ingest.activity.frame_complexity import (
     SkippablePackets,
 )
 from kilocam.ingest.activity.h264 import H264ActivityMeter
-from kilocam.ingest.activity.h265 import H265ActivityMeter
+from kilocam.ingest.activity.h265 import H265ActivityMeter, NumberedH265ActivityMeter
 from kilocam.ingest.activity.jpeg import KEY_SPACING_S, JpegKeyFrames
 from kilocam.ingest.activity.mpeg4 import Mpeg4ActivityMeter
 from kilocam.ingest.compiled_loop import choose_loop, compiled_packet_loop
@@ -503,7 +503,7 @@ class PieceScanner(ScannerState):
             return True
         payload_at = pos + _header_end(data, pos, data[pos + 4])
         # some cameras put a marker on each slice
-        return not self._activity_meter.continues(data[payload_at : payload_at + 4])
+        return not self._activity_meter.continues(data[payload_at : payload_at + 6])
 
     def _belongs(self, data: bytes, pos: int, end: int, expected: int, newest: int) -> bool:
         """Whether a packet on the reference track's channel is the track's; called if in doubt."""
@@ -566,7 +566,9 @@ def activity_meter_for(track: Track) -> ActivityMeter | None:
     meter: ActivityMeter
     if track.codec == "h264":
         meter, sets = H264ActivityMeter(), sprop_parameter_sets(track.fmtp)
-    elif track.codec == "h265" and not has_decoding_order_numbers(track.fmtp):
+    elif track.codec == "h265" and has_decoding_order_numbers(track.fmtp):
+        return NumberedH265ActivityMeter(h265_parameter_sets(track.fmtp))
+    elif track.codec == "h265":
         meter, sets = H265ActivityMeter(), h265_parameter_sets(track.fmtp)
     elif track.codec == "mp4v-es":
         meter, sets = Mpeg4ActivityMeter(), mpeg4_parameter_sets(track.fmtp)

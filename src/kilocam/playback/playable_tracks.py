@@ -36,7 +36,6 @@ from kilocam.rtsp import (
     AccessUnit,
     UnitKind,
     h265_parameter_sets,
-    has_decoding_order_numbers,
     sprop_parameter_sets,
 )
 from kilocam.rtsp.depacketize_mpeg4 import mpeg4_parameter_sets
@@ -77,8 +76,7 @@ def playable_tracks(session: CameraSession) -> PlayableTracks:
         NotPlayable: the session has no video in a supported codec.
     """
     video = next((track for track in session.tracks if track.media == "video"), None)
-    ordered = video is not None and not has_decoding_order_numbers(video.fmtp)
-    if video is None or not (video.codec == "h264" or (video.codec in OTHER_CODECS and ordered)):
+    if video is None or not (video.codec == "h264" or video.codec in OTHER_CODECS):
         codec = video.codec if video else "no video"
         raise NotPlayable(
             f"camera {session.camera!r} sends {codec or 'an unknown codec'}; it is recorded, but "

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
+from kilocam.rtsp.decoding_order import NumberedH265Depacketizer, split_numbered
 from kilocam.rtsp.depacketize import (
     AccessUnit,
     Depacketizer,
@@ -108,7 +109,9 @@ def depacketizer_for(track: TrackLike) -> Depacketizer:
     """Create the depacketizer for a track's codec; unknown codecs give one unit per packet."""
     if track.codec in _VIDEO_DEPACKETIZERS:
         return _VIDEO_DEPACKETIZERS[track.codec](track.index, track.fmtp)
-    if track.codec == "h265" and not has_decoding_order_numbers(track.fmtp):
+    if track.codec == "h265" and has_decoding_order_numbers(track.fmtp):
+        return NumberedH265Depacketizer(track.index, track.fmtp)
+    if track.codec == "h265":
         return H265Depacketizer(track.index, track.fmtp)
     if track.codec == "mpeg4-generic" and track.clock_rate > 0:
         return AacDepacketizer(track.index, track.fmtp, track.clock_rate)
@@ -129,7 +132,13 @@ def is_known_codec(codec: str) -> bool:
 def packet_filter_for(track: TrackLike) -> TrackPacketFilter:
     """Create the filter that separates the track's packets from others on its channel."""
     begins = _KEY_STARTS.get(track.codec)
+    if track.codec == "h265" and has_decoding_order_numbers(track.fmtp):
+        begins = _is_numbered_key_start
     return TrackPacketFilter(track.payload_type, track.clock_rate, begins)
+
+
+def _is_numbered_key_start(payload: bytes) -> bool:
+    return any(is_h265_key_start(plain) for _, plain in split_numbered(payload))
 
 
 def aac_config_of_track(track: TrackLike) -> bytes:

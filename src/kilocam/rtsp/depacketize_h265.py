@@ -1,7 +1,6 @@
 """H.265 depacketizer (RFC 7798); `depacketize_nal.py` has the code shared with H.264.
 
-Decoding order numbers (sprop-max-don-diff above 0) are not supported. With them a camera may send
-NAL units out of order and adds numbers between the headers. No known camera does this.
+Packets with decoding order numbers pass through `decoding_order.py` first.
 """
 
 from collections.abc import Sequence

@@ -3,6 +3,7 @@
 import subprocess
 import sys
 from dataclasses import replace
+from itertools import count
 
 import av
 import numpy as np
@@ -22,6 +23,7 @@ from tools import kcw2mp4
 
 from kilocam.analysis import RedactionDetector, cache_directory, models_directory
 from kilocam.analysis.picture_reader import PictureReader
+from kilocam.importing import file_packets
 from kilocam.importing.file_pieces import FilePieces
 from kilocam.media import UNALTERED_VIEW, ViewOptions, decode_image
 from kilocam.media.clip_picture import take_clip_picture
@@ -244,3 +246,19 @@ def test_kcw2mp4_keeps_the_rotation(sample, tmp_path):
     subprocess.run([sys.executable, kcw2mp4.__file__, log, "-o", made], check=True)
     found = decode_video(made)
     assert (found.rotation, found.hashes) == (180, decode_video(sample("180.mp4")).hashes)
+
+
+def test_h265_with_decoding_order_numbers_plays(sample, tmp_path, monkeypatch):
+    def packetize(nals, *_, **__):
+        return [nal[:2] + next(numbers).to_bytes(2) + nal[2:] for nal in nals][::-1]
+
+    numbers, source = count(), sample("h265.mp4")
+    codec = lambda sets: f"{file_packets.h265_fmtp(sets)};sprop-max-don-diff=8", packetize
+    (tmp_path / "plain").mkdir()
+    plain = Imported(tmp_path / "plain", source)
+    activity = [each.complexity for _, each in plain.pieces]
+    monkeypatch.setitem(file_packets._VIDEO_CODECS, "h265", codec)
+    imported = Imported(tmp_path, source)
+    assert [each.complexity for _, each in imported.pieces] == pytest.approx(activity, rel=0.1)
+    assert imported.play(WITH_H265).read_bytes() == plain.play(WITH_H265).read_bytes()
+    assert not differences(decode_video(source), decode_video(imported.clip()))

@@ -16,12 +16,14 @@ from kilocam.bitstream import (
 )
 from kilocam.ingest.activity.frame_complexity import (
     BEGIN,
+    NO_SKIPPABLE_PACKETS,
     OTHER,
     UNDECIDED,
     ComplexitySampler,
     SkippablePackets,
 )
 from kilocam.rtsp import split_aggregate
+from kilocam.rtsp.decoding_order import split_numbered
 
 HEAD_BYTES = 64
 """The slice header lists reference pictures, so it is longer than that of H.264."""
@@ -115,3 +117,26 @@ class H265ActivityMeter(ComplexitySampler):
 
     def _update_reader(self) -> None:
         self._reader = H265QpReader(self._sps, self._pps) if self._sps and self._pps else None
+
+
+class NumberedH265ActivityMeter(H265ActivityMeter):
+    """For packets with decoding order numbers; `sets` are the parameter sets of the SDP."""
+
+    __slots__ = ()
+
+    skippable = NO_SKIPPABLE_PACKETS  # the compiled loop would read the number as a slice header
+
+    def __init__(self, sets: Iterable[bytes]) -> None:
+        super().__init__()
+        self._aggregate(sets)
+
+    def continues(self, head: bytes) -> bool:
+        """See `ActivityMeter`."""
+        return super().continues(b"".join(plain for _, plain in split_numbered(head)))
+
+    def classify(self, data: bytes, body: int, end: int) -> int:
+        """See `ActivityMeter`."""
+        parts = [plain for _, plain in split_numbered(data[body:end])]
+        if len(parts) == 1:
+            return super().classify(parts[0], 0, len(parts[0]))
+        return self._aggregate(parts)

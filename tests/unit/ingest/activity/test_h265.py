@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from kilocam.core import Track
 from kilocam.ingest.activity.frame_complexity import BEGIN, KEY, OTHER, UNDECIDED
 from kilocam.ingest.activity.h264 import H264ActivityMeter
-from kilocam.ingest.activity.h265 import H265ActivityMeter
+from kilocam.ingest.activity.h265 import H265ActivityMeter, NumberedH265ActivityMeter
 from kilocam.ingest.packet_scanner import activity_meter_for
 
 VPS, SPS, PPS, SEI = b"\x40\1vps", b"\x42\1sps", b"\x44\1pps", b"\x4e\1sei"
@@ -85,7 +85,7 @@ def test_any_combination_of_nal_units_is_accepted(parts: list[bytes]) -> None:
     [
         ("h264", "", H264ActivityMeter),
         ("h265", "", H265ActivityMeter),
-        ("h265", "sprop-max-don-diff=1", type(None)),
+        ("h265", "sprop-max-don-diff=1", NumberedH265ActivityMeter),
         ("vp9", "", type(None)),
     ],
 )
