@@ -24,8 +24,14 @@ from kilocam.core.settings import StreamSettings
 from kilocam.core.units import HOUR_US
 from kilocam.outputs.errors import OutputRefused, OutputUnavailable
 from kilocam.outputs.home_assistant.bridge import HomeBridge
+from kilocam.outputs.home_assistant.devices import MAX_TAKEN_OVER
 from kilocam.outputs.home_assistant.discovery import EntityDiscovery
-from kilocam.outputs.home_assistant.entities import may_be_retained
+from kilocam.outputs.home_assistant.entities import (
+    PROBLEM,
+    HomeDevice,
+    may_be_retained,
+    parse_config,
+)
 from kilocam.outputs.home_assistant.interfaces import Home
 from kilocam.outputs.interfaces import OpenAddress, OutgoingEvent
 from kilocam.outputs.mqtt_connection import ConnectionLost, MqttConnection
@@ -33,6 +39,8 @@ from kilocam.outputs.mqtt_limits import BrokerSizeLimit, IncomingLimit
 
 ACKNOWLEDGED_S = 20.0
 _REMOVAL_S = 120.0
+_RETAINED_S = 1.0
+"""MQTT does not mark the last retained message; so long a silence counts as their end."""
 _PROBLEM_VALID_S = 30.0
 """Each turn reports it again, so it ends with its cause or with the output."""
 _PORTS = {"mqtt": 1883, "mqtts": 8883}
@@ -139,6 +147,25 @@ class MqttOutput:
             pass  # the broker publishes our last will
         await self._leave()
 
+    async def remove_leftovers(self) -> None:
+        """Remove what earlier runs have retained; for an output without `home`."""
+        async with self._acknowledged():
+            connection = await self._connected()
+        filters, count = self._discovery.first_filters, 0
+        while filters or count < len(self._retained) < 2 * MAX_TAKEN_OVER:
+            count = len(self._retained)
+            async with self._acknowledged():
+                for topic in filters:
+                    await connection.subscribe(topic, qos=0)
+            await asyncio.sleep(_RETAINED_S)
+            filters = self._discovery.take_filters()
+        if not self._discovery.is_shared:
+            device = HomeDevice(self._stream.tenant)
+            config = device.config_topic(PROBLEM, self._stream.home_assistant_prefix)
+            self._retained |= {config, device.topic(PROBLEM), device.problems_topic}
+        async with self._acknowledged(_REMOVAL_S):
+            await self._remove_entities()
+
     async def _remove_entities(self) -> None:
         """The states go first: another output answers a removed entity by publishing its own."""
         topics = sorted({*self._retained, self._status}, key=lambda each: each.endswith("/config"))
@@ -226,10 +253,10 @@ class MqttOutput:
         self._sizes.note_taken(len(payload))
 
     @asynccontextmanager
-    async def _acknowledged(self) -> AsyncIterator[None]:
+    async def _acknowledged(self, extra_s: float = 0) -> AsyncIterator[None]:
         """Disconnect and raise `OutputUnavailable` if the broker does not acknowledge in time."""
         try:
-            async with asyncio.timeout(self._acknowledged_s):
+            async with asyncio.timeout(self._acknowledged_s + extra_s):
                 yield
         except (TimeoutError, aiomqtt.MqttError) as error:
             overrun = self._connection.overrun if self._connection else ""
@@ -318,5 +345,9 @@ class MqttOutput:
             is_entity = topic.endswith("/config")
             if is_entity and not payload and self._discovery.is_shared and topic in self._retained:
                 return  # another output has removed it; the next connection publishes all again
-            if self._bridge and (not is_entity or self._discovery.may_take_over(topic, payload)):
+            if is_entity and not self._discovery.may_take_over(topic, payload):
+                continue
+            if self._bridge:
                 await self._bridge.receive(topic, payload, is_retained=is_retained)
+            elif is_entity and (found := parse_config(self._stream, topic, payload)):
+                self._retained |= {topic, HomeDevice(self._stream.tenant, found[0]).topic(found[1])}

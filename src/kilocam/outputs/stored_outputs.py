@@ -61,6 +61,15 @@ class StoredOutput(Document):
         return f"output {tenant}/{self.id}"
 
 
+class AnnouncedOutput(StoredOutput):
+    """An MQTT output, also of a settings file, until its entities have left the broker."""
+
+    KIND = "announced output"
+    MAX_COUNT = 100
+
+    is_in_file: bool = False
+
+
 def parquet_folder(data: DataDir, name: str) -> str:
     """Where a stored output writes. Only the settings file may name other folders."""
     return str(data.root.absolute() / "outputs" / name)
@@ -81,3 +90,9 @@ async def load_stored_outputs(
     read = await control.fetch_tenants(_SQL["stored_outputs"], StoredOutput.KIND)
     found = {(row["tenant"], StoredOutput(**row["data"])) for row in read.rows}
     return found | {each for each in known if each[0] in read.away}
+
+
+async def load_announced_outputs(control: ControlDatabase) -> set[tuple[str, AnnouncedOutput]]:
+    """Those of all tenants whose shard answers; raises `DatabaseError`."""
+    read = await control.fetch_tenants(_SQL["stored_outputs"], AnnouncedOutput.KIND)
+    return {(row["tenant"], AnnouncedOutput(**row["data"])) for row in read.rows}

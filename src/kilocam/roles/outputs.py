@@ -15,6 +15,7 @@ from kilocam.core import Clock, RetryDelay, SystemClock
 from kilocam.core.background import in_background
 from kilocam.core.languages import use_language
 from kilocam.core.settings import StreamSettings
+from kilocam.core.units import DAY_US
 from kilocam.database import ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.database.exclusive_work import run_exclusively
 from kilocam.events import EventQueries
@@ -37,11 +38,19 @@ from kilocam.outputs import (
 )
 from kilocam.outputs.resend import REFUSING_KINDS, RESEND_KIND, resend_dead_letters
 from kilocam.outputs.sources import AlertSource, EventChangeSource
-from kilocam.outputs.stored_outputs import StoredOutput, load_stored_outputs
+from kilocam.outputs.stored_outputs import (
+    AnnouncedOutput,
+    StoredOutput,
+    load_announced_outputs,
+    load_stored_outputs,
+)
 from kilocam.supervisor.role_process import RoleProcess
 
 _REPORT_S = 1.0
 _FOLLOW_S = 2.0
+_ANNOUNCE_S, _UNANNOUNCED_S = 600.0, 3600.0
+"""An output may be in another machine's file, which shows that by storing it again and again."""
+_GIVE_UP_US = 30 * DAY_US
 _log = logging.getLogger(__name__)
 
 
@@ -74,6 +83,7 @@ class OutputRunner:
         allowed = installation.settings.security.tenant_networks
         self._networks = TenantNetworks(allowed, self._fleet.camera_hosts)
         self._tasks: dict[tuple[str, StoredOutput], asyncio.Task[None]] = {}
+        self._removals: dict[tuple[str, AnnouncedOutput], asyncio.Task[None]] = {}
         self._names: set[tuple[str, str]] | None = None
         """Tenant and name of all outputs; None until the stored ones are read."""
         self._plates = PlateDirectory(self._fleet.documents).load
@@ -116,6 +126,48 @@ class OutputRunner:
             )
             sending = retry.repeat(partial(self._send_stored, tenant, output), every_s=_FOLLOW_S)
             self._tasks[tenant, output] = group.create_task(sending)
+        announced = await load_announced_outputs(control)
+        gone = {
+            (tenant, each) for tenant, each in announced if not self._has_output(tenant, each.id)
+        }
+        for old in self._removals.keys() - gone:
+            self._removals.pop(old).cancel()
+        for new in gone - self._removals.keys():
+            self._removals[new] = group.create_task(self._remove_entities(*new))
+
+    async def _announce(self, stream: StreamSettings, stored: StoredOutput | None) -> None:
+        """Keep the login of a broker, which is needed once more after the output's removal."""
+        output = AnnouncedOutput(
+            id=stream.name, restricted=bool(stored and stored.restricted), is_in_file=not stored
+        )
+
+        async def store() -> None:
+            sealed = output.with_settings(stream, AddressCipher(self._installation.keyring))
+            await self._fleet.documents.put(stream.tenant, sealed)
+
+        if stream.kind == "mqtt":
+            await _quiet_retry(f"storing output {stream.name}").repeat(store, every_s=_ANNOUNCE_S)
+
+    async def _remove_entities(self, tenant: str, old: AnnouncedOutput) -> None:
+        """Try until cancelled, which follows the removal of the document."""
+
+        async def remove() -> None:
+            if self._clock.wall_us() - old.changed_us < _GIVE_UP_US:
+                stream = self._settings(tenant, old)
+                from kilocam.outputs.mqtt import MqttOutput
+
+                guard = partial(self._open_address, tenant) if old.restricted else None
+                async with MqttOutput(
+                    stream, self._clock, open_address=guard, is_second=True,
+                    has_output=lambda _: True
+                ) as output:  # fmt: skip
+                    await output.remove_leftovers()
+            await self._fleet.documents.remove(tenant, AnnouncedOutput, old.id)
+
+        may_be_elsewhere = old.is_in_file and self._installation.settings.database.url
+        await asyncio.sleep(_UNANNOUNCED_S if may_be_elsewhere else _FOLLOW_S)
+        retry = _quiet_retry(f"removing the entities of output {tenant}/{old.id}")
+        await retry.repeat(remove, every_s=_ANNOUNCE_S)
 
     async def _send_stored(self, tenant: str, output: StoredOutput) -> None:
         await self._send(self._settings(tenant, output), output)
@@ -172,7 +224,10 @@ class OutputRunner:
         )
         self.outputs.append(output)
         try:
-            async with in_background(OutputStateWriter(output, cursors, clock).run()):
+            async with (
+                in_background(OutputStateWriter(output, cursors, clock).run()),
+                in_background(self._announce(stream, stored)),
+            ):
                 await run_output(self._installation, stream, output)
         finally:
             self.outputs.remove(output)
@@ -195,6 +250,10 @@ class OutputRunner:
             return await self._networks.service_address(tenant, host)
         except OSError as error:
             raise OutputUnavailable(f"{host}: {error}") from None
+
+
+def _quiet_retry(operation: str) -> RetryDelay:
+    return RetryDelay(_log, operation, first_s=1, longest_s=300, is_reported=False)
 
 
 async def run_output(installation: Installation, stream: StreamSettings, output: Delivery) -> None:

@@ -8,11 +8,13 @@ import pytest
 import pytest_asyncio
 from bench.harness.postgres import Installation as Database
 from tests.fakes.llm_server import answers, keeps_silent, model_server
+from tests.fakes.memory_home import MemoryHome
 from tests.fakes.memory_output import outgoing
 from tests.fakes.smtp_server import make_tls_contexts
 from tests.fakes.whole_api import GATE, VAULT, ok, open_api, refused_field
 from tests.fakes.worker_restart import ASYNC, wait_for_end
 from tests.integration.outputs.conftest import until
+from tests.integration.outputs.test_mqtt import Broker, retained
 
 from kilocam.core import SystemClock
 from kilocam.core.background import in_background
@@ -21,7 +23,7 @@ from kilocam.core.settings import Settings, StreamSettings
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.outputs import OutputCursorStore, OutputUnavailable, create_output
 from kilocam.outputs.cursors import make_dead_letter
-from kilocam.outputs.stored_outputs import load_stored_outputs
+from kilocam.outputs.stored_outputs import load_announced_outputs, load_stored_outputs
 from kilocam.roles.outputs import OutputRunner
 
 pytestmark = pytest.mark.asyncio
@@ -61,6 +63,34 @@ async def wait_for_state(client, state: str) -> dict:
         while (found := ok(await client.get(PATH))["items"][0])["status"]["state"] != state:
             await asyncio.sleep(0.05)
     return found
+
+
+async def test_entities_go_after_an_output_has_left_the_file(parts, tmp_path, request, caplog):
+    api, control, _, _ = parts
+    broker = Broker(tmp_path)
+    request.addfinalizer(broker.kill)
+
+    async def wait_for_documents(count):
+        async with asyncio.timeout(60):
+            while len(await load_announced_outputs(control)) != count:
+                await asyncio.sleep(0.05)
+
+    stream = broker.stream(switches=True)
+    async with in_background(runner_of(api, stream=[stream]).run(control, 0.05)):
+        await wait_for_documents(1)
+    async with in_background(runner_of(api).run(control, 0.05)):
+        await until(lambda: "removing the entities" in caplog.text)  # the broker is down
+    broker.start()
+    await broker.serves()
+    for settings, camera in ((broker.stream(name="hall"), "yard"), (stream, "gate")):
+        others = await retained(broker)
+        home = MemoryHome(camera)
+        async with create_output(settings, SystemClock(), home, has_output=bool) as output:
+            await output.idle()
+    assert len(await retained(broker)) > len(others) > 0
+    async with in_background(runner_of(api).run(control, 0.05)):
+        await wait_for_documents(0)
+    assert await retained(broker) == others
 
 
 async def test_running_process_follows_changes_and_no_secret_comes_back(parts, caplog):

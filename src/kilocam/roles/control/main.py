@@ -44,7 +44,7 @@ from kilocam.installation.local_assignments import LocalAssignments
 from kilocam.installation.machine_erasures import erasure_copy
 from kilocam.installation.message_schemas import create_bus
 from kilocam.notifications.digest_mailer import DigestMailer
-from kilocam.outputs.stored_outputs import load_stored_outputs
+from kilocam.outputs.stored_outputs import load_announced_outputs, load_stored_outputs
 from kilocam.reports.digest.daily_digest import DigestService
 from kilocam.retention.rule_file import RetentionRuleCopy
 from kilocam.roles.control.shard_metrics import measure_shards
@@ -203,7 +203,7 @@ class _ControlLoop:
         if self._installation.settings.site.timezone:
             with skip_partial_outage():
                 await drop_provisional_zone(self._fleet.documents, DEFAULT_TENANT)
-        if await load_stored_outputs(self._control):
+        if await load_stored_outputs(self._control) or await load_announced_outputs(self._control):
             await asyncio.to_thread(self._installation.data.outputs_marker.touch)
 
     async def _watch_shards(self, database: TenantDatabase) -> None:
