@@ -12,6 +12,7 @@ from kilocam.core.languages import use_language
 from kilocam.core.settings import StreamSettings
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.event_attributes import DELIVERED, PACKAGE, TAKEN
+from kilocam.core.types.state_boxes import STALE_US
 from kilocam.database import TenantDatabase
 from kilocam.events import Event, EventFilter, EventQueries, stored_labels
 from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
@@ -33,6 +34,7 @@ from kilocam.outputs.home_assistant.interfaces import (
     HomeStateBox,
 )
 from kilocam.outputs.home_assistant.sensor_states import is_shown
+from kilocam.sites.state_reports import ReportedStates
 
 if TYPE_CHECKING:
     from kilocam.playback.footage_cache import FootageCache
@@ -93,6 +95,14 @@ class TenantHome:
         named = [each for each in await self._fleet.camera_names(tenant) if each.id not in silent]
         audio = await self._events.unanalysed_audio(tenant, [each.id for each in named])
         boxes, people = await self._load_boxes(), await self._people.load_for_outputs(tenant)
+        senders = {site.name: site.cameras for site in sites if site.events == "send"}
+        for report in await documents.list(tenant, ReportedStates, [*senders]) if senders else ():
+            at_sites -= senders[report.id]
+            is_fresh = now_us() - report.at_us <= STALE_US
+            for box in report.boxes:
+                if (camera := f"{report.id}-{box.camera}") in senders[report.id]:
+                    state = box.state if is_fresh else ""
+                    boxes[camera].append(HomeStateBox(box.name, state, box.states))
         return {
             each.id: HomeCamera(
                 name=each.name or each.id,

@@ -6,6 +6,7 @@ later the rest is sent at a limited rate.
 
 import asyncio
 import json
+import logging
 import random
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -16,7 +17,7 @@ from pathlib import Path
 from typing import Any
 from uuid import UUID, uuid4, uuid5
 
-from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, now_us
+from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay, SystemClock, now_us
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import EdgeSettings
 from kilocam.core.types.reported_status import IMPORTED_REASON
@@ -31,6 +32,7 @@ from kilocam.events import (
 )
 from kilocam.events.plates.disclosure import LoadPeople, LoadPlates
 from kilocam.events.public_event import site_event_body
+from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import CameraRuleStore, DocumentStore
 from kilocam.fleet.fleet import load_cameras_without_address
 from kilocam.fleet.people.directory import PeopleDirectory
@@ -50,6 +52,7 @@ from kilocam.sites.gap_reports import FilledGapReporter
 from kilocam.sites.import_reports import ImportReporter
 from kilocam.sites.link_health import note_link
 from kilocam.sites.residency import Residency, SendableEventSource
+from kilocam.sites.state_reports import StateReporter
 from kilocam.sites.tunnel_dialler import TunnelDialler
 from kilocam.sites.uplink import CentralEventOutput, CentralFootageOutput, FootageUpload, SiteSync
 from kilocam.supervisor.role_process import RoleProcess
@@ -61,6 +64,8 @@ _NEWEST_US = 5_000_000
 _LATE_US = 120_000_000
 """Gaps are stored once a minute while they last, so the last two minutes are sent again."""
 _HOURS_AT_ONCE = 2000
+_STATES_EVERY_S = 2.0
+_log = logging.getLogger(__name__)
 _Masks = Mapping[str, Sequence[Mapping[str, object]]]
 
 
@@ -270,6 +275,8 @@ async def main(child: RoleProcess) -> None:
             events = CentralEventOutput(central, sync.masks_are_reported)
             deliveries = _deliveries(database, status.residency, central, events, footage)
             work = [each.run() for each in deliveries]
+            states = StateReporter(StateBoxStore(database), settings.tenant, central)
+            work.append(_report_states(states, sync))
             if settings.has_tunnel:
                 work.append(events.pace())
         else:
@@ -282,6 +289,15 @@ async def main(child: RoleProcess) -> None:
             work.append(tunnel.run())
         report = _report(child, central, sync, deliveries, tunnel)
         await child.until_stopped(sync.run(), report, *work)
+
+
+async def _report_states(states: StateReporter, sync: SiteSync) -> None:
+    async def step() -> None:
+        await sync.masks_are_reported.wait()  # only an accepted machine speaks for the site
+        await states.report()
+
+    retry = RetryDelay(_log, "reporting state boxes", first_s=2, longest_s=30, is_reported=False)
+    await retry.repeat(step, every_s=_STATES_EVERY_S)
 
 
 def _deliveries(

@@ -1,6 +1,7 @@
 """Questions, searches and alerts about what a site that sends its events recognises."""
 
 import asyncio
+from types import SimpleNamespace
 
 import pytest
 import pytest_asyncio
@@ -26,10 +27,16 @@ from tests.integration.notifications.test_service import put_rule
 
 from kilocam.api.regions import site_setups
 from kilocam.api.sites import regions
+from kilocam.core import now_us
+from kilocam.core.settings import StreamSettings
+from kilocam.core.types.state_boxes import BoxState, PresentState, StateExample
+from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.enrichments import SoundStore
 from kilocam.fleet.people.types import CENTRAL_SETTINGS
+from kilocam.installation import tenant_home
 from kilocam.outputs.interfaces import BEGINNING
 from kilocam.roles.edge import SiteEventSource
+from kilocam.sites.state_reports import StateReporter
 
 __all__ = ["missing_models"]
 pytestmark = pytest.mark.asyncio
@@ -55,6 +62,34 @@ async def send_events(linked):
     headers = {"Authorization": f"Bearer {shop.settings.token}"}
     ok(await linked.centre.client().post("/v1/site/tagged-events", json=body, headers=headers))
     await film(linked.centre)
+
+
+async def test_home_assistant_follows_a_box_of_a_site_without_any_event(linked, monkeypatch):
+    shop, centre, states = linked.sites["shop"], linked.centre, ("up", "down")
+    headers = {"Authorization": f"Bearer {shop.settings.token}"}
+
+    async def post(path, body):
+        ok(await centre.client().post(path, json=body, headers=headers))
+
+    async def shown():
+        await reporter.report()
+        return [
+            e[1:] for e in (await home.load_state()).cameras["shop-gate"].boxes if e[0] == "Bar"
+        ]
+
+    store = StateBoxStore(shop.api.stores.database)
+    reporter = StateReporter(store, "default", SimpleNamespace(post=post))
+    stream = StreamSettings(name="home", kind="mqtt", url="mqtt://127.0.0.1")
+    home = tenant_home.TenantHome(centre.installation, centre.stores.database, None, stream)
+    box = await store.add(GATE, "Bar", (0, 0, 1, 1), [BoxState(name=e) for e in states])
+    assert await shown() == [("", states)]
+    for at_us, state in enumerate(states):
+        example = StateExample(at_us=T0 + at_us, state=state, model="m", appearance=b"")
+        await store.put_example("default", box.id, example, b"")
+    await store.report("default", box.id, PresentState(state="up", seen_us=now_us()))
+    assert await shown() == [("up", states)]
+    monkeypatch.setattr(tenant_home, "now_us", lambda: now_us() + 600 * S)  # the site is away
+    assert await shown() == [("", states)]
 
 
 async def test_each_kind_alerts_and_answers_also_while_the_site_is_silent(linked, monkeypatch):

@@ -1,4 +1,4 @@
-"""The present states of boxes at sites, from their events. Does no I/O."""
+"""The present states of boxes at sites of earlier releases, from their events. Does no I/O."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping

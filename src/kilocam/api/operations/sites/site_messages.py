@@ -9,6 +9,8 @@ from kilocam.api.catalogue import Body
 from kilocam.core.settings.site import SiteAllowance, SiteEventMode
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
 from kilocam.events.public_event import ReadSiteEventIn, SiteEventIn, TaggedSiteEventIn
+from kilocam.events.state_boxes.store import MAX_BOXES
+from kilocam.sites.state_reports import SiteBoxState
 
 Count = Annotated[int, Field(ge=0, le=2**53)]
 Why = Annotated[str, AfterValidator(lambda text: text[:500])]
@@ -95,6 +97,12 @@ class SiteHours(SiteMessage):
     """Analysed windows of a site."""
 
     hours: Annotated[list[HourIn], Field(max_length=10_000)]
+
+
+class SiteStates(SiteMessage):
+    """All state boxes of a site."""
+
+    boxes: Annotated[tuple[SiteBoxState, ...], Field(max_length=MAX_BOXES)]
 
 
 class SiteEvents(SiteMessage):

@@ -27,6 +27,7 @@ from kilocam.api.operations.sites.site_messages import (
     SiteMessage,
     SiteOrderOut,
     SiteReport,
+    SiteStates,
     TaggedSiteEvents,
 )
 from kilocam.api.operations.sites.site_sharing import SiteSharing, SiteTurn, hash_masks
@@ -45,6 +46,7 @@ from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.fleet.site_cameras import SiteCameraNames
 from kilocam.record import FormatError, tolerated_ahead_us
 from kilocam.sites.link_health import note_clock
+from kilocam.sites.state_reports import ReportedStates
 
 SITE_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {FormatError: (422, "invalid")}
 """HTTP status and problem type for errors of these operations."""
@@ -159,6 +161,7 @@ class SiteOperations(OperationSet):
         self._sites = sites
         self._events = event_store
         self._receiver = receiver
+        self._directory = directory
         self._sharing = SiteSharing(states, sites.forget_masks, peers or ApiPeers(), directory)
         self._keep_us = keep_us
         """Retention of events on this server."""
@@ -258,6 +261,18 @@ class SiteOperations(OperationSet):
         await self._events.save_window_counts(caller.tenant, [
             _window_count(names, hour) for hour in given.hours if is_storable(hour.hour_us)
         ])  # fmt: skip
+        return Nothing()
+
+    @operation(
+        name="tell_states", summary="For sites: send the state boxes with their present states.",
+        method="POST", path="/v1/site/states", needs=Role.SITE, status=204,
+    )  # fmt: skip
+    async def states(self, caller: Caller, given: SiteStates) -> Nothing:
+        """Replace the last report."""
+        await self._sharing.admit(_turn(caller, given))
+        if self._directory:
+            report = ReportedStates(id=_site(caller), at_us=now_us(), boxes=given.boxes)
+            await self._directory.documents.put(caller.tenant, report)
         return Nothing()
 
     @operation(
