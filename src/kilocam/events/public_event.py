@@ -103,6 +103,9 @@ class AttributesOut(PlateOut):
     ] = ""
     person_id: Annotated[str, Field(description="The known person with this face.")] = ""
     name: Annotated[str, Field(description="That person's name. It is no proof of identity.")] = ""
+    found_by: Annotated[
+        str, Field(description="The model that last found it. A detector is `name@version`.")
+    ] = ""
 
 
 class EventOut(AttributesOut):
@@ -192,12 +195,18 @@ class ReadSiteEventIn(TaggedSiteEventIn):
     ] = ()
 
 
+class FoundSiteEventIn(ReadSiteEventIn):
+    """The same with its model."""
+
+    found_by: _Attribute = ""
+
+
 def site_event_body(shown: Mapping[str, Any], positions: Sequence[TimedBox]) -> dict[str, Any]:
-    """The JSON of `ReadSiteEventIn` from that of `EventOut`.
+    """The JSON of `FoundSiteEventIn` from that of `EventOut`.
 
     Empty fields are left out: they cost bandwidth, and a central server refuses unknown ones.
     """
-    names = (field.alias or name for name, field in ReadSiteEventIn.model_fields.items())
+    names = (field.alias or name for name, field in FoundSiteEventIn.model_fields.items())
     return {
         **{name: shown[name] for name in names if shown.get(name)},
         "text": "".join(shown["text"]),

@@ -35,6 +35,7 @@ _LONGEST_US = 120_000_000
 """Maximum footage of one event; for longer events the time around the best picture."""
 _REMEMBERED = 1000
 _LOSS_SHOWN_S = 3600.0
+_NEWEST_CALLS = {"found_by": "/v1/site/found-events", "read_boxes": "/v1/site/read-events"}
 _LATER_ATTRIBUTES = ATTRIBUTES.keys() - {"colours", "plate"}
 """Those that release 0.3 does not have."""
 
@@ -156,13 +157,14 @@ class CentralEventOutput(_CentralOutput):
     async def _send_read(
         self, events: Sequence[dict[str, object]], ranges: Collection[ImportedRange] = ()
     ) -> None:
-        """An older central server gets the events without the places at which they were read."""
-        if any("read_boxes" in each for each in events):
-            with suppress(UnknownCall):
-                content = {"events": events, "ranges": [each._asdict() for each in ranges]}
-                await self._central.post("/v1/site/read-events", content)
-                return
-        events = [{k: v for k, v in each.items() if k != "read_boxes"} for each in events]
+        """An older central server gets the events without their models and places of reading."""
+        for name, path in _NEWEST_CALLS.items():
+            if any(name in each for each in events):
+                with suppress(UnknownCall):
+                    content = {"events": events, "ranges": [each._asdict() for each in ranges]}
+                    await self._central.post(path, content)
+                    return
+            events = [{k: v for k, v in each.items() if k != name} for each in events]
         if ranges:
             await post_imports(self._central, ranges, events=events)
         else:

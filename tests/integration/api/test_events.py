@@ -237,6 +237,7 @@ async def test_events_have_the_documented_shape(gateway: GatewayFixture) -> None
         "state_box": "",
         "state": "",
         "person_event": "",
+        "found_by": "",
         "face": "",
         "person_id": "",
         "name": "",
@@ -321,7 +322,7 @@ async def test_search_results_link_to_footage(gateway: GatewayFixture) -> None:
         "described_by", "box", "event_id", "source", "snapshot_url", "clip_url", "by_picture",
         "near_match",
         "plate", "known_plates", "plate_match", "class", "colours", "tags",
-        "sound", "state_box", "state", "person_event", "face", "person_id", "name",
+        "sound", "state_box", "state", "person_event", "face", "person_id", "name", "found_by",
     }  # fmt: skip
     assert answer.json()["unmatched"] == ["wooden"]
     assert found["box"] == [0.1, 0.2, 0.25, 0.5]

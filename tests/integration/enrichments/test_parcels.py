@@ -128,6 +128,7 @@ async def test_delivery_and_removal_have_zone_picture_and_person(door: Porch) ->
     assert (went.state, went.person_event) == ("taken", "")
     for each in came, went:
         assert each.zones == ("mat", "yard")
+        assert each.found_by == "siglip2-base"
         assert iou(each.box, box_at(100)) > 0.7
         assert (each.best_us - T0) // (SCENE_S * S) == 1
     hits = await RuleHitStore(door.database, load_camera_rules).hits(*GATE)

@@ -13,11 +13,14 @@ from kilocam.sites.uplink import CentralEventOutput
 
 @pytest.mark.asyncio
 @pytest.mark.parametrize("imported", [None, ImportedRange("gate", 0, 1, 2)])
-async def test_older_central_server_gets_no_boxes(imported: ImportedRange | None) -> None:
+@pytest.mark.parametrize("new", [{"read_boxes": ("1,2,3,4",)}, {"found_by": "yolox-nano@1"}])
+async def test_older_central_server_gets_no_boxes(
+    imported: ImportedRange | None, new: dict
+) -> None:
     centre, reported = AsyncMock(), asyncio.Event()
     centre.post.side_effect = [UnknownCall("status 404"), None]
     reported.set()
-    body = {"id": "1", "face": "stranger", "read_boxes": ("1,2,3,4",)}
+    body = {"id": "1", "face": "stranger", **new}
     times = dict.fromkeys(("start_us", "end_us", "best_us", "changed"), 1)
     names = dict.fromkeys(("tenant", "id", "camera", "label", "cursor"), "a")
     event = OutgoingEvent(**names, **times, withdrawn=False, body=body, imported=imported)

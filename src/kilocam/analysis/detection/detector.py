@@ -46,6 +46,7 @@ class SsdliteDetector:
     """
 
     def __init__(self, model: Model, accelerator: Accelerator = "cpu") -> None:
+        self.reference = model.manifest.reference
         _, self.height, self.width, _ = model.manifest.input
         classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in DETECTOR_LABELS}
         faster = _faster_network(model, list(classes), accelerator)

@@ -41,6 +41,7 @@ from kilocam.core.types.analysed_pictures import AnalysedPicture
 from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import Contribution, StageCount
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.object_classes import UNKNOWN
 
 SAMPLE_INTERVAL_US = 500_000
 """Interval between pictures in the rest of a window ..."""
@@ -320,6 +321,7 @@ class _Analysis:
     ) -> None:
         self._residuals = residuals
         self._task = task
+        self._model: str = getattr(detector, "reference", "")  # `make_detector` sets it
         continued = _continued(task)
         self.continued = continued[0] if continued else None
         """The results of the first analysis of the window that is continued."""
@@ -471,7 +473,7 @@ class _Analysis:
         else:
             last = findings = WindowFindings(
                 window=task.window,
-                objects=self.tracker.findings(),
+                objects=self._objects(),
                 changed=self._changed,
                 stages=progress.stages,
                 pictures=progress.pictures,
@@ -505,6 +507,11 @@ class _Analysis:
             audible=bool(task.footage) and has_supported_audio(task.footage[-1][0]),
         )
 
+    def _objects(self) -> tuple[Contribution, ...]:
+        """No model has found an unknown thing."""
+        found = self.tracker.findings()
+        return tuple(e if e.label == UNKNOWN else replace(e, found_by=self._model) for e in found)
+
     def _progress(self) -> WindowProgress:
         """It takes the counts and pictures that no findings have yet."""
         pictures = (*self._unstored_pictures, *self._pictures.take_analysed())
@@ -520,7 +527,7 @@ class _Analysis:
     def _with_rest(self, first: WindowFindings, rest: WindowProgress) -> WindowFindings:
         return replace(
             first,
-            objects=self.tracker.findings(),
+            objects=self._objects(),
             stages=_joined(first.stages, rest.stages),
             pictures=(*first.pictures, *rest.pictures),
         )

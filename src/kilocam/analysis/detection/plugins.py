@@ -136,7 +136,7 @@ def make_detector(model: Model, accelerator: Accelerator = "cpu") -> Detector:
         return YoloxDetector(model, accelerator)
     try:
         factory: DetectorFactory = _plugin(model.manifest).load()
-        return _CheckedDetector(factory(model))
+        return _CheckedDetector(factory(model), model.manifest.reference)
     except ModelError:
         raise
     except Exception as error:  # a plug-in may raise anything
@@ -163,8 +163,8 @@ class _CheckedDetector:
     Invalid are unknown labels, scores out of range and boxes outside the picture.
     """
 
-    def __init__(self, detector: ObjectDetector) -> None:
-        self._detector = detector
+    def __init__(self, detector: ObjectDetector, reference: str) -> None:
+        self._detector, self.reference = detector, reference
         self.width, self.height = int(detector.width), int(detector.height)
         self.detect(np.zeros((self.height, self.width, 3), np.uint8), 1.0, 0)
 

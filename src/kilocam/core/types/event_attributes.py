@@ -49,13 +49,17 @@ class EventAttributes:
     """The enrolled person with this face. No event stores a name."""
     read_boxes: tuple[str, ...] = ()
     """Where plate, face and tags were read, as `format_boxes` writes it. Only masks need them."""
+    found_by: str = ""
+    """The model that found it; that of object detection has its version."""
 
 
 ATTRIBUTES: Mapping[str, type] = {each.name: type(each.default) for each in fields(EventAttributes)}
 """`str` or `tuple`, by name."""
 SHOWN_ATTRIBUTES = {name: kind for name, kind in ATTRIBUTES.items() if name != "read_boxes"}
 """Those that the API and outputs have."""
-UNSEARCHED_ATTRIBUTES = frozenset({"plate", "person_event", "face", "person_id", "read_boxes"})
+UNSEARCHED_ATTRIBUTES = frozenset(
+    {"plate", "person_event", "face", "person_id", "read_boxes", "found_by"}
+)
 """No search words: ids, and what a match would tell to callers who may not see it."""
 TAG_PATTERN = r"^\w[\w-]{0,39}$"
 MAX_EVENT_TAGS = 32

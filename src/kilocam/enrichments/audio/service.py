@@ -7,8 +7,9 @@ Progress over silence is stored every few seconds. After a crash, that silence i
 """
 
 import logging
+from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from typing_extensions import override
 
@@ -86,6 +87,8 @@ class AudioService(EnrichmentService[AudioRequest]):
     """The audio of other cameras is passed over."""
     language: str = "en"
     """Of the transcripts."""
+    find_model: Callable[[], str] = lambda: ""
+    """Gives the name for `found_by`."""
     _queue: AudioQueue = field(init=False)
     _new_cameras: dict[CameraKey, int] = field(init=False, default_factory=dict)
     """Cameras with audio that are not in the queue yet, and when their audio starts."""
@@ -320,12 +323,13 @@ class AudioService(EnrichmentService[AudioRequest]):
         audio_range = request.audio_range
         speech = tuple(_speech_contribution(audio_range.key, each) for each in outcome.transcripts)
         sounds = self._sound_events.contributions(audio_range.key, outcome.sounds)
+        model = self.find_model() if speech or sounds else ""
         storing = self.sink.save_transcript(
             audio_range.key,
             audio_range.start_us,
             request.from_us,
             outcome.until_us,
-            (*speech, *sounds),
+            tuple(replace(each, found_by=model) for each in (*speech, *sounds)),
         )
         try:
             is_new = await self._retry.attempt(_DATABASE, storing)

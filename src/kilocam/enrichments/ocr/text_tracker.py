@@ -14,6 +14,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 
 from kilocam.analysis.detection.motion.motion_detection import Grey
+from kilocam.analysis.models.manifest import OCR_MODEL
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import TEXT, Contribution, TimedBox
@@ -307,6 +308,7 @@ def _contribute(known: _KnownText, line: TextLine, *, opens: bool) -> Contributi
         event_id=known.event_id,
         opens=opens,
         label=TEXT,
+        found_by=OCR_MODEL,
         still=False,
         text=line.text,
         boxes=(TimedBox(at_us=known.at_us, box=line.box, score=line.score),),

@@ -7,6 +7,7 @@ from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.event_attributes import DELIVERED, PACKAGE
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.enrichments.lasting_changes.detector import LastingChange
 from kilocam.enrichments.parcels.verdicts import ParcelVerdict
 
@@ -30,7 +31,7 @@ def parcel_contribution(
     return Contribution(
         event_id=event_id(key, boxes[0].at_us, int(place.cells.argmax()), verdict.state),
         opens=True, label=PACKAGE, still=False, boxes=boxes, state=verdict.state,
-        person_event=person_event,
+        person_event=person_event, found_by=DESCRIPTION_MODEL,
     )  # fmt: skip
 
 

@@ -18,6 +18,7 @@ from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.detection.tracking.tracked_object import REJOIN_US
 from kilocam.analysis.errors import ModelError, WorkerError
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
+from kilocam.analysis.models.manifest import STRONG_MODEL
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey, Detection, Window
 from kilocam.core.types.analysis_results import (
@@ -27,6 +28,7 @@ from kilocam.core.types.analysis_results import (
     ResultRejected,
     TimedBox,
 )
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.object_classes import UNKNOWN, kind_of_label
 from kilocam.core.types.stored_analysis import StoredAnalysis
 from kilocam.enrichments.declaration import DatabaseAway, EnrichmentService, PastWindows
@@ -183,7 +185,7 @@ class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
             return  # another analyst has the camera now
         objects, earlier = track(), self._queue.doubtful(key)  # with the events of the meantime
         doubtful = [e for e in objects if e.opens and not is_confirmed(e, earlier, outcome.aspect)]
-        objects = [each for each in objects if each not in doubtful]
+        objects = [replace(e, found_by=STRONG_MODEL) for e in objects if e not in doubtful]
         self._queue.note_result(key, has_found=bool(objects), doubtful=doubtful)
         if objects:
             self.counts["found" if await self._store(window, objects) else "unkept"] += len(objects)
@@ -207,7 +209,8 @@ class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
             return
         event.is_named = True
         box = replace(box, at_us=box.at_us + 1, score=found.score)  # one box for each time
-        named = replace(event.contribution, label=label, opens=False, boxes=(box,))
+        model = DESCRIPTION_MODEL if self._embedder and len(opinions) == 1 else STRONG_MODEL
+        named = replace(event.contribution, label=label, opens=False, boxes=(box,), found_by=model)
         window = replace(event.window, start_us=event.window.start_us + next(self._shifts_us))
         self.counts["named" if await self._store(window, [named]) else "unkept"] += 1
 

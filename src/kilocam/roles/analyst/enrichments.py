@@ -149,7 +149,7 @@ def _audio(parts: EnrichmentParts) -> Enrichment:
     pool = _pool("listen", speech.configured, turns=parts.turns)
     service = AudioService(
         parts.sound, parts.clock, pool, EnrichmentStore(parts.database), language=language,
-        is_wanted=parts.switches.transcribes,
+        is_wanted=parts.switches.transcribes, find_model=lambda: speech.name,
     )  # fmt: skip
     return Enrichment(
         name=AUDIO, title="audio analysis", service=service, share=lambda shares: shares.speech,

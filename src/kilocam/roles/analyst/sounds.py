@@ -80,11 +80,15 @@ def sound_enrichment(
     `stored_pool` has a low priority, because `pool` comes even before object detection.
     """
     store, models = SoundStore(database), models_directory()
-    service = SoundService(footage, clock, pool, store, SOUND_OPTIONS, models=models)
+    service = SoundService(
+        footage, clock, pool, store, SOUND_OPTIONS, models=models, find_model=lambda: SOUND_MODEL
+    )
     past = PastAudioStore(database, MAX_PAUSE_US)
     return Enrichment(
         name=SOUNDS, title=_TITLE, service=service, share=lambda shares: shares.speech / 2,
         models=lambda: [SOUND_MODEL, FORMER_SOUND_MODEL], workers=pool, feed="audio",
-        stored_service=AudioService(footage, clock, stored_pool or pool, past),
+        stored_service=AudioService(
+            footage, clock, stored_pool or pool, past, find_model=service.find_model
+        ),
         stored_workers=stored_pool,
     )  # fmt: skip

@@ -11,6 +11,7 @@ from typing import TypeVar
 from kilocam.core import CameraKey, Gap, Span, Window
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.event_attributes import STATE
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.state_boxes import CAMERA_FAULT, PresentState, StateBox
 from kilocam.core.units import HOUR_US, SECOND_US
 from kilocam.database import TenantDatabase, Transaction
@@ -155,7 +156,7 @@ def _contributions(box: StateBox, period: StatePeriod) -> list[Contribution]:
         return Contribution(
             event_id=period.id, opens=start_us == period.start_us, label=STATE, still=still,
             boxes=[TimedBox(at_us=at, box=box.box, score=period.score) for at in times_us],
-            state_box=box.name, state=period.state,
+            state_box=box.name, state=period.state, found_by=DESCRIPTION_MODEL,
         )  # fmt: skip
 
     still_us = period.start_us + _CHANGE_US

@@ -138,6 +138,8 @@ async def test_quiet_time_is_skipped_and_a_visit_is_watched_from_its_start(analy
     assert result["analysed"] + result["quiet"] == 65
     assert result["quiet"] > 40
     times = await analyst.times_s("long")
+    people = [each for each in await analyst.events("long") if each.label == "person"]
+    assert {each.found_by.partition("@")[0] for each in people} == {DETECTOR_MODEL}
     assert 61 <= times[0][0] < 62
     assert max(end for _, end in times) <= 67
 

@@ -52,6 +52,7 @@ class YoloxDetector:
     """
 
     def __init__(self, model: Model, accelerator: Accelerator = "cpu") -> None:
+        self.reference = model.manifest.reference
         self._model, self._accelerator = model, accelerator
         _, _, self.height, self.width = model.manifest.input
         classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in DETECTOR_LABELS}
