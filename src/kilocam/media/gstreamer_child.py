@@ -110,9 +110,12 @@ _ADDRESS = re.compile(r"\w+://[^\s\"\\]+")
 """Addresses to remove from texts; a camera's caps may contain its own address with the login."""
 _RESOURCE_ERRORS, _STREAM_ERRORS = Gst.ResourceError.quark(), Gst.StreamError.quark()
 _USED_IN_THREADS = (
-    Gst.MessageType, Gst.EventType, Gst.PadProbeType, Gst.PadProbeReturn, Gst.URIType,
-    Gst.Format, Gio.TlsCertificateFlags, Gio.SocketClientEvent, Gio.TcpConnection,
-    Gio.InetSocketAddress, Gio.InetAddress, Gio.NetworkAddress,
+    *(getattr(each, name) for each in (Gst, GstRtspServer) for name in dir(each)
+      if name[0].isupper()),
+    # Not all of Gio: some of its classes start a thread.
+    Gio.TlsCertificateFlags, Gio.TlsCertificate, Gio.TlsClientConnection, Gio.TlsConnection,
+    Gio.SocketClientEvent, Gio.TcpConnection, Gio.InetSocketAddress, Gio.InetAddress,
+    Gio.NetworkAddress,
 )  # fmt: skip
 """Looked up here: `gi` makes a class at its first use, and other threads can see it unfinished."""
 _JUDGED_SOURCES = frozenset({"souphttpsrc", "rtspsrc", "rtmp2src", "appsrc"})
