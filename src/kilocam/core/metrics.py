@@ -11,11 +11,13 @@ attributes, which are read once a second (`watch_counter`).
 import re
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from copy import copy
 from pathlib import Path
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram, generate_latest
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
+from prometheus_client.samples import Sample
 
 from kilocam.core.files import write_atomic
 
@@ -106,8 +108,9 @@ class MetricsPage:
         self._process = process
         self._labels = f'process="{process}",role="{role}"'
         self._registry = CollectorRegistry()
-        self._texts: dict[str, tuple[Metric, str]] = {}
-        """The last text of each metric. Most do not change, and formatting is slow."""
+        self._lines: dict[str, tuple[list[Sample], dict[str, str]]] = {}
+        """The last samples of each metric, and its lines by their text before the value. Most do
+        not change, and formatting is slow."""
 
     def metrics(self, subject: str) -> Metrics:
         """The metrics of one subject; call it once for each."""
@@ -118,12 +121,18 @@ class MetricsPage:
         return "".join(map(self._text_of, self._registry.collect()))
 
     def _text_of(self, family: Metric) -> str:
-        before, text = self._texts.get(family.name, (None, ""))
-        if before is None or before.samples != family.samples:
-            lines = generate_latest(_OneFamily(family)).decode().splitlines()
-            text = "".join(f"{_labelled(line, self._labels)}\n" for line in lines)
-            self._texts[family.name] = family, text
-        return text
+        before, lines = self._lines.get(family.name, ([], {}))
+        samples = family.samples
+        if [each[:2] for each in before] != [each[:2] for each in samples] or not lines:
+            lines = {}
+        else:
+            family = copy(family)
+            family.samples = [new for old, new in zip(before, samples, strict=True) if old != new]
+        if family.samples or not lines:
+            for line in generate_latest(_OneFamily(family)).decode().splitlines():
+                lines[line.rpartition(" ")[0]] = f"{_labelled(line, self._labels)}\n"
+        self._lines[family.name] = samples, lines
+        return "".join(lines.values())
 
     def write(self, folder: Path, text: str) -> None:
         """Write the file of this process (blocking)."""

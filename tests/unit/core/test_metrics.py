@@ -66,3 +66,18 @@ def test_metrics_of_a_dead_process_are_left_out(tmp_path: Path) -> None:
 
 def test_missing_metrics_folder_gives_no_metrics(tmp_path: Path) -> None:
     assert collect_metrics(tmp_path / "metrics") == ""
+
+
+def test_text_follows_values_and_labels_that_change() -> None:
+    states = {}
+
+    def new_page():
+        page = MetricsPage(process="a", role="a")
+        page.metrics("ingest").watch_gauges("cameras", "By state.", ["state"], states.items)
+        return page
+
+    page = new_page()
+    for counts in ({}, {"a b": 1, "c": 1}, {"a b": 2, "c": 1}, {"a b": 2, "d": 1}, {"d": 3}, {}):
+        states.clear()
+        states.update({(state,): count for state, count in counts.items()})
+        assert page.text() == page.text() == new_page().text()
