@@ -183,10 +183,13 @@ def test_guard_finds_the_frozen_camera_and_follows_a_person_into_a_case(new_pers
         expect(page).to_have_url(re.compile(str(route[0].people()[BLACK_COAT].event_id)))
         page.mouse.move(0, 0)  # no preview
         stops = page.get_by_test_id("stop")
-        expect(stops).to_contain_text(["Front door", "Yard", "Car park"], timeout=120_000)
+        stops.first.wait_for(timeout=120_000)
+        # Until all events are compared, the best match at a camera can be a stranger.
+        expect(page.get_by_text("checked yet")).to_have_count(0, timeout=120_000)
+        expect(stops).to_have_count(len(route))
+        expect(stops).to_contain_text(["Front door", "Yard", "Car park"])
         guard.wait(PICTURES)
         guard.check("follow")
-        expect(stops).to_have_count(len(route), timeout=120_000)  # the three above may not be all
         guard.click("Save as a case")
         guard.sees("SHA-256")
         guard.check("case")
