@@ -5,6 +5,7 @@ import os
 import time
 from collections.abc import Iterator
 from contextlib import closing
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -66,6 +67,8 @@ def pytest_configure() -> None:
     # Some tests change HOME.
     os.environ["KILOCAM_CACHE"] = os.environ["KILOCAM_TEST_CACHE"] = str(cache_of_tests())
     os.environ["OPENBLAS_NUM_THREADS"] = "1"  # its idle threads spin in each process with NumPy
+    paths = [*os.environ.get("PYTHONPATH", "").split(":"), str(Path(__file__).parent / "startup")]
+    os.environ["PYTHONPATH"] = ":".join(dict.fromkeys(filter(None, paths)))
     time.tzset()
     os.umask(0o022)
     gc.set_threshold(20_000, 20, 20)  # as in the roles: an application has 100,000 objects

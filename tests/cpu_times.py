@@ -37,7 +37,7 @@ def family_cpu_s(pid: int) -> float:
 
 
 class _Meter:
-    """Runs where the tests run, and adds the CPU time to the last report of each file."""
+    """Runs where the tests run, and adds the CPU time to the last reports of each file."""
 
     def __init__(self) -> None:
         self._before_s = 0.0
@@ -52,9 +52,10 @@ class _Meter:
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self) -> Generator[None, pytest.TestReport, pytest.TestReport]:
         report = yield
-        if report.when == "teardown" and self._is_last:
+        if self._is_last:
             now_s = family_cpu_s(os.getpid())
             # A process that outlives its parent leaves the family, and takes its time along.
+            # Chromium's do so in a teardown, so the time before that is counted by itself.
             report.cpu_s, self._before_s = max(0.0, now_s - self._before_s), now_s
         return report
 

@@ -7,9 +7,11 @@ from playwright.sync_api import Page
 _AXE = Path(__file__).parents[2] / "src/kilocam/web/page/node_modules/axe-core/axe.min.js"
 _RUN = """async () => {
     const found = [], root = document.documentElement, before = root.dataset.theme;
-    for (const [theme, more] of [["light", {}], ["dark", { runOnly: ["color-contrast"] }]]) {
+    const slight = axe._audit.rules.filter(({ impact }) => ["minor", "moderate"].includes(impact));
+    const rules = Object.fromEntries(slight.map(({ id }) => [id, { enabled: false }]));
+    for (const [theme, more] of [["light", { rules }], ["dark", { runOnly: ["color-contrast"] }]]) {
         root.dataset.theme = theme;
-        const options = { resultTypes: ["violations"], preload: false, ...more };
+        const options = { resultTypes: ["violations"], preload: false, selectors: false, ...more };
         for (const { id, impact, nodes } of (await axe.run(options)).violations)
             if (["serious", "critical"].includes(impact))
                 found.push(`${theme}: ${id}: ${nodes[0].html}`);

@@ -37,7 +37,7 @@ T = TypeVar("T")
 CAMERA_COUNT = 4
 ROUTE_CAMERAS = tuple(CameraKey("depot", each) for each in ("gate", "hall", "dock"))
 """They have footage of the first 40 seconds of the stored hour."""
-_PATTERN = PatternSpec(width=320, height=180, fps=10, key_interval_s=0.5)
+_PATTERN = PatternSpec(width=320, height=180, fps=4, key_interval_s=0.5)
 """The browser paints each picture with the CPU, and each live view waits for a key frame."""
 _HOUR_AGO_S = 3 * 3600
 

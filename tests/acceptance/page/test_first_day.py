@@ -31,8 +31,12 @@ PLAN = Path(__file__).parents[3] / "src/kilocam/web/page/icon.png"
 
 
 @pytest.fixture
-def empty_kilocam():
+def empty_kilocam(monkeypatch):
     """The printed sign-in link, and the addresses of two cameras that need a login."""
+    # Analysis would take all free CPU time from the browser.
+    monkeypatch.setenv("KILOCAM_ANALYSIS__EFFORT", "minimal")
+    for share in ("OCR", "EMBEDDING"):
+        monkeypatch.setenv(f"KILOCAM_ANALYSIS__{share}_SHARE", "0.01")
     with open_directory() as folder, ExitStack() as stack:
 
         def start(*arguments):
