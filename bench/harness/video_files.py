@@ -177,7 +177,7 @@ def decode_video(path: Path, fps: float = FPS) -> DecodedVideo:
             elif isinstance(frame, av.AudioFrame):
                 for mono in resampler.resample(frame):
                     places = np.flatnonzero(abs(mono.to_ndarray()[0]) > 0.25)
-                    loud += list(frame.time + places / frame.sample_rate)
+                    loud += (frame.time + places / frame.sample_rate).tolist()
     start_s = 0 if path.suffix in (".avi", ".asf") else times[0] or 0
     if path.suffix in _WITHOUT_TIMES:
         times = [start_s + number / fps for number in range(len(times))]

@@ -4,12 +4,13 @@ import struct
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
-from itertools import chain, islice
+from itertools import islice
 from pathlib import Path
 
 import av
 from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame
+from blake3 import blake3
 from tests.fakes.result_cache import encode_once
 
 from kilocam.analysis.pictures import StoredPieces
@@ -53,7 +54,9 @@ def encode(
 ) -> list[bytes]:
     """Access units in decoding order, each with its pts in the first 8 bytes."""
     options = gop, b_frames, codec, size
-    content = chain([repr(options).encode()], map(_describe_frame, frames))
+    distinct = {id(each): each for each in frames}  # a still scene repeats one frame
+    digests = {key: blake3(_describe_frame(each)).digest() for key, each in distinct.items()}
+    content = [repr(options).encode(), *(digests[id(each)] for each in frames)]
     return encode_once(_encode, frames, *options, content=content)
 
 
@@ -133,4 +136,5 @@ def record(name: str, units: Sequence[bytes], *, codec: str = "h264") -> Recordi
 
 def pictures_of(file: Path, first: int, count: int, step: int = 1) -> Iterator[VideoFrame]:
     with av.open(str(file)) as container:
+        container.streams.video[0].thread_count = 1
         yield from islice(container.decode(video=0), first, first + count * step, step)

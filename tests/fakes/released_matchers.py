@@ -79,12 +79,14 @@ async def match_rules(transaction, tenant, rules, events, groups, known) -> set[
         replace(parked[row["id"]], still=False, end_us=row["at_us"])
         for row in await transaction.fetch(_LAST_MOVEMENTS, tenant, list(parked))
     ]
+    cameras = {each.camera for each in events}
+    rules_of = {c: [e for e in rules if _covers(e, c, groups.get(c, ()))] for c in cameras}
     return {
         (rule.id, event.id)
         for event in (*events, *arrivals)
         for at_us in [event.start_us if event.is_fault else event.end_us]
-        for rule in rules
-        if _matches(rule, event, groups.get(event.camera, ()))
+        for rule in rules_of[event.camera]
+        if _matches(rule, event)
         and at_us >= rule.active_from_us
         and rule.hours.include(at_us, UTC)
         and _accepts_plate(rule, disclose_plate(event, known))
@@ -95,10 +97,12 @@ def _is_parked(event):
     return event.still and event.label != "person" and not event.text and not event.is_fault
 
 
-def _matches(rule, event, camera_groups):
-    named = event.camera in rule.cameras or any(g in camera_groups for g in rule.groups)
-    if (rule.cameras or rule.groups) and not named:
-        return False
+def _covers(rule, camera, camera_groups):
+    named = camera in rule.cameras or any(g in camera_groups for g in rule.groups)
+    return named or not (rule.cameras or rule.groups)
+
+
+def _matches(rule, event):
     if rule.zones and not {*rule.zones} & {*event.zones}:
         return False
     has_words = event.text or event.is_foreign_speech

@@ -4,11 +4,15 @@ import inspect
 import marshal
 import uuid
 from collections.abc import Callable, Iterable
+from functools import cache
+from pathlib import Path
 from typing import TypeVar
 
 import av
 from bench.harness.requirements import cache_of_tests
 from blake3 import blake3
+
+from kilocam import media
 
 T = TypeVar("T")
 
@@ -28,3 +32,12 @@ def encode_once(encode: Callable[..., T], *arguments: object, content: Iterable[
         unfinished.write_bytes(marshal.dumps(encode(*arguments)))
         unfinished.replace(file)
     return marshal.loads(file.read_bytes())
+
+
+@cache
+def film_cache() -> Path:
+    """For the `cache` of `pattern_media` and the like; a new one if PyAV or `media` changes."""
+    digest = blake3(av.__version__.encode())
+    for file in sorted(Path(media.__file__).parent.glob("*.py")):
+        digest.update(file.read_bytes())
+    return cache_of_tests() / "encoded" / f"films-{digest.hexdigest(8)}"

@@ -1,11 +1,12 @@
 """Tries a new model on a known picture or recording, through the code that will use it.
 
 The picture shows one man with a camera on a tripod (see `NOTICE`). Each function raises
-`ModelError` if the model does not run, or sees something else.
+`ModelError` if the model does not run, or sees something else. A process tries one model, so each
+function imports its own engine.
 """
 
 from importlib import resources
-from typing import cast
+from typing import TYPE_CHECKING, cast
 
 import numpy as np
 from PIL import Image, ImageDraw
@@ -19,22 +20,10 @@ from kilocam.analysis.detection.plugins import (
 )
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.manifest import Model
-from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core.types.geometry import iou
-from kilocam.enrichments.audio.audio_reader import AudioSegment
-from kilocam.enrichments.audio.loudness import SAMPLE_RATE
-from kilocam.enrichments.audio.sound_classifier import CONTEXT_SAMPLES, HOP_SAMPLES, SoundClassifier
-from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
-from kilocam.enrichments.embeddings.text_model import TextEmbedder
-from kilocam.enrichments.embeddings.types import TextEmbeddingTask
-from kilocam.enrichments.faces.types import CHIP_SIDE
-from kilocam.enrichments.language.engine import LanguageEngine
-from kilocam.enrichments.language.types import LanguageTask
-from kilocam.enrichments.strong_look.detr import DetrDetector
-from kilocam.enrichments.vision_language.engine import VisionEngine
-from kilocam.enrichments.vision_language.types import VisionTask
-from kilocam.llm.rewording import KNOWN_QUESTION, REWORDING
-from kilocam.media import decode_audio_file, encode_jpeg
+
+if TYPE_CHECKING:
+    from kilocam.enrichments.audio.audio_reader import AudioSegment
 
 _SIDE = 416
 _MAN = (0.0, 0.12, 0.64, 0.87)
@@ -55,11 +44,16 @@ def try_detector(model: Model) -> None:
 
 def try_strong_detector(model: Model) -> None:
     """DETR finds the man."""
+    from kilocam.enrichments.strong_look.detr import DetrDetector
+
     _expect_man(DetrDetector(model))
 
 
 def try_embedding_model(model: Model) -> None:
     """The picture is nearer to its mirror image than to itself upside down."""
+    from kilocam.analysis.picture_reader import PictureReader
+    from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
+
     embedder = ObjectEmbedder(model, PictureReader())
     pixels = known_picture(embedder.width, embedder.height)
     picture, mirrored, inverted = (
@@ -71,7 +65,8 @@ def try_embedding_model(model: Model) -> None:
 
 def try_ocr_model(model: Model) -> None:
     """The model finds a sign, and reads it."""
-    from kilocam.enrichments.ocr.engine import OcrEngine  # slow to import
+    from kilocam.analysis.picture_reader import PictureReader
+    from kilocam.enrichments.ocr.engine import OcrEngine
 
     sign = Image.new("RGB", (320, 96), "white")
     ImageDraw.Draw(sign).text((40, 20), "GATE 42", "black", font_size=48)
@@ -83,6 +78,13 @@ def try_ocr_model(model: Model) -> None:
 
 def try_sound_model(model: Model) -> None:
     """The model recognises a siren: a tone with two overtones that rises and falls."""
+    from kilocam.enrichments.audio.loudness import SAMPLE_RATE
+    from kilocam.enrichments.audio.sound_classifier import (
+        CONTEXT_SAMPLES,
+        HOP_SAMPLES,
+        SoundClassifier,
+    )
+
     seconds = np.arange(9 * SAMPLE_RATE) / SAMPLE_RATE
     phase = 2 * np.pi * np.cumsum(1050 + 450 * np.sin(np.pi * seconds / 2)) / SAMPLE_RATE
     wail = 0.4 * np.sin(phase) + 0.2 * np.sin(2 * phase) + 0.12 * np.sin(3 * phase)
@@ -94,7 +96,9 @@ def try_sound_model(model: Model) -> None:
 
 def try_face_model(model: Model) -> None:
     """YuNet finds the man's face, and the vector of a pattern begins as that of dlib does."""
-    from kilocam.enrichments.faces.engine import FaceEngine  # slow to import
+    from kilocam.analysis.picture_reader import PictureReader
+    from kilocam.enrichments.faces.engine import FaceEngine
+    from kilocam.enrichments.faces.types import CHIP_SIDE
 
     engine = FaceEngine(model, PictureReader())
     faces = engine.detector.find(known_picture(_SIDE, _SIDE), _SIDE)
@@ -108,6 +112,11 @@ def try_face_model(model: Model) -> None:
 
 def try_joint_model(model: Model) -> None:
     """The picture is clearly nearer to its description than to other texts."""
+    from kilocam.analysis.picture_reader import PictureReader
+    from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
+    from kilocam.enrichments.embeddings.text_model import TextEmbedder
+    from kilocam.enrichments.embeddings.types import TextEmbeddingTask
+
     pictures = ObjectEmbedder(model, PictureReader())
     picture = pictures.vector(known_picture(pictures.width, pictures.height))
     del pictures  # no worker holds both networks either
@@ -122,6 +131,10 @@ def try_joint_model(model: Model) -> None:
 
 def try_vision_model(model: Model) -> None:
     """The model sees the camera, and no dog."""
+    from kilocam.enrichments.vision_language.engine import VisionEngine
+    from kilocam.enrichments.vision_language.types import VisionTask
+    from kilocam.media import encode_jpeg
+
     engine, jpeg = VisionEngine(model), encode_jpeg(known_picture(_SIDE, _SIDE))
     camera, dog = (
         engine.answer(VisionTask(jpeg=jpeg, question=f"Is there a {each}? Answer yes or no."))
@@ -133,6 +146,10 @@ def try_vision_model(model: Model) -> None:
 
 def try_language_model(model: Model) -> None:
     """The model rewords a question. It also stores what it makes of the prompt."""
+    from kilocam.enrichments.language.engine import LanguageEngine
+    from kilocam.enrichments.language.types import LanguageTask
+    from kilocam.llm.rewording import KNOWN_QUESTION, REWORDING
+
     task = LanguageTask(prompt=REWORDING, text=KNOWN_QUESTION)
     if "how many cars" not in LanguageEngine(model).complete(task).lower():
         raise ModelError("it does not understand a known question")
@@ -140,15 +157,18 @@ def try_language_model(model: Model) -> None:
 
 def try_speech_model(model: Model) -> None:
     """The model understands a sentence."""
-    from kilocam.enrichments.audio.whisper_model import WhisperRecogniser  # slow to import
+    from kilocam.enrichments.audio.whisper_model import WhisperRecogniser
 
     transcript = WhisperRecogniser(model).transcribe(known_speech(), "en")
     if transcript is None or "young man" not in transcript.text.lower():
         raise ModelError("it does not understand a known recording")
 
 
-def known_speech() -> AudioSegment:
+def known_speech() -> "AudioSegment":
     """A real voice that says "He was not an ill-disposed young man"."""
+    from kilocam.enrichments.audio.audio_reader import AudioSegment
+    from kilocam.media import decode_audio_file
+
     with resources.as_file(resources.files(__package__) / "known_speech.opus") as file:
         return AudioSegment(0, decode_audio_file(file))
 

@@ -4,6 +4,7 @@ import random
 from collections import Counter
 from dataclasses import replace
 from datetime import UTC
+from functools import cache
 
 import pytest
 from bench.harness.sample_windows import NOW_US
@@ -126,6 +127,11 @@ async def store_events(transaction, rng):
     return copies
 
 
+@cache
+def plate_keys(key):
+    return (key, *sorted(near_keys(key))) if key else ()
+
+
 def make_search(rng, name):
     groups = some(rng, ["person", "car", "vehicle", "animal", "unknown", "cyclist", "speech"], 0.6)
     labels = tuple(dict.fromkeys(e for group in groups for e in OBJECT_GROUPS.get(group, [group])))
@@ -138,8 +144,7 @@ def make_search(rng, name):
     )  # fmt: skip
     quoted = one(rng, ["help me", "gate 7", "übung", "ab 123", "xy 987o"], 0.15)
     for phrase in extract_phrases(f'"{quoted}"')[1]:
-        key = plate_key(phrase.plate)
-        keys = (key, *sorted(near_keys(key))) if key else ()
+        keys = plate_keys(plate_key(phrase.plate))
         return replace(search, patterns=(phrase.pattern,), plate_keys=keys)
     if rng.random() < 0.05:
         return replace(search, labels=(*labels, "text"), plate_keys=("*",))

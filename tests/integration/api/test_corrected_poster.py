@@ -19,10 +19,14 @@ from kilocam.roles.analyst.corrections import CorrectionCache
 pytestmark = [pytest.mark.asyncio, pytest.mark.needs("campus-film", "models")]
 
 
+@pytest.fixture(scope="module")
+def film(tmp_path_factory):
+    return poster_film(tmp_path_factory.mktemp("film"), visited=True)
+
+
 @pytest_asyncio.fixture
-async def api(postgres, tmp_path):
+async def api(postgres, tmp_path, film):
     """The man is in windows 4 to 7, and stands in front of the poster in window 5."""
-    film = poster_film(tmp_path / "film", visited=True)
     store_footage(tmp_path / "log", FootageSpec(key=GATE, start_us=T0, fps=FPS, film=film))
     async with whole_api(postgres, tmp_path / "data", tmp_path / "log") as made:
         yield made

@@ -13,6 +13,7 @@ from bench.harness.clock import FakeClock
 from bench.harness.postgres import Installation, PostgresServer
 from bench.harness.sample_windows import GATE, VERSION, S
 from fastapi import FastAPI
+from tests.fakes.database_templates import filled_installation
 from tests.fakes.sql_injection import run_as_admin
 from tests.integration.events.camera_days import (
     BERLIN,
@@ -57,14 +58,19 @@ class GatewayFixture:
     clock: FakeClock
 
 
+async def create_week(installation: Installation) -> None:
+    async with installation.control() as control:
+        await make_week(control)
+
+
 @pytest_asyncio.fixture
 async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[GatewayFixture]:
     """The day after; eight days of the gate, and one bear."""
-    installation = Installation(postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS))
-    await installation.prepare()
+    installation = await filled_installation(
+        postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS), create_week
+    )
     keyring = Keyring.open(tmp_path / "keys.json")
-    async with installation.database() as database, installation.control() as control:
-        await make_week(control)
+    async with installation.database() as database:
         fleet, sessions = Fleet(database, keyring), SessionManager(keyring)
         await fleet.add_camera("default", CameraInput(id="gate", url="rtsp://h/"), actor="test")
         await run_as_admin(installation, "update kilocam.camera set created = '2026-10-01'")

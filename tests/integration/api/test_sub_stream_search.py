@@ -8,6 +8,7 @@ from fractions import Fraction
 import numpy as np
 import pytest
 import pytest_asyncio
+from tests.fakes.result_cache import film_cache
 from tests.fakes.whole_api import ok, refused_field
 from tests.integration.api.test_camera_search import LOGIN, stored_urls
 
@@ -44,7 +45,7 @@ async def cameras(footage_cache, monkeypatch):
     )  # fmt: skip
     sources = main, sub, replace(sub, background=None), blank, replace(sub, width=320, height=180)
     fleet = SimulatedFleet(groups=[CameraGroup(source=each) for each in sources])
-    async with Simulator(fleet, credentials=Credentials(**LOGIN), cache=footage_cache) as simulator:
+    async with Simulator(fleet, credentials=Credentials(**LOGIN), cache=film_cache()) as simulator:
         yield simulator
 
 
@@ -142,7 +143,7 @@ async def test_unknown_address_and_camera_that_is_off(api, cameras):
 async def test_other_certificate_than_the_pinned_one_ends_the_search(api, footage_cache):
     fleet = SimulatedFleet(groups=[CameraGroup(source=StillSpec(seconds=1))])
     transports = SimulatedTransports(tls=True)
-    async with Simulator(fleet, transports=transports, cache=footage_cache) as camera:
+    async with Simulator(fleet, transports=transports, cache=film_cache()) as camera:
         pins = CertificatePins(api.installation.data.certificate_pins)
         await pins.put(("127.0.0.1", camera.port), "0" * 64)
         await add(api, camera, url=address(camera, MAIN).replace("rtsp", "rtsps"))

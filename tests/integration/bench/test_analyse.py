@@ -7,6 +7,7 @@ from itertools import pairwise
 from pathlib import Path
 
 import pytest
+from tests.fakes.result_cache import film_cache
 
 from kilocam.analysis import models_directory
 from kilocam.bench.analyse import CostScene, measure_analyse
@@ -19,13 +20,15 @@ WINDOWS = SECONDS // 2 - 1  # what follows the last key frame is not played
 
 @pytest.fixture(scope="module")
 def moving() -> FileTrack:
-    video = pattern_media(PatternSpec(width=320, height=240, seconds=SECONDS)).video
+    video = pattern_media(
+        PatternSpec(width=320, height=240, seconds=SECONDS), cache=film_cache()
+    ).video
     assert video is not None
     return video
 
 
 def test_each_scene_has_figures_for_all_stages(moving: FileTrack) -> None:
-    still = still_media(StillSpec(width=320, height=240, seconds=SECONDS)).video
+    still = still_media(StillSpec(width=320, height=240, seconds=SECONDS), cache=film_cache()).video
     assert still is not None
     films = [
         CostScene(name="still", video=still),

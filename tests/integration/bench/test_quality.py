@@ -4,6 +4,7 @@ import json
 from collections.abc import Iterator
 from dataclasses import replace
 from fractions import Fraction
+from functools import cache
 
 import pytest
 from bench.harness.audit_accuracy import schedule_scene
@@ -91,6 +92,7 @@ def drawn_pictures() -> Iterator[PictureArray]:
     yield next(draw_still(still))  # its key frame closes the last window
 
 
+@cache
 def drawn_scene(codec: type[VideoEncoding]) -> LabelledScene:
     width, height = SIZE
     encoding = codec(width=width, height=height, fps=Fraction(FPS), key_interval_s=2)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import asyncpg
 import pytest
-from bench.harness.postgres import SECRETS, PostgresServer, open_directory
+from bench.harness.postgres import SECRETS, PostgresServer, _new_cluster, open_directory
 
 from kilocam.core import ConfigError
 from kilocam.database import ADMIN, DatabaseUnavailable, socket_url
@@ -24,6 +24,12 @@ ROOT = os.geteuid() == 0
 def directory() -> Iterator[Path]:
     with open_directory() as path:
         yield path
+
+
+@pytest.fixture
+def existing_cluster(directory: Path) -> None:
+    """Saves `initdb` in tests of what happens after it."""
+    subprocess.run(["cp", "-a", _new_cluster(), directory / "postgres"], check=True)
 
 
 def engine(directory: Path) -> EmbeddedPostgres:
@@ -73,6 +79,7 @@ async def test_server_listens_only_on_its_socket_as_unprivileged_user(directory:
 
 
 @pytest.mark.asyncio
+@pytest.mark.usefixtures("existing_cluster")
 async def test_server_starts_with_a_stale_process_id_file(
     directory: Path,
 ) -> None:
@@ -96,6 +103,7 @@ async def test_server_starts_with_a_stale_process_id_file(
 
 
 @pytest.mark.asyncio
+@pytest.mark.usefixtures("existing_cluster")
 async def test_frozen_orphan_server_is_killed(directory: Path) -> None:
     left = PostgresServer(directory)
     await started(left)
@@ -113,6 +121,7 @@ async def test_frozen_orphan_server_is_killed(directory: Path) -> None:
 
 
 @pytest.mark.asyncio
+@pytest.mark.usefixtures("existing_cluster")
 async def test_running_orphan_server_is_stopped_cleanly(directory: Path) -> None:
     left = PostgresServer(directory)
     await started(left)
@@ -180,6 +189,7 @@ async def test_server_accepts_a_new_key_file_after_rekey(
 
 
 @pytest.mark.asyncio
+@pytest.mark.usefixtures("existing_cluster")
 async def test_a_frozen_server_does_not_answer_the_probe(directory: Path) -> None:
     server = PostgresServer(directory)
     await started(server)
@@ -204,6 +214,7 @@ def test_incomplete_cluster_is_created_again(directory: Path) -> None:
     assert list((directory / "postgres").glob("password*")) == []
 
 
+@pytest.mark.usefixtures("existing_cluster")
 def test_cluster_of_another_major_version_is_refused(directory: Path) -> None:
     made = engine(directory)
     made.prepare(directory / "log")
@@ -248,6 +259,7 @@ def test_user_id_without_a_name_is_reported_before_the_start(
 
 
 @pytest.mark.skipif(not ROOT, reason="only root can make a file that belongs to another")
+@pytest.mark.usefixtures("existing_cluster")
 def test_files_of_another_user_are_refused(directory: Path) -> None:
     made = engine(directory)
     made.prepare(directory / "log")
@@ -257,6 +269,7 @@ def test_files_of_another_user_are_refused(directory: Path) -> None:
 
 
 @pytest.mark.skipif(not ROOT, reason="only root can make a directory that belongs to another")
+@pytest.mark.usefixtures("existing_cluster")
 def test_socket_directory_of_another_user_is_refused(directory: Path) -> None:
     made = engine(directory)
     made.prepare(directory / "log")

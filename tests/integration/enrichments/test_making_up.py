@@ -12,8 +12,9 @@ import pytest_asyncio
 from av.video.frame import VideoFrame
 from bench.harness.clock import FakeClock
 from bench.harness.drawn_car import SCENE_SIZE, draw_car, draw_passing, draw_road
-from bench.harness.postgres import Installation, PostgresServer
+from bench.harness.postgres import PostgresServer
 from PIL import ImageDraw, ImageFont
+from tests.fakes.database_templates import create_footage_days, filled_installation
 from tests.fakes.encoded_footage import T0, Recording, encode, record
 from tests.fakes.enrichments import analyst_enrichments, runner_of
 from tests.fakes.llm_server import model_server, says
@@ -41,7 +42,6 @@ from kilocam.events import (
     EventFilter,
     EventQueries,
     WindowWriter,
-    create_partitions,
 )
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.store.enrichment_progress import EnrichmentProgress
@@ -64,10 +64,10 @@ def _quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest_asyncio.fixture
 async def database(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[TenantDatabase]:
-    installation = Installation(postgres, MIGRATION_PACKAGES)
-    await installation.prepare(partitions=True)
-    async with installation.database() as database, installation.control() as control:
-        await create_partitions(control, T0)
+    installation = await filled_installation(
+        postgres, MIGRATION_PACKAGES, create_footage_days, partitions=True
+    )
+    async with installation.database() as database:
         fleet = Fleet(database, Keyring.open(tmp_path / "keys.json"))
         await fleet.ensure_tenant("default", actor="a")
         yield database

@@ -11,14 +11,13 @@ import pytest
 import pytest_asyncio
 from av.video.frame import VideoFrame
 from bench.harness.clock import FakeClock
-from bench.harness.large_models import large_models_directory
 from PIL import Image
 from tests.fakes.drawn_porch import FLOOR, box_at, grey_of, porch, seen
 from tests.fakes.encoded_footage import T0, encode, record
+from tests.fakes.siglip import MemoisedSiglip
 from tests.integration.enrichments.test_making_up import GATE, Footage, S, database
 
 from kilocam.analysis import PIPELINE_VERSION, AnalysisSummary, event_id
-from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core import Window
 from kilocam.core.failures import current_failures
@@ -44,7 +43,7 @@ SCENE_S = 12
 
 @pytest.fixture(scope="module")
 def model() -> ObjectEmbedder:
-    return ObjectEmbedder(load_model("siglip2-base", large_models_directory()), PictureReader())
+    return MemoisedSiglip()
 
 
 def window_at(at_s: int) -> Window:

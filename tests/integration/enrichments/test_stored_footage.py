@@ -13,11 +13,13 @@ from tests.fakes.encoded_footage import T0
 from tests.fakes.enrichments import analyst_enrichments
 from tests.fakes.eventful_film import ALARM, CAR_S, PLATE, SECONDS, SIGN, WORDS, eventful_film
 from tests.fakes.llm_server import model_server, says
+from tests.fakes.memoised_worker import memoised_command
 from tests.integration.enrichments.test_making_up import GATE, S, database, passing, result
 from tests.integration.enrichments.test_plugins import TAGGER, install
 
 from kilocam.analysis import PIPELINE_VERSION, AnalysisSummary, WindowResult, event_id
 from kilocam.analysis.backfill.service import BackfillOptions
+from kilocam.analysis.workers import worker_pool
 from kilocam.core import CameraKey, Span, Window
 from kilocam.core.settings import LlmSettings, Settings
 from kilocam.core.types.camera_options import CameraOptions
@@ -42,6 +44,16 @@ WHOLE = Span(start_us=T0, end_us=T0 + SECONDS * S)
 def _quick(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("kilocam.roles.analyst.stored_enrichments.STEP_US", 5 * S)
     monkeypatch.setattr("kilocam.enrichments.replay.RETRY_S", 0)
+
+
+@pytest.fixture(autouse=True)
+def _memoised_ocr(monkeypatch: pytest.MonkeyPatch) -> None:
+    start_process = worker_pool.start_process
+
+    def start(command, **options):
+        return start_process(memoised_command(command) if "read" in command else command, **options)
+
+    monkeypatch.setattr(worker_pool, "start_process", start)
 
 
 @pytest.fixture(scope="module")

@@ -61,5 +61,5 @@ def week_before(day: date = DAY) -> Iterable[date]:
 
 async def make_week(control: ControlDatabase, day: date = DAY) -> None:
     """Create the partitions of a day and of the seven days before."""
-    for each in (*week_before(day), day):
+    for each in (day - timedelta(days=back) for back in (7, 3, 0)):  # each call makes six days
         await create_partitions(control, site_time_us(12, day=each))

@@ -1,6 +1,7 @@
 """A new database with partitions for events."""
 
 from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 
 import pytest_asyncio
@@ -28,6 +29,12 @@ async def env(postgres: PostgresServer) -> AsyncIterator[EventsFixture]:
     """Tenants `default` and `other`."""
     installation = Installation(postgres, MIGRATIONS)
     await installation.prepare(partitions=True)
+    async with open_events(installation) as opened:
+        yield opened
+
+
+@asynccontextmanager
+async def open_events(installation: Installation) -> AsyncIterator[EventsFixture]:
     async with installation.database() as database, installation.control() as control:
         await database.place_tenant("other")
         await continue_change_numbers(control)

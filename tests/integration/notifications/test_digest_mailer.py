@@ -12,6 +12,7 @@ import pytest_asyncio
 from bench.harness.clock import FakeClock
 from bench.harness.postgres import Installation, PostgresServer
 from bench.harness.sample_windows import GATE, VERSION, S
+from tests.fakes.database_templates import filled_installation
 from tests.fakes.smtp_server import SmtpServer, make_tls_contexts, running_smtp_server
 from tests.integration.events.camera_days import (
     BERLIN,
@@ -51,11 +52,8 @@ async def recorded(_tenant: str) -> Mapping[str, int]:
     return {"gate": 0, "<b>yard": 0}
 
 
-@pytest_asyncio.fixture
-async def database(postgres: PostgresServer) -> AsyncIterator[TenantDatabase]:
+async def store_day(installation: Installation) -> None:
     """A day on which a person was seen at the gate."""
-    installation = Installation(postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS))
-    await installation.prepare()
     async with installation.database() as database, installation.control() as control:
         await make_week(control)
         made = [
@@ -63,6 +61,14 @@ async def database(postgres: PostgresServer) -> AsyncIterator[TenantDatabase]:
             result_with_events(GATE, site_time_us(3) + 2 * S, "person"),
         ]
         assert await WindowWriter(database, VERSION).write_many(made) == ([], [])
+
+
+@pytest_asyncio.fixture
+async def database(postgres: PostgresServer) -> AsyncIterator[TenantDatabase]:
+    installation = await filled_installation(
+        postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS), store_day
+    )
+    async with installation.database() as database:
         yield database
 
 

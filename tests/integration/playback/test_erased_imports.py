@@ -8,9 +8,15 @@ from itertools import groupby
 import pytest
 from bench.harness.footage import GATE, T0, open_log
 from bench.harness.marked_footage import read_files
-from bench.harness.video_files import decode_video, samples_in
+from bench.harness.video_files import samples_in
 from tests.fakes.disk_erasures import erase, erasure
-from tests.integration.playback.test_imported_files import REORDERED, WITH_H265, Imported, S
+from tests.integration.playback.test_imported_files import (
+    REORDERED,
+    WITH_H265,
+    Imported,
+    S,
+    decode_video,
+)
 
 from kilocam.core import PieceFlag
 from kilocam.importing.file_pieces import FilePieces

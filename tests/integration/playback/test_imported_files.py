@@ -2,23 +2,25 @@
 
 import subprocess
 import sys
+from copy import copy
 from dataclasses import replace
 from itertools import count
 
 import av
 import numpy as np
 import pytest
+from bench.harness import video_files
 from bench.harness.footage import GATE, T0, open_log
 from bench.harness.video_files import (
     CONVERTED,
     FPS,
     SECONDS,
     UNCHANGED,
-    decode_video,
     differences,
     ffmpeg,
     samples_in,
 )
+from blake3 import blake3
 from tools import kcw2mp4
 
 from kilocam.analysis import RedactionDetector, cache_directory, models_directory
@@ -42,6 +44,7 @@ pytestmark = pytest.mark.needs("ffmpeg")
 S = 1_000_000
 WITH_H265 = ViewOptions(codecs=frozenset({"h265"}))
 REORDERED = ("h264.mp4", "h265.mp4", "open-gop.mp4", "uneven.mp4", "slow.mp4")
+_DECODED = {}
 
 
 @pytest.fixture(scope="module")
@@ -83,6 +86,14 @@ class Imported:
     def write(self, parts):
         self.file.write_bytes(b"".join(parts))
         return self.file
+
+
+def decode_video(path):
+    """Many tests read the same sample, and many samples give the same export."""
+    key = path.name, blake3(path.read_bytes()).digest()
+    if key not in _DECODED:
+        _DECODED[key] = video_files.decode_video(path)
+    return _DECODED[key]
 
 
 def greys(path):
@@ -193,14 +204,28 @@ def test_mask_covers_the_upright_picture(sample, tmp_path):
         assert picture[:56].std() < 2 < picture[72:].std()
 
 
+@pytest.fixture(scope="module")
+def find():
+    """The real detector, which runs once for the same arguments."""
+    detector, found = RedactionDetector(models_directory()), {}
+
+    def find_once(pixels, *arguments):
+        key = pixels.shape, pixels.tobytes(), repr(arguments)
+        if key not in found:
+            found[key] = detector.find(pixels, *arguments)
+        return copy(found[key])
+
+    return find_once
+
+
 @pytest.mark.needs("models", "campus-film")
 @pytest.mark.parametrize(("rotation", "turn"), [(90, "cclock"), (270, "clock")])
-def test_people_of_a_rotated_film_are_found_blurred_and_cropped(tmp_path, rotation, turn):
+def test_people_of_a_rotated_film_are_found_blurred_and_cropped(tmp_path, find, rotation, turn):
     campus = DemoFootage.find(cache_directory()).outdoor[0]
     film = ffmpeg(f"-i {campus} -an -frames:v 2 -vf transpose={turn}", tmp_path / "a.mp4")
     kcw2mp4.rotate(film, rotation)
     upright = greys(turned := ffmpeg(f"-i {film} -qp 0", tmp_path / "upright.mp4"))[0]
-    (height, width), find = upright.shape, RedactionDetector(models_directory()).find
+    height, width = upright.shape
     imported, view = Imported(tmp_path, film, find=find), ViewOptions(hidden=("people",), masks="p")
     plain = snapshot(imported.library, GATE, T0).picture
     people = find(plain.rgb(FINDER_INPUT_SIDE, FINDER_INPUT_SIDE), width / height, view.hidden, 0)

@@ -41,7 +41,7 @@ def test_clip_and_export_reach_the_moment(smart: PlayableLog, tmp_path: Path, at
     (tmp_path / "clip.mp4").write_bytes(b"".join(clip(smart.library, wanted).chunks))
     export(smart.library, wanted, tmp_path / "export.mp4")
     for name in ("clip.mp4", "export.mp4"):
-        assert [shown for _, shown in numbers_in(tmp_path / name)][-2:] == [number, number + 1]
+        assert [shown for _, shown in numbers_in(tmp_path / name, last=2)] == [number, number + 1]
 
 
 @MOMENTS

@@ -1,9 +1,12 @@
 import struct
+from collections import deque
+from functools import partial
 from pathlib import Path
 
 import av
 import numpy as np
 import pytest
+from av.video.reformatter import VideoReformatter
 from bench.harness.footage import GATE, FootageSpec, Outage, Truth
 from tests.fakes.media_samples import check_decodes, probe_packets
 from tests.fakes.playable_log import PlayableLog, at, store_playable_log
@@ -33,14 +36,16 @@ def slices_sent(truth: Truth) -> list[bytes]:
     return [nal for shot in truth.shots for nal in shot.units if nal[0] & 31 in SLICES]
 
 
-def numbers_in(file: Path) -> list[tuple[float, int | None]]:
+def numbers_in(file: Path, last: int | None = None) -> list[tuple[float, int | None]]:
+    """All pictures are decoded, also if only the `last` ones are wanted."""
+    convert = partial(VideoReformatter().reformat, format="rgb24", threads=1)
     with av.open(str(file), "r") as container:
         return [
             (
                 float((frame.pts or 0) * (frame.time_base or 0)),
-                read_frame_number(np.asarray(frame.to_ndarray(format="rgb24"), dtype=np.uint8)),
+                read_frame_number(convert(frame).to_ndarray()),
             )
-            for frame in container.decode(video=0)
+            for frame in deque(container.decode(video=0), last)
         ]
 
 

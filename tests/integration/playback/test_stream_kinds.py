@@ -128,7 +128,8 @@ def check_colours(rgb):
 
 def decoded(data):
     with av.open(io.BytesIO(data)) as file:
-        return [each.to_ndarray(format="rgb24") for each in file.decode(video=0)]
+        convert = partial(av.video.reformatter.VideoReformatter().reformat, threads=1)
+        return [convert(each, format="rgb24").to_ndarray() for each in file.decode(video=0)]
 
 
 def check_all_paths(folder, footage):

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 from tests.fakes.pieces import GATE, START_US
+from tests.fakes.result_cache import film_cache
 from tests.integration.record.conftest import OpenLog
 
 from kilocam.core import CameraSession, Piece, PieceFlag, Track
@@ -20,7 +21,7 @@ from kilocam.rtsp import frame
 from kilocam.rtsp.packetize import packetize_aac, packetize_h264
 
 SCRIPT = Path(__file__).parents[3] / "tools" / "kcw2mp4.py"
-MEDIA = pattern_media(PatternSpec(seconds=4, sound=True))
+MEDIA = pattern_media(PatternSpec(seconds=4, sound=True), cache=film_cache())
 
 
 @pytest.fixture

@@ -13,6 +13,7 @@ import pytest_asyncio
 from bench.harness.clock import FakeClock
 from bench.harness.large_models import link_model
 from bench.harness.postgres import Installation, PostgresServer
+from tests.fakes.database_templates import create_footage_days, filled_installation
 from tests.fakes.encoded_footage import RATE, T0, Recording, encode, pictures_of, record
 from tests.fakes.enrichments import analyst_enrichments
 from tests.fakes.picture_searches import PictureSearches
@@ -36,7 +37,7 @@ from kilocam.core.settings import AnalysisSettings, Settings
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.database import TenantDatabase
 from kilocam.enrichments.runner import EnrichmentRunner
-from kilocam.events import EventFilter, SimilarityIndex, create_partitions
+from kilocam.events import EventFilter, SimilarityIndex
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.roles.api.embedding_workers import embedding_workers
 
@@ -99,10 +100,10 @@ async def _until(beside: EnrichmentRunner, condition: Callable[[], bool]) -> Non
 @pytest_asyncio.fixture
 async def seen_twice(postgres: PostgresServer, street: Recording) -> AsyncIterator[SimilarityIndex]:
     """People in two pictures one second apart, with their embeddings."""
-    installation = Installation(postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS))
-    await installation.prepare(partitions=True)
-    async with installation.database() as database, installation.control() as control:
-        await create_partitions(control, T0)
+    installation = await filled_installation(
+        postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS), create_footage_days, partitions=True
+    )
+    async with installation.database() as database:
         await _see_twice(database, street)
         yield SimilarityIndex(database)
 
@@ -161,10 +162,10 @@ async def test_real_model_finds_a_description_among_new_and_older_events(
     shutil.copytree(models_directory(), models, copy_function=os.symlink)
     monkeypatch.setenv("KILOCAM_CACHE", str(tmp_path))
     monkeypatch.setattr("kilocam.roles.analyst.enrichments._SETTLE_US", 0)
-    installation = Installation(postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS))
-    await installation.prepare(partitions=True)
-    async with installation.database() as database, installation.control() as control:
-        await create_partitions(control, T0)
+    installation = await filled_installation(
+        postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS), create_footage_days, partitions=True
+    )
+    async with installation.database() as database:
         async with analyst_enrichments(footage, database, clock) as (beside, storage):
             beside.set_shares(CoreShares(embeddings=1.0))
             descriptions = beside.loops["description_embeddings"]

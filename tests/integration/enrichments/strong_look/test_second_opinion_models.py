@@ -7,11 +7,11 @@ import numpy as np
 import pytest
 from bench.harness.large_models import large_models_directory
 from PIL import Image, ImageDraw, ImageFilter
+from tests.fakes.siglip import MemoisedSiglip
 
 from kilocam.analysis.models.manifest import STRONG_MODEL, load_model
-from kilocam.analysis.picture_reader import PictureReader, StoredPicture
+from kilocam.analysis.picture_reader import StoredPicture
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
 from kilocam.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.enrichments.embeddings.types import TextEmbeddingTask
 from kilocam.enrichments.strong_look.class_votes import ClassVotes, detector_opinion
@@ -75,8 +75,7 @@ def scene(paint: Callable[[ImageDraw.ImageDraw], None], ground: str) -> StoredPi
 
 @pytest.mark.needs(DESCRIPTION_MODEL)
 def test_siglip_names_a_car_from_above_and_a_deer_in_infra_red_but_no_light() -> None:
-    model = load_model(DESCRIPTION_MODEL, large_models_directory())
-    embedder, classifier = ObjectEmbedder(model, PictureReader()), CropClassifier.load()
+    embedder, classifier = MemoisedSiglip(), CropClassifier.load()
 
     def name(picture: StoredPicture) -> str | None:
         votes, opinion = (

@@ -7,7 +7,9 @@ from zoneinfo import ZoneInfo
 import pytest
 import pytest_asyncio
 from bench.harness.clock import FakeClock
+from bench.harness.postgres import Installation, PostgresServer
 from bench.harness.sample_windows import GATE, S, make_skipped_window
+from tests.fakes.database_templates import filled_installation
 from tests.integration.events.camera_days import (
     BERLIN,
     DAY,
@@ -18,7 +20,7 @@ from tests.integration.events.camera_days import (
     site_time_us,
     week_before,
 )
-from tests.integration.events.conftest import EventsFixture
+from tests.integration.events.conftest import MIGRATIONS, EventsFixture, open_events
 
 from kilocam.analysis import SkipReason, WindowResult
 from kilocam.core import CameraKey
@@ -34,22 +36,20 @@ NEXT = DAY + timedelta(days=1)
 LONG_AGO = {"gate": 0, "yard": 0}
 
 
-@pytest_asyncio.fixture
-async def days(env: EventsFixture) -> AsyncIterator[EventsFixture]:
+async def store_days(installation: Installation) -> None:
     """Two cameras, analysed for eight days; 20 cars at the gate each morning except the last."""
-    await make_week(env.control)
-    await note(
-        env,
-        [
-            w
-            for key in (GATE, YARD)
-            for w in hourly_results(
-                key, site_time_us(0, day=DAY - timedelta(7)), site_time_us(0, day=NEXT)
-            )
-        ],
-    )
-    await note(env, [w for day in week_before() for w in cars(day)])
-    yield env
+    times_us = site_time_us(0, day=DAY - timedelta(7)), site_time_us(0, day=NEXT)
+    async with open_events(installation) as env:
+        await make_week(env.control)
+        await note(env, [w for key in (GATE, YARD) for w in hourly_results(key, *times_us)])
+        await note(env, [w for day in week_before() for w in cars(day)])
+
+
+@pytest_asyncio.fixture
+async def days(postgres: PostgresServer) -> AsyncIterator[EventsFixture]:
+    installation = await filled_installation(postgres, MIGRATIONS, store_days, partitions=True)
+    async with open_events(installation) as env:
+        yield env
 
 
 def cars(day: date, many: int = 20) -> list[WindowResult]:

@@ -10,8 +10,10 @@ import pytest
 import pytest_asyncio
 from bench.harness.clock import FakeClock
 from bench.harness.footage import open_log
-from bench.harness.postgres import Installation, PostgresServer
+from bench.harness.postgres import PostgresServer
+from tests.fakes.database_templates import create_footage_days, filled_installation
 from tests.fakes.encoded_footage import T0, Recording, encode, pictures_of, record
+from tests.fakes.memoised_worker import memoised_command
 
 from kilocam.analysis import (
     PIPELINE_VERSION,
@@ -35,7 +37,6 @@ from kilocam.events import (
     DisabledClassLog,
     EventFilter,
     EventQueries,
-    create_partitions,
 )
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.operations import OperationState
@@ -91,17 +92,17 @@ async def env(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Backfil
     for piece in street.pieces:
         writer.append(piece)
     writer.close()
-    installation = Installation(postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS))
-    await installation.prepare(partitions=True)
+    installation = await filled_installation(
+        postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS), create_footage_days, partitions=True
+    )
     models = models_directory()
     detector = load_manifest(DETECTOR_MODEL, models).reference
     command = analysis_worker_command(models, [tmp_path], [tmp_path / "no-recorder"], detector)
     async with (
         installation.control() as control,
         installation.database() as database,
-        AnalysisPool(command, PoolOptions(workers=1, task_s=60)) as pool,
+        AnalysisPool(memoised_command(command), PoolOptions(workers=1, task_s=60)) as pool,
     ):
-        await create_partitions(control, T0)
         yield BackfillFixture(database, street, pool, control)
 
 

@@ -13,8 +13,9 @@ import pytest
 import pytest_asyncio
 from av.video.frame import VideoFrame
 from bench.harness.clock import FakeClock
-from bench.harness.postgres import Installation, PostgresServer
+from bench.harness.postgres import PostgresServer
 from PIL import Image
+from tests.fakes.database_templates import create_footage_days, filled_installation
 from tests.fakes.encoded_footage import T0, Recording, encode, record
 from tests.fakes.enrichments import analyst_enrichments
 from tests.fakes.llm_server import ModelServer, answers, hangs_up, model_server, never_ends, says
@@ -38,7 +39,6 @@ from kilocam.events import (
     EventFilter,
     EventQueries,
     WindowWriter,
-    create_partitions,
 )
 from kilocam.installation.installation import MIGRATION_PACKAGES
 
@@ -129,10 +129,10 @@ async def server() -> AsyncIterator[ModelServer]:
 
 @pytest_asyncio.fixture
 async def database(postgres: PostgresServer) -> AsyncIterator[TenantDatabase]:
-    installation = Installation(postgres, MIGRATION_PACKAGES)
-    await installation.prepare(partitions=True)
-    async with installation.database() as database, installation.control() as control:
-        await create_partitions(control, T0)
+    installation = await filled_installation(
+        postgres, MIGRATION_PACKAGES, create_footage_days, partitions=True
+    )
+    async with installation.database() as database:
         yield database
 
 

@@ -13,6 +13,7 @@ import pytest_asyncio
 from bench.harness.footage import open_log
 from bench.harness.postgres import Installation
 from tests.fakes.encoded_footage import T0
+from tests.fakes.memoised_worker import memoised_command
 
 from kilocam.analysis import cache_directory, models_directory
 from kilocam.analysis.errors import WorkerError
@@ -35,6 +36,8 @@ from kilocam.roles.analyst.worker import analysis_worker_command
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 S, FPS = 1_000_000, 5
+WALK = range(550, 550 + 12 * FPS, 2)
+"""Numbers of pictures in the campus film, which has twice the frame rate."""
 
 
 @dataclass
@@ -70,13 +73,14 @@ class Analyst:
     def __init__(self, database, folder, pool):
         self.database, self.folder, self.pool = database, folder, pool
         with av.open(str(cache_directory() / "footage" / "vtest.avi")) as film:
-            pictures = [
-                each.to_ndarray(format="rgb24")[288:, :384].copy()
+            pictures = {
+                number: each.to_ndarray(format="rgb24")[288:, :384].copy()
                 for number, each in enumerate(film.decode(video=0))
-                if number % 2 == 0
-            ]
-        self.walk = pictures[275 : 275 + 6 * FPS]
-        self.empty = np.median(pictures[::40], axis=0).astype(np.uint8)
+                if number in WALK or number % 80 == 0
+            }
+        self.walk = [pictures[number] for number in WALK]
+        spread = [each for number, each in pictures.items() if number % 80 == 0]
+        self.empty = np.median(spread, axis=0).astype(np.uint8)
 
     async def store(self, camera, pictures, at_s=0, gop=250):
         path, key = self.folder / "film.mp4", CameraKey("default", camera)
@@ -126,7 +130,7 @@ async def analyst(postgres, tmp_path_factory):
     async with (
         installation.control() as control,
         installation.database() as database,
-        imports.ImportAnalysisPool(command, 2, lambda: False) as pool,
+        imports.ImportAnalysisPool(memoised_command(command), 2, lambda: False) as pool,
     ):
         await create_partitions(control, T0)
         yield Analyst(database, folder, pool)

@@ -10,14 +10,13 @@ from av.video.frame import VideoFrame
 from bench.drawn_doors import HEIGHT, WIDTH, draw_door
 from bench.harness.clock import FakeClock
 from bench.harness.footage import open_log
-from bench.harness.large_models import large_models_directory
-from bench.harness.postgres import Installation
+from tests.fakes.database_templates import create_footage_days, filled_installation
 from tests.fakes.encoded_footage import RATE, T0, encode, pictures_of, record
 from tests.fakes.enrichments import runner_of
+from tests.fakes.siglip import MemoisedSiglip
 
 from kilocam.analysis import PIPELINE_VERSION, WindowResult, cache_directory
 from kilocam.analysis.interfaces import AnalysisSummary
-from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Window
@@ -26,7 +25,6 @@ from kilocam.core.ids import make_timed_id
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.core.types.state_boxes import HISTORY_KIND, BoxState, StateExample, StateWords
-from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
 from kilocam.enrichments.lasting_changes.stored_pictures import GreyPictureTask, reduce_key_frame
 from kilocam.enrichments.states.engine import BoxViewer, BoxViewTask
 from kilocam.enrichments.states.service import StateService
@@ -35,7 +33,6 @@ from kilocam.events import (
     EventFilter,
     EventQueries,
     WindowWriter,
-    create_partitions,
 )
 from kilocam.fleet import Keyring
 from kilocam.installation.archive_footage import ArchiveFootage
@@ -74,7 +71,7 @@ class Workers:
     """The worker's code in this process; each picture is embedded once for all tests."""
 
     def __init__(self):
-        embedder = ObjectEmbedder(load_model("siglip2-base", large_models_directory()), None)
+        embedder = MemoisedSiglip()
         self.model, self._views = embedder.model, {}
         self._viewer = BoxViewer(embedder, PictureReader())
 
@@ -199,10 +196,10 @@ async def yard(postgres, tmp_path, workers):
         wall_us, key_us = (each and each + AGAIN_S * S for each in (piece.wall_us, piece.key_us))
         writer.append(piece._replace(session=2, wall_us=wall_us, key_us=key_us))
     writer.close()
-    installation = Installation(postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS))
-    await installation.prepare()
-    async with installation.control() as control, installation.database() as database:
-        await create_partitions(control, T0)
+    installation = await filled_installation(
+        postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS), create_footage_days
+    )
+    async with installation.database() as database:
         yard = Yard(database, Archive([tmp_path]), workers, Keyring.open(tmp_path / "keys.json"))
         states = [BoxState(name="open"), BoxState(name="closed")]
         yard.box = await yard.store.add(KEY, "gate", BOX, states)

@@ -1,0 +1,26 @@
+"""The real SigLIP2 for tests that show it the same pictures again; each takes up to a second."""
+
+from bench.harness.large_models import large_models_directory
+from blake3 import blake3
+from typing_extensions import override
+
+from kilocam.analysis.models.manifest import load_model
+from kilocam.analysis.picture_reader import PictureReader
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.enrichments.embeddings.image_model import Floats, ObjectEmbedder, Pixels
+
+_OUTPUTS: dict[tuple[object, ...], Floats] = {}
+
+
+class MemoisedSiglip(ObjectEmbedder):
+    """Runs the network once in a process for exactly the same pixels."""
+
+    def __init__(self) -> None:
+        super().__init__(load_model(DESCRIPTION_MODEL, large_models_directory()), PictureReader())
+
+    @override
+    def run_model(self, pixels: Pixels) -> Floats:
+        key = pixels.shape, blake3(pixels.tobytes()).digest()
+        if key not in _OUTPUTS:
+            _OUTPUTS[key] = super().run_model(pixels)
+        return _OUTPUTS[key].copy()
