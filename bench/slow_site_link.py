@@ -25,7 +25,7 @@ import av
 from bench.harness.people_scenes import CameraMix
 from bench.harness.recorder_harness import wait_until
 from bench.harness.report import at_least, at_most, parse_options, print_result
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
+from bench.harness.running_kilocam import POLL_S, RunningKilocam, running_kilocam
 from bench.harness.tcp_relay import TcpRelay, tcp_relay
 
 from kilocam.core import CameraKey, format_time, parse_time
@@ -76,6 +76,7 @@ class LinkedSite:
             lambda: expected.keys() <= list_events(self.centre, f"{_SITE}-cam0").keys(),
             300,
             "the site's events at the central server",
+            every_s=POLL_S,
         )
 
     def max_kbps(self) -> float:
@@ -86,7 +87,9 @@ class LinkedSite:
 
 
 @contextmanager
-def linked_site(groups: Sequence[CameraGroup]) -> Iterator[LinkedSite]:
+def linked_site(
+    groups: Sequence[CameraGroup], *, effort: str = "full", each_camera: str = ""
+) -> Iterator[LinkedSite]:
     """Run both installations; yields when the central server has the first event."""
     with running_kilocam(cameras=1, roles="recorder,control,api") as centre:
         centre.wait_ready()
@@ -94,16 +97,27 @@ def linked_site(groups: Sequence[CameraGroup]) -> Iterator[LinkedSite]:
         with tcp_relay(urllib.parse.urlsplit(centre.url).port or 0) as link:
             extra = (
                 f'[edge]\ncentre = "http://127.0.0.1:{link.port}"\ntoken = "{token}"\n'
-                f"rate = {RATE}\n"
+                f'rate = {RATE}\n[analysis]\neffort = "{effort}"\n'
             )
             with running_kilocam(
-                groups=groups, extra=extra, roles="edge,api", own_cpu_share=True
+                groups=groups,
+                extra=extra,
+                each_camera=each_camera,
+                roles="edge,api",
+                own_cpu_share=True,
             ) as site:
                 site.wait_ready()
                 site.wait_recording()
                 camera = f"{_SITE}-cam0"
-                wait_until(lambda: centre.answers(f"/v1/cameras/{camera}"), 120, "a first report")
-                wait_until(lambda: list_events(centre, camera), 120, "a first event")
+                wait_until(
+                    lambda: centre.answers(f"/v1/cameras/{camera}"),
+                    120,
+                    "a first report",
+                    every_s=POLL_S,
+                )
+                wait_until(
+                    lambda: list_events(centre, camera), 120, "a first event", every_s=POLL_S
+                )
                 yield LinkedSite(site, centre, link)
 
 
@@ -169,7 +183,7 @@ def fetch_footage(result: Result, site: RunningKilocam, centre: RunningKilocam, 
         result.fetched_bytes = now["size"]
         return bool(now["state"] == "here")
 
-    wait_until(has_arrived, 300, "the fetched footage")
+    wait_until(has_arrived, 300, "the fetched footage", every_s=POLL_S)
     result.fetched_s = round(time.time() - begun, 1)
     there, came = (
         [piece.payload for _, piece in Archive([each.data / "footage"]).pieces(key, from_us, to_us)]
@@ -207,7 +221,7 @@ def compare_events(result: Result, site: RunningKilocam, centre: RunningKilocam)
         return not (result.missing or result.surplus or result.differing)
 
     try:
-        wait_until(are_equal, 120, "equal events at both ends")
+        wait_until(are_equal, 120, "equal events at both ends", every_s=POLL_S)
     except TimeoutError:
         return
 

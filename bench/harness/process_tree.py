@@ -28,17 +28,17 @@ class ProcessTree:
 
     def child(self, name: str) -> dict[str, Any]:
         """What the supervisor says of a child; empty before it does."""
-        with suppress(OSError, ValueError, KeyError):
-            status = json.loads((self.data / "run" / "status.json").read_text())
-            return next((c for c in status["children"] if c["name"] == name), {})
-        return {}
+        return self._read_children().get(name, {})
 
     def children(self) -> list[str]:
         """Names of all children, in the order of boot."""
+        return list(self._read_children())
+
+    def _read_children(self) -> dict[str, dict[str, Any]]:
         with suppress(OSError, ValueError, KeyError):
-            status = json.loads((self.data / "run" / "status.json").read_text())
-            return [child["name"] for child in status["children"]]
-        return []
+            status = json.loads((self.data / "run" / "status.json").read_bytes())
+            return {child["name"]: child for child in status["children"]}
+        return {}
 
     def pid(self, name: str) -> int:
         """The process of a child; 0 while there is none."""
@@ -85,10 +85,11 @@ class ProcessTree:
         """Until these children serve; all when none is named."""
 
         def ready() -> bool:
-            wanted = names or self.children()
-            return bool(wanted) and all(self.child(name).get("ready") for name in wanted)
+            children = self._read_children()
+            wanted = names or children
+            return bool(wanted) and all(children.get(name, {}).get("ready") for name in wanted)
 
-        wait_until(ready, seconds, f"{names or 'all'} ready")
+        wait_until(ready, seconds, f"{names or 'all'} ready", every_s=0.1)
 
     def wait_replaced(self, name: str, before: int, seconds: float = 120) -> None:
         """Until another process does its work, and well."""

@@ -52,6 +52,12 @@ from kilocam.simulate import CameraGroup, Ledger
 
 ENGINES = ("nats", "postgres")
 PASSWORD = "the-cameras-password"
+KEY_FRAMES_ONLY = '[analysis]\neffort = "minimal"\n'
+"""Settings for tests that need an analyst at work, but none of its results."""
+NO_OCR = "ocr = false\n"
+"""A value of `each_camera`."""
+POLL_S = 0.25
+"""Between two requests of a wait. The API has priority over the work that a test waits for."""
 _CALL_S = 20.0
 
 
@@ -103,12 +109,12 @@ class RunningKilocam(ProcessTree):
         with self.log.open("ab") as log, self.output.open("wb") as output:
             self._running = subprocess.Popen(argv, stdout=output, stderr=log)
 
-    def stop(self) -> int:
+    def stop(self, *, waits_for_footage: bool = True) -> int:
         """End the cameras first, so that what was sent is stored, then `up`; its exit status."""
         assert self._running is not None
         running, self._running = self._running, None
         try:
-            self.end_cameras()
+            self.end_cameras(waits_for_footage=waits_for_footage)
         finally:
             running.terminate()
             try:
@@ -128,10 +134,12 @@ class RunningKilocam(ProcessTree):
         for file in (self._address, self.data / "run" / "status.json"):
             file.unlink(missing_ok=True)
 
-    def end_cameras(self) -> None:
+    def end_cameras(self, *, waits_for_footage: bool = True) -> None:
         """Let everything that was sent arrive and be read; the ledger is whole then."""
         if self._ledger is None:
             self._ledger = self._played.stop()
+            if not waits_for_footage:
+                return
             with suppress(TimeoutError):
                 wait_until(lambda: self.total("recorder", "recording") <= 0, 30, "cameras ended")
 
@@ -172,7 +180,7 @@ class RunningKilocam(ProcessTree):
             found = self.get_json(f"/v1/cameras/cam0/footage?{between(last_s + 1, last_s)}")
             return bool(found["ranges"])
 
-        wait_until(is_stored, seconds, f"{last_s:g} s of footage")
+        wait_until(is_stored, seconds, f"{last_s:g} s of footage", every_s=POLL_S)
 
     def wait_announced(self, seconds: float = 60) -> None:
         """Until new windows reach the queue again."""
@@ -375,6 +383,6 @@ def running_kilocam(
                 yield it
             finally:
                 if it._running is not None:
-                    it.stop()
+                    it.stop(waits_for_footage=False)  # it is deleted next
     finally:
         shutil.rmtree(folder, ignore_errors=True)

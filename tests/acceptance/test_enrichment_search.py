@@ -37,7 +37,7 @@ def test_search_finds_ocr_text_and_speech(started: Started) -> None:
     it, words, from_us = started
 
     def find(kind: str, query: str) -> list[dict[str, Any]]:
-        time.sleep(0.25)  # leaves the CPU to the models
+        time.sleep(0.5)  # leaves the CPU to the models
         return [each for each in enrichments.search(it, query) if each["kind"] == kind]
 
     signs = wait_until(lambda: find("text", enrichments.SIGN_WORDS), 300, "the sign found")

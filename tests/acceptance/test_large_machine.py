@@ -13,7 +13,7 @@ import psutil
 import pytest
 from bench.harness.consistency_check import check_consistency
 from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
+from bench.harness.running_kilocam import POLL_S, RunningKilocam, running_kilocam
 from bench.harness.stand_in_detector import SETTINGS, stand_in_work, stand_in_workers
 from bench.harness.tiny_cameras import tiny_cameras
 
@@ -103,7 +103,7 @@ def test_two_analysts_and_two_api_processes_act_as_one(tmp_path: Path, stack: Ex
     def is_drained() -> bool:
         return it.get_json("/v1/api-servers")["items"][0]["draining"]
 
-    wait_until(is_drained, 30, "the new process follows the order")
+    wait_until(is_drained, 30, "the new process follows the order", every_s=POLL_S)
     wait_until(
         lambda: len({w.worker for w in stand_in_work(tmp_path) if w.begin_s > killed_s + 1}) >= 2,
         90,

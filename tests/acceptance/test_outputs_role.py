@@ -117,18 +117,18 @@ def test_outputs_continue_after_kills_and_do_not_delay_each_other(
     assert "streams-0" in streams.children()
     _place(streams)
     streams.happens(0, 10)
-    wait_until(lambda: streams.counted() == 10, 60, "files of 10 events")
+    wait_until(lambda: streams.counted() == 10, 60, "files of 10 events", every_s=0.25)
     before = streams.kill("streams-0")
     streams.happens(10, 10)
     streams.wait_replaced("streams-0", before)
-    wait_until(lambda: streams.counted() == 20, 60, "files of 20 events")
+    wait_until(lambda: streams.counted() == 20, 60, "files of 20 events", every_s=0.25)
     wait_until(
         lambda: re.search(r"hook.*127\.0\.0\.1:1\b", str(streams.child("streams-0").get("says"))),
         30, "unavailable outputs are reported",
     )  # fmt: skip
     assert streams.child("streams-0")["ready"]
     wait_until(lambda: streams.figure("streams-0", "behind_s") > 0, 30, "how far it is behind")
-    wait_until(lambda: _states(streams) == ["ok", "failing"], 30, "the stored states")
+    wait_until(lambda: _states(streams) == ["ok", "failing"], 30, "the stored states", every_s=0.25)
     page = (streams.data / "run" / "metrics" / "streams-0.prom").read_text()
     assert 'failed="away",stream="hook"' in page
     shown = [streams.log, *streams.data.joinpath("run").rglob("*")]

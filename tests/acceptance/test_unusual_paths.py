@@ -56,11 +56,11 @@ def installed() -> Iterator[UnusualPath]:
         finally:
             del os.environ[PASSWORD_VARIABLE]
         try:
-            address = camera.wait_line(r'"ready": "rtsp://([^"]+/cam/0)"')
             up = KilocamProcess(
                 ["up", "--data", str(data), "--http", "127.0.0.1:0"], folder / "up.log"
             )
             try:
+                address = camera.wait_line(r'"ready": "rtsp://([^"]+/cam/0)"')
                 yield UnusualPath(
                     up.wait_line(r"^ready (\S+)"), data, f"rtsp://u:{SECRET}@{address}"
                 )
@@ -92,7 +92,7 @@ def test_probe_and_camera_add_read_the_address_from_standard_input(installed: Un
         [camera] = json.loads(installed.kilocam("camera", "list", "--json").stdout)
         return bool(camera["status"]["state"] == "recording")
 
-    wait_until(recording, 60, "the camera is recorded")
+    wait_until(recording, 60, "the camera is recorded", every_s=1)  # each call is a process
 
 
 def test_new_sign_in_link_works_once(installed: UnusualPath) -> None:

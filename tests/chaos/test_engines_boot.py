@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import running_kilocam
+from bench.harness.running_kilocam import KEY_FRAMES_ONLY, NO_OCR, running_kilocam
 
 
 def _occupy(data: Path) -> None:
@@ -16,7 +16,9 @@ def _occupy(data: Path) -> None:
 
 @pytest.mark.timeout(600)
 def test_recording_starts_without_queue_and_database() -> None:
-    with running_kilocam(cameras=6, prepare=_occupy) as it:
+    with running_kilocam(
+        cameras=6, prepare=_occupy, extra=KEY_FRAMES_ONLY, each_camera=NO_OCR
+    ) as it:
         it.wait_recording()
         assert not it.child("nats").get("ready")
         assert not it.child("postgres").get("ready")

@@ -5,7 +5,7 @@ from contextlib import ExitStack
 
 import pytest
 from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import ENGINES, RunningKilocam, running_kilocam
+from bench.harness.running_kilocam import ENGINES, KEY_FRAMES_ONLY, RunningKilocam, running_kilocam
 
 STRANGER = "kct._system.0123456789.nobody-has-made-this-token-before-so-it-is-unknown"
 
@@ -41,7 +41,7 @@ def _freeze_queue_then_both_then_database(it: RunningKilocam) -> None:
 
 @pytest.mark.timeout(600)
 def test_killed_and_frozen_servers_leave_no_gap() -> None:
-    with running_kilocam(cameras=6) as it:
+    with running_kilocam(cameras=6, extra=KEY_FRAMES_ONLY) as it:
         it.wait_ready()
         it.wait_recording()
         it.wait_footage(8)  # the first segment can take over 5 s

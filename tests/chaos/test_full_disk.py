@@ -3,6 +3,7 @@
 import pytest
 from bench.full_disk import kilocam_on_small_disk
 from bench.harness.recorder_harness import wait_until
+from bench.harness.running_kilocam import POLL_S
 from bench.harness.small_disk import filled
 
 from kilocam.media import PatternSpec
@@ -17,8 +18,13 @@ def test_recording_continues_while_the_data_disk_is_full() -> None:
         it.wait_recording()
         recorder = it.pid("recorder-0")
         with filled(it.data):
-            wait_until(lambda: not it.answers("/readyz"), 60, "/readyz reports the full disk")
-        wait_until(lambda: it.answers("/readyz"), 120, "every process serves")
+            wait_until(
+                lambda: not it.answers("/readyz"),
+                60,
+                "/readyz reports the full disk",
+                every_s=POLL_S,
+            )
+        wait_until(lambda: it.answers("/readyz"), 120, "every process serves", every_s=POLL_S)
         it.wait_announced()
         assert it.pid("recorder-0") == recorder
         assert it.stop() == 0

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import httpx
 from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
+from bench.harness.running_kilocam import NO_OCR, POLL_S, RunningKilocam, running_kilocam
 from bench.regions import signed_in_user
 from tests.fakes.whole_api import ok
 
@@ -41,7 +41,7 @@ class RunningRegion:
             self.north.post_json("/v1/events", {"camera": "cam0", "class": "doorbell"})
             return self.inbox(name)
 
-        wait_until(rings, 120, f"the notification {name!r}")
+        wait_until(rings, 120, f"the notification {name!r}", every_s=2 * POLL_S)
 
 
 @contextmanager
@@ -54,11 +54,12 @@ def running_region(
         edge = f'[edge]\ncentre = "{centre.url}"\ntoken = "{token}"\nallow = "admin"\n'
         edge += f'events = "{events}"\n'
         with (
-            running_kilocam(1, extra=edge, roles="edge", python=north_python) as north,
+            running_kilocam(
+                1, extra=edge, each_camera=NO_OCR, roles="edge", python=north_python
+            ) as north,
             signed_in_user(centre) as user,
         ):
             north.wait_ready()
-            wait_until(
-                lambda: centre.answers("/v1/cameras/north-cam0/snapshot.jpg"), 120, "the tunnel"
-            )
+            snapshot = "/v1/cameras/north-cam0/snapshot.jpg"
+            wait_until(lambda: centre.answers(snapshot), 120, "the tunnel", every_s=POLL_S)
             yield RunningRegion(centre, north, user)

@@ -38,29 +38,36 @@ Json = Mapping[str, Any]
 Flat = dict[str, list[str]]
 
 
-def describe(server: Server) -> dict[str, dict[str, Any]]:
+def describe(server: Server, metrics: Collection[str]) -> dict[str, dict[str, Any]]:
     """Everything public, each thing under a name of its own."""
-    document = server.get("/v1/openapi.json")
+    return describe_code(server) | describe_processes(server, metrics)
+
+
+def describe_code(server: Server) -> dict[str, dict[str, Any]]:
+    """The part that is the same with any stored data."""
     return {
         "commands": dict(_commands(cli, "kilocam")),
         "settings": {"sent": flatten(Settings.model_json_schema(), "")},
-        "http": dict(_operations(document)),
-        "tools": {
-            tool["name"]: {"sent": flatten(tool["inputSchema"], "")} for tool in _tools(server)
-        },
-        "metrics": _metrics(server.request("/metrics").decode()),
+        "http": dict(_operations(server.get("/v1/openapi.json"))),
         "imports": dict(_imports()),
         "client": dict(_client()),
     }
 
 
-def wait_for_metrics(server: Server, names: Collection[str]) -> None:
+def describe_processes(server: Server, metrics: Collection[str]) -> dict[str, dict[str, Any]]:
+    """The tools that the stored token gets, and all metrics once the named ones are there."""
+    tools = {tool["name"]: {"sent": flatten(tool["inputSchema"], "")} for tool in _tools(server)}
+    return {"tools": tools, "metrics": _wait_for_metrics(server, metrics)}
+
+
+def _wait_for_metrics(server: Server, names: Collection[str]) -> dict[str, dict[str, Any]]:
     """Processes write their metrics at intervals. The comparison names those that stay missing."""
     deadline = time.monotonic() + _METRICS_S
-    while time.monotonic() < deadline:
-        if set(names) <= _metrics(server.request("/metrics").decode()).keys():
-            return
-        time.sleep(0.2)
+    while True:
+        found = _metrics(server.request("/metrics").decode())
+        if set(names) <= found.keys() or time.monotonic() > deadline:
+            return found
+        time.sleep(0.5)
 
 
 def losses(old: Json, new: Json) -> Iterator[str]:
@@ -249,8 +256,7 @@ def main(release: str = "") -> None:
         place.chmod(0o755)
         (place / "kilocam.toml").touch()
         with running(place / "data", place / "kilocam.toml") as server:
-            wait_for_metrics(server, json.loads(FILE.read_text())["metrics"])
-            found = describe(server)
+            found = describe(server, json.loads(FILE.read_text())["metrics"])
     if file.exists() and (lost := [*losses(json.loads(file.read_text()), found)]):
         raise SystemExit("\n".join(lost))
     file.parent.mkdir(exist_ok=True)

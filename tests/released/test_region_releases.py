@@ -1,11 +1,12 @@
 """A region of an earlier release with today's central server, and the reverse."""
 
+from contextlib import suppress
 from urllib.parse import urljoin
 
 import pytest
 from bench.harness.recorder_harness import wait_until
 from bench.harness.released_code import released_python
-from bench.harness.running_kilocam import between
+from bench.harness.running_kilocam import POLL_S, between
 from tests.fakes.running_region import running_region
 from tests.fakes.whole_api import ok
 
@@ -49,7 +50,12 @@ def horse(region):
     for name, rule in rules.items():
         ok(region.user.put(f"/v1/notification-rules/{name}", json={"name": name, **rule}))
     id_ = region.see("horse")
-    wait_until(lambda: region.inbox("lawn") and region.inbox("search"), 120, "notifications")
+    wait_until(
+        lambda: region.inbox("lawn") and region.inbox("search"),
+        120,
+        "notifications",
+        every_s=POLL_S,
+    )
     return id_
 
 
@@ -118,5 +124,11 @@ def test_older_region_checks_a_whole_condition_or_nothing(region):
         given = {"name": name, "classes": ["sheep"], **rule}
         saved = ok(user.put(f"/v1/notification-rules/{name}", json=given))
         assert saved["outdated_regions"] == ([] if name == "red" else ["north"])
-    wait_until(lambda: region.see("sheep") and region.inbox("red"), 120, "a notification")
+
+    def notifies():
+        region.see("sheep")
+        with suppress(TimeoutError):  # the region may not have had the rule yet
+            return wait_until(lambda: region.inbox("red"), 3, "this sheep", every_s=POLL_S)
+
+    wait_until(notifies, 120, "a notification")
     assert region.inbox("no-dog") == []

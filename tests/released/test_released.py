@@ -2,15 +2,30 @@
 
 import json
 
+import pytest
 from tests.released.stored import describe, describe_access, describe_additions
-from tests.released.surface import FILE, SURFACES, example_imports, losses, wait_for_metrics
-from tests.released.surface import describe as surface
+from tests.released.surface import (
+    FILE,
+    SURFACES,
+    describe_code,
+    describe_processes,
+    example_imports,
+    losses,
+)
 
 
-def test_nothing_public_disappears_or_changes_its_type(release, server):
+@pytest.fixture(scope="module")
+def code_surface():
+    """Filled by the first test that has a server."""
+    return {}
+
+
+def test_nothing_public_disappears_or_changes_its_type(release, server, code_surface):
     surfaces = [json.loads(file.read_text()) for file in (release / FILE.name, FILE)]
-    wait_for_metrics(server, [name for each in surfaces for name in each["metrics"]])
-    present = surface(server)
+    if not code_surface:
+        code_surface.update(describe_code(server))
+    metrics = [name for each in surfaces for name in each["metrics"]]
+    present = code_surface | describe_processes(server, metrics)
     assert [loss for each in surfaces for loss in losses(each, present)] == []
 
 
