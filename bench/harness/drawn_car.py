@@ -1,5 +1,7 @@
 """Draws a car with a readable plate, and a road on which it drives by."""
 
+from functools import cache
+
 import numpy as np
 from PIL import Image, ImageDraw, ImageFilter, ImageFont
 
@@ -9,6 +11,11 @@ _CAR_SIZE = (500, 212)
 
 def draw_road() -> Image.Image:
     """An empty road, with the grain of asphalt."""
+    return _draw_road().copy()
+
+
+@cache
+def _draw_road() -> Image.Image:
     scene = Image.new("RGB", SCENE_SIZE, (112, 112, 114))
     pen = ImageDraw.Draw(scene)
     pen.rectangle((0, 0, 1280, 120), fill=(165, 195, 225))

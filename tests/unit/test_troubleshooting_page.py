@@ -2,7 +2,8 @@
 
 import ast
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -29,13 +30,25 @@ def literals(source: str) -> Iterator[str]:
             yield re.sub(r"%[sd]", "…", node.value)
 
 
+@cache
+def messages(source: str) -> str:
+    return "\n".join(literals(source))
+
+
 @pytest.fixture(scope="module")
-def messages() -> str:
+def has_message() -> Callable[[str], bool]:
     # Not the page's folder, `web`: its packages are thousands of files.
-    modules = [*(ROOT / "src/kilocam").glob("[!w]*/**/*.py"), ROOT / "tools/platform_check.py"]
-    texts = [text for file in modules for text in literals(file.read_text())]
-    page = [file.read_text() for file in (ROOT / "src/kilocam/web/page/src").rglob("*.tsx")]
-    return "\n".join(texts + page)
+    files = [*(ROOT / "src/kilocam").glob("[!w]*/**/*.py"), ROOT / "tools/platform_check.py"]
+    modules = [file.read_text() for file in files]
+    page = "\n".join(e.read_text() for e in (ROOT / "src/kilocam/web/page/src").rglob("*.tsx"))
+
+    def has(text: str) -> bool:
+        """Parsing all modules would take seconds."""
+        words = sorted(re.findall(r"\w+", text), key=len, reverse=True)
+        likely = (each for each in modules if all(word in each for word in words))
+        return text in page or any(text in messages(each) for each in likely)
+
+    return has
 
 
 def headings() -> list[str]:
@@ -44,8 +57,8 @@ def headings() -> list[str]:
 
 
 @pytest.mark.parametrize("heading", headings())
-def test_a_message_has_these_words(heading: str, messages: str) -> None:
+def test_a_message_has_these_words(heading: str, has_message: Callable[[str], bool]) -> None:
     longest = max((part.split() for part in heading.split("…")), key=len)
     many = min(WORDS, len(longest))
     runs = [" ".join(longest[at : at + many]) for at in range(len(longest) - many + 1)]
-    assert any(run.strip(" :;,.()") in messages for run in runs), "the message has changed"
+    assert any(has_message(run.strip(" :;,.()")) for run in runs), "the message has changed"

@@ -36,8 +36,11 @@ def fold_name(text: str) -> str:
 
     Numbers stay apart, so that "1-12" is not "11-2".
     """
-    if text.isascii() and text.isalnum():
-        return text.lower()
+    if text.isascii():
+        if text.isalnum():
+            return text.lower()
+        if (letters := text.replace(" ", "").replace("-", "")).isalpha():
+            return letters.lower()
     decomposed = unicodedata.normalize("NFKD", text.casefold().translate(_PLAIN_LETTERS))
     plain = "".join(each for each in decomposed if not unicodedata.combining(each))
     return _SEPARATORS.sub("", _BETWEEN_DIGITS.sub("\0", plain)).replace("\0", "-")

@@ -346,14 +346,16 @@ class Scheduler:
     def check_invariants(self) -> None:
         """For tests: check that every window is counted once and stored in exactly one place."""
         for camera in self._cameras.values():
-            pending_starts = [p.start_us for p in (*camera.backlog, *camera.unchecked)]
-            pending_starts += [p.start_us for p in (camera.newest,) if p]
+            pending_starts = [p.start_us for p in camera.backlog]
+            assert pending_starts == sorted(pending_starts)
+            pending_starts += [p.start_us for p in (*camera.unchecked, camera.newest) if p]
             if (job := camera.in_flight) and job.queue is not WindowQueue.FOLLOW_UP:
                 pending_starts.append(job.pending.start_us)
-            assert sorted(pending_starts) == sorted(camera.unsettled)
-            assert len(set(camera.settled) - camera.unsettled) == len(camera.settled)
-            assert len(pending_starts) == camera.counts.pending
-            assert camera.backlog == sorted(camera.backlog, key=lambda each: each.start_us)
+            starts = set(pending_starts)
+            assert starts == camera.unsettled
+            assert len(starts) == len(pending_starts) == camera.counts.pending
+            starts.update(camera.settled)
+            assert len(starts) == len(pending_starts) + len(camera.settled)
         self._counters.check_totals(self._cameras.values())
 
     def _add_camera(self, key: CameraKey, partition: int, now_us: int) -> CameraQueueState:

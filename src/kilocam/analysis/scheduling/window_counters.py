@@ -1,6 +1,6 @@
 """Counts the windows of each camera; analysed + skipped + pending = offered at any time."""
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterable
 
 from kilocam.analysis.scheduling.camera_state import CameraQueueState
@@ -64,11 +64,12 @@ class WindowCounters:
 
     def check_totals(self, cameras: Iterable[CameraQueueState]) -> None:
         """For tests: check that the sums match the cameras."""
-        expected: Counter[str] = Counter()
+        rest = self.totals.copy()
         for camera in cameras:
             camera.counts.check()
-            expected += _totals(camera.counts)
-        assert +Counter(self.totals) == +expected
+            for name, count in _totals(camera.counts).items():
+                rest[name] -= count
+        assert not any(rest.values())
 
     def _close(self, camera: CameraQueueState, pending: PendingWindow) -> None:
         camera.settle(pending.start_us)
@@ -76,6 +77,6 @@ class WindowCounters:
         self.totals["pending"] -= 1
 
 
-def _totals(counts: WindowCounts) -> "Counter[str]":
+def _totals(counts: WindowCounts) -> dict[str, int]:
     skipped = {_SKIPPED_NAMES[reason]: count for reason, count in counts.skipped.items()}
-    return Counter(offered=counts.offered, looked=counts.looked, pending=counts.pending, **skipped)
+    return dict(skipped, offered=counts.offered, looked=counts.looked, pending=counts.pending)

@@ -18,7 +18,8 @@ def compile_replacements(*pairs: tuple[str, str]) -> Replacements:
 def replace_all(replacements: Replacements, text: str) -> str:
     """Apply replacements in their order."""
     for pattern, plain in replacements:
-        text = pattern.sub(plain, text)
+        if pattern.search(text):  # `sub` prepares its template even without a match
+            text = pattern.sub(plain, text)
     return " ".join(text.split())
 
 

@@ -62,6 +62,7 @@ class SentenceParser:
         self.context = context
         self._is_alert = is_alert
         self._has_rules = False
+        self._translations: dict[tuple[str, str, bool], TranslatedQuestion] = {}
         self._place_names = {
             *(name for each in context.cameras for name in (each.id, each.name, *each.groups)),
             *(name for each in context.zone_names for name in spell_zone(each)),
@@ -72,6 +73,14 @@ class SentenceParser:
 
     def translate(self, text: str, language: str, *, detects: bool = False) -> TranslatedQuestion:
         """Translate a sentence of `language`; with `detects`, that is only the default."""
+        if (found := self._translations.get((text, language, detects))) is None:
+            found = self._translate(text, language, detects=detects)
+            self._translations[text, language, detects] = found
+            if found.language:
+                self._translations[text, found.language, False] = found
+        return found
+
+    def _translate(self, text: str, language: str, *, detects: bool) -> TranslatedQuestion:
         context = self.context
         names = [*context.zone_names, *(ZoneName(e.name, e.title) for e in context.rules)]
         # The dictionary of its language has the meaning of other names.
@@ -99,7 +108,8 @@ class SentenceParser:
         Raises:
             InvalidEventRequest: there is none, or a word is not understood.
         """
-        sentence = await asyncio.to_thread(self.translate, text, language)
+        if (sentence := self._translations.get((text, language, False))) is None:
+            sentence = await asyncio.to_thread(self.translate, text, language)
         plain = normalise_characters(sentence.english).lower()
         if self._is_alert or is_alert_request(plain) or may_name_rule(plain):
             await self._load_rules()
@@ -196,3 +206,5 @@ class SentenceParser:
         if not self._has_rules:
             self._has_rules = True
             self.context = replace(self.context, rules=await self._data.drawn_rules())
+            if self.context.rules:
+                self._translations.clear()

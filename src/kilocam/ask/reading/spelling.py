@@ -131,11 +131,12 @@ class _Speller:
     def _nearest(self, key: str) -> str | None:
         names = {fold_name(each): each for each in self._name_words}
         words, letters = ChainMap(names, self._words), _letter_bits(key)
+        error_count = 2 if len(key) >= _TWO_ERRORS_LETTERS else 1
         candidates = {
             each
-            for length in range(len(key) - 2, len(key) + 3)
+            for length in range(len(key) - error_count, len(key) + error_count + 1)
             for each, bits in _words_by_length(self._dictionary).get(length, ())
-            if (bits ^ letters).bit_count() <= 4  # two errors change four letters at most
+            if (bits ^ letters).bit_count() <= 2 * error_count  # an error changes up to two
         }
         found = sorted(
             (cost - 2 * self._is_core(words[each]), words[each])

@@ -67,5 +67,5 @@ def _load_lists(language: str) -> dict[int, str]:
         return {}
     lists: dict[int, list[str]] = {each: [""] for each in _MIN_COUNTS}
     for word, count in SpellChecker(language=language).word_frequency.items():
-        lists[next(each for each in _MIN_COUNTS if count >= each)].append(word)
+        lists[CHATTY if count >= CHATTY else USUAL if count >= USUAL else RARE].append(word)
     return {each: "\n".join([*words, ""]) for each, words in lists.items()}

@@ -70,6 +70,7 @@ _NOT_HEARD = re.compile(
     r"|^(?:is|are) .*\bbroken\b(?!.* or )|^what .*\bshout(?:ed)?\b"
 )
 _NO_PLACE = r"(?<!\bat )(?<!\b(?:at|on|in) the )(?<!camera )\b(?:{})(?![\w-]| (?:cam|room))"
+_ANY_NAMED = rf"\b(?:{'|'.join(_NAMED.values())})"
 _SEVERAL = re.compile(rf"{STAND_IN}(?:(?:,| or| and| an?| the| any| its| their| )+{STAND_IN})+")
 
 
@@ -77,7 +78,7 @@ def cut_sounds(text: str) -> tuple[tuple[str, ...], str]:
     """Return the sounds of a text in lower case, and the text with a stand-in for them."""
     names: list[str] = []
     is_heard = re.search(_HEARING, text) or _ONLY_GLASS.match(text)
-    for name, pattern in _NAMED.items():
+    for name, pattern in _NAMED.items() if re.search(_ANY_NAMED, text) else ():
         text, count = re.subn(_NO_PLACE.format(pattern), STAND_IN, text)
         names += [name] if count else []
     for name, pattern in _IF_HEARD.items() if is_heard or names else ():

@@ -92,15 +92,19 @@ def _list_minutes(ranges: Iterable[WeeklyRange]) -> set[int]:
     minutes: set[int] = set()
     for each in ranges:
         start, end = (60 * int(clock[:2]) + int(clock[3:]) for clock in (each.start, each.end))
-        own = range(start, end + DAY_MINUTES * (end <= start))
-        minutes.update((day * DAY_MINUTES + at) % _WEEK_MINUTES for day in each.days for at in own)
+        end += DAY_MINUTES * (end <= start)
+        for day in each.days:
+            first, last = day * DAY_MINUTES + start, day * DAY_MINUTES + end
+            minutes.update(range(first, min(last, _WEEK_MINUTES)), range(last - _WEEK_MINUTES))
     return minutes
 
 
 def _join_minutes(minutes: set[int]) -> list[WeeklyRange]:
-    first = next((at for at in range(_WEEK_MINUTES) if at not in minutes), 0)
-    marks = "".join(".x"[(first + at) % _WEEK_MINUTES in minutes] for at in range(_WEEK_MINUTES))
+    marks = bytearray(_WEEK_MINUTES)
+    for at in minutes:
+        marks[at] = 1
+    first = max(0, marks.find(0))
     ranges = []
-    for run in re.finditer("x+", marks):
+    for run in re.finditer(b"\x01+", marks[first:] + marks[:first]):
         ranges += cut_span(first + run.start(), first + run.end())
     return _join_days(ranges)
