@@ -87,9 +87,7 @@ class LinkedSite:
 
 
 @contextmanager
-def linked_site(
-    groups: Sequence[CameraGroup], *, effort: str = "full", each_camera: str = ""
-) -> Iterator[LinkedSite]:
+def linked_site(groups: Sequence[CameraGroup], *, effort: str = "full") -> Iterator[LinkedSite]:
     """Run both installations; yields when the central server has the first event."""
     with running_kilocam(cameras=1, roles="recorder,control,api") as centre:
         centre.wait_ready()
@@ -102,7 +100,6 @@ def linked_site(
             with running_kilocam(
                 groups=groups,
                 extra=extra,
-                each_camera=each_camera,
                 roles="edge,api",
                 own_cpu_share=True,
             ) as site:

@@ -6,7 +6,6 @@ import pytest
 from bench import slow_site_link
 from bench.harness.people_scenes import street
 from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import NO_OCR
 from bench.slow_site_link import LinkedSite, Result, list_events
 
 from kilocam.simulate import CameraGroup
@@ -27,7 +26,7 @@ def wait_new_event(it: LinkedSite) -> None:
 def test_central_server_gets_all_events_and_footage_over_a_slow_link() -> None:
     result = Result()
     groups = [CameraGroup(source=street())]
-    with slow_site_link.linked_site(groups, effort="low", each_camera=NO_OCR) as it:
+    with slow_site_link.linked_site(groups, effort="low") as it:
         it.link.down = True
         wait_new_event(it)
         wait_until(lambda: "waiting" in it.site.child("edge-0")["says"], 60, "the outage noticed")

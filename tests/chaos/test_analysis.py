@@ -16,7 +16,7 @@ from bench.harness.consistency_check import check_consistency, stored_windows
 from bench.harness.measurements import recording_kilocam
 from bench.harness.process_tree import signal_processes
 from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import NO_OCR, RunningKilocam
+from bench.harness.running_kilocam import RunningKilocam
 
 from kilocam.core import CameraKey, now_us
 
@@ -68,9 +68,7 @@ def result(people: list[dict[str, Any]]) -> analysis_outage.Result:
     """Two machines with analysts: first single faults, then an outage of both."""
     result = analysis_outage.Result(cameras=CAMERAS, seconds=OUTAGE_S)
     groups = camera_groups(CAMERAS)
-    with recording_kilocam(
-        groups=groups, each_camera=NO_OCR, roles=WITHOUT_ANALYSTS, own_cpu_share=True
-    ) as it:
+    with recording_kilocam(groups=groups, roles=WITHOUT_ANALYSTS, own_cpu_share=True) as it:
         recorder = it.pid("recorder-0")
         with analyst_machines(it, 2) as machines:
             kill_and_freeze(*machines)
