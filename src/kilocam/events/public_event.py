@@ -187,26 +187,21 @@ class TaggedSiteEventIn(SiteEventIn):
 
 
 class ReadSiteEventIn(TaggedSiteEventIn):
-    """The same with the field that a central server of release 0.4 refuses."""
+    """The same with the fields that a central server of release 0.4 refuses."""
 
     read_boxes: Annotated[
         tuple[Annotated[str, Field(pattern=BOX_PATTERN)], ...],
         Field(max_length=200, description="Where plate, face and tags were read, for masks."),
     ] = ()
-
-
-class FoundSiteEventIn(ReadSiteEventIn):
-    """The same with its model."""
-
     found_by: _Attribute = ""
 
 
 def site_event_body(shown: Mapping[str, Any], positions: Sequence[TimedBox]) -> dict[str, Any]:
-    """The JSON of `FoundSiteEventIn` from that of `EventOut`.
+    """The JSON of `ReadSiteEventIn` from that of `EventOut`.
 
     Empty fields are left out: they cost bandwidth, and a central server refuses unknown ones.
     """
-    names = (field.alias or name for name, field in FoundSiteEventIn.model_fields.items())
+    names = (field.alias or name for name, field in ReadSiteEventIn.model_fields.items())
     return {
         **{name: shown[name] for name in names if shown.get(name)},
         "text": "".join(shown["text"]),

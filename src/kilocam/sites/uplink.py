@@ -35,7 +35,8 @@ _LONGEST_US = 120_000_000
 """Maximum footage of one event; for longer events the time around the best picture."""
 _REMEMBERED = 1000
 _LOSS_SHOWN_S = 3600.0
-_NEWEST_CALLS = {"found_by": "/v1/site/found-events", "read_boxes": "/v1/site/read-events"}
+_ASK_AGAIN_S = 600.0
+_READ_FIELDS = {"found_by", "read_boxes"}
 _LATER_ATTRIBUTES = ATTRIBUTES.keys() - {"colours", "plate"}
 """Those that release 0.3 does not have."""
 
@@ -132,6 +133,7 @@ class CentralEventOutput(_CentralOutput):
     def __init__(self, central: CentralClient, masks_reported: asyncio.Event) -> None:
         self._central = central
         self._masks_reported = masks_reported
+        self._is_older_until_s = 0.0
 
     async def pace(self) -> None:
         """Look for events more often while video fills the link, which makes each request slow."""
@@ -158,13 +160,16 @@ class CentralEventOutput(_CentralOutput):
         self, events: Sequence[dict[str, object]], ranges: Collection[ImportedRange] = ()
     ) -> None:
         """An older central server gets the events without their models and places of reading."""
-        for name, path in _NEWEST_CALLS.items():
-            if any(name in each for each in events):
-                with suppress(UnknownCall):
-                    content = {"events": events, "ranges": [each._asdict() for each in ranges]}
-                    await self._central.post(path, content)
-                    return
-            events = [{k: v for k, v in each.items() if k != name} for each in events]
+        now_s = asyncio.get_running_loop().time()
+        # Nearly all events have a model, so each would cross the link twice. Masks need the places.
+        wanted = {"read_boxes"} if now_s < self._is_older_until_s else _READ_FIELDS
+        if any(wanted & each.keys() for each in events):
+            with suppress(UnknownCall):
+                content = {"events": events, "ranges": [each._asdict() for each in ranges]}
+                await self._central.post("/v1/site/read-events", content)
+                return
+            self._is_older_until_s = now_s + _ASK_AGAIN_S
+        events = [{k: v for k, v in each.items() if k not in _READ_FIELDS} for each in events]
         if ranges:
             await post_imports(self._central, ranges, events=events)
         else:

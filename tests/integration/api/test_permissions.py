@@ -31,7 +31,7 @@ GATE_OPERATORS = OPERATORS | {"gate operator", "mixed"}
 PEOPLE = VIEWERS | {"gate operator", "gate viewer"}
 TABLE = [
     # Who may call it for `gate`; who for `yard`, if the request names a camera; the operations.
-    ({"site"}, None, "tell_imports tell_read_events tell_found_events tell_states"),
+    ({"site"}, None, "tell_imports tell_read_events tell_states"),
     ({"site"}, None, "report_site tell_events tell_tagged_events tell_hours bring_footage"),
     (set(), None, "list_api_servers drain_api_server resume_api_server"),
     (set(), None, "list_machines drain_machine resume_machine remove_machine"),

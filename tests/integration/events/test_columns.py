@@ -11,7 +11,7 @@ from kilocam.core.types.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTE
 from kilocam.core.types.known_names import PERSON_KIND
 from kilocam.events import Event, EventFilter, SiteEventStore
 from kilocam.events.columns import load_event_queries
-from kilocam.events.public_event import FoundSiteEventIn, event_out, site_event_body
+from kilocam.events.public_event import ReadSiteEventIn, event_out, site_event_body
 from kilocam.outputs.sources import _outgoing
 
 pytestmark = pytest.mark.asyncio
@@ -61,7 +61,7 @@ async def test_each_attribute_reaches_search_api_and_central_server(
     sent_on = _outgoing("default", event)
     shown = {**sent_on.body, "read_boxes": sent_on.read_boxes}
     positions = await env.queries.object_positions("default", event.id)
-    sent = FoundSiteEventIn.model_validate(site_event_body(shown, positions))
+    sent = ReadSiteEventIn.model_validate(site_event_body(shown, positions))
     async with env.database.for_tenant("other") as transaction:  # it keeps only enrolled people
         enrol = "insert into document values ('other', $1, $2, '{}')"
         await transaction.execute(enrol, PERSON_KIND, values["person_id"])

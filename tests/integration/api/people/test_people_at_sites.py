@@ -114,7 +114,7 @@ async def test_site_sends_faces_only_as_far_as_both_allow(postgres, tmp_path, te
         stored = await linked.centre.stores.events.event("default", events[0]["id"])
         assert stored.read_boxes == ("1,2,3,4",)
         found = [{**read[0], "found_by": "eye@1"}]
-        ok(await sender.post("/v1/site/found-events", json={"events": found}))
+        ok(await sender.post("/v1/site/read-events", json={"events": found}))
         assert ok(await admin.get(f"/v1/events/{stored.id}"))["found_by"] == "eye@1"
         await shop.disconnect()
         ok(await admin.delete(f"/v1/people/{anna}"))

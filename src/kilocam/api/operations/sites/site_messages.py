@@ -8,12 +8,7 @@ from pydantic import AfterValidator, Field
 from kilocam.api.catalogue import Body
 from kilocam.core.settings.site import SiteAllowance, SiteEventMode
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
-from kilocam.events.public_event import (
-    FoundSiteEventIn,
-    ReadSiteEventIn,
-    SiteEventIn,
-    TaggedSiteEventIn,
-)
+from kilocam.events.public_event import ReadSiteEventIn, SiteEventIn, TaggedSiteEventIn
 from kilocam.events.state_boxes.store import MAX_BOXES
 from kilocam.sites.state_reports import SiteBoxState
 
@@ -143,12 +138,6 @@ class ReadSiteEvents(SiteImports):
     """Events with the places at which they were read. With `ranges`, they are of imports."""
 
     events: Annotated[tuple[ReadSiteEventIn, ...], Field(max_length=500)] = ()
-
-
-class FoundSiteEvents(ReadSiteEvents):
-    """The same with the models that found them."""
-
-    events: Annotated[tuple[FoundSiteEventIn, ...], Field(max_length=500)] = ()
 
 
 class PartIn(ApiModel):

@@ -15,7 +15,6 @@ from uuid import UUID
 from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
 from kilocam.api.operations.cameras.cameras import CameraStatusSource
 from kilocam.api.operations.sites.site_messages import (
-    FoundSiteEvents,
     HourIn,
     PartIn,
     PartOut,
@@ -311,11 +310,6 @@ class SiteOperations(OperationSet):
         needs=Role.SITE,
         status=204,
     )
-    @operation(
-        name="tell_found_events", summary="For sites: send events with the models that found them.",
-        method="POST", path="/v1/site/found-events", needs=Role.SITE, status=204,
-        takes=FoundSiteEvents,
-    )  # fmt: skip
     async def read_events(self, caller: Caller, given: ReadSiteEvents) -> Nothing:
         """Store them as `imports` or `events` does."""
         if given.ranges:
