@@ -16,6 +16,8 @@ def test_ranges_are_drawn_and_typed(opened):  # noqa: F811
     friday = page.locator(".week-day").nth(4)
     friday.scroll_into_view_if_needed()
     box = friday.bounding_box()
+    expect(page.get_by_test_id("alert-preview")).to_be_hidden()  # the stand-in has none
+    assert friday.bounding_box() == box
     page.mouse.move(box["x"] + box["width"] / 4, box["y"] + 5)
     page.mouse.down()
     page.mouse.move(box["x"] + box["width"] / 2, box["y"] + 5)
