@@ -174,8 +174,11 @@ async def test_footage_of_earlier_releases_gives_clips_and_exports(
     async with old.playback() as playback:
         clip = await playback.clip(old.recording.key, T0 + 3 * S // 2, T0 + 3 * S)
         found = list(shown(b"".join([c async for c in clip.chunks])))
-    check_pictures(found, FPS)
-    assert found[-1][1] == 3 * FPS - 1
+    # Pictures before the start are hidden, and take almost no time.
+    visible = [each for each in found if each[0] > -0.001]
+    check_pictures(visible, FPS)
+    assert visible[0][1] == 3 * FPS // 2
+    assert [number for _, number in found] == list(range(found[0][1], 3 * FPS))
 
 
 def test_thinning_leaves_one_picture_of_each_window(camera: Camera, tmp_path: Path) -> None:

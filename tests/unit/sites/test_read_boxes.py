@@ -24,6 +24,11 @@ async def test_older_central_server_gets_no_boxes(
     times = dict.fromkeys(("start_us", "end_us", "best_us", "changed"), 1)
     names = dict.fromkeys(("tenant", "id", "camera", "label", "cursor"), "a")
     event = OutgoingEvent(**names, **times, withdrawn=False, body=body, imported=imported)
-    await CentralEventOutput(centre, reported).deliver([event], "")
+    output = CentralEventOutput(centre, reported)
+    await output.deliver([event], "")
     sent = [each.args[1]["events"] for each in centre.post.await_args_list]
     assert sent == [[body], [{"id": "1", "face": "stranger"}]]
+
+    centre.post.side_effect = None
+    await output.deliver([event], "")
+    assert centre.post.await_args.args[0].endswith("read-events") == ("read_boxes" in new)

@@ -61,12 +61,13 @@ TABLES = {
 DOCUMENTS = {
     "erased": "face photo, face vector",
     "blocks the erasure": "case",
+    "the present state": "states of a site",
     "nothing from footage": """user, last turn, layout, site plan, problem starts, region cursor,
         camera details, event_address, site, plate list, privacy switches, rule title, time zone,
         model order, muted camera, published problems, presence, notification rule, push device,
         notification cursor, output, retention rule, storage report, footage age, stay period,
         object store report, erasure delivery, face settings, known person, central link,
-        state boxes of a site""",
+        state boxes of a site, announced output""",
 }
 
 
