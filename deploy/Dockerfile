@@ -14,7 +14,7 @@ COPY requirements requirements
 # The clients for Kafka, MQTT and Parquet are extras, which only the lock of the tests has.
 RUN awk '/^[^ ]/ { wanted = /^(aiomqtt|confluent-kafka|paho-mqtt|pyarrow)==/ } wanted' \
       requirements/test.txt > extras.txt \
- && pip install --quiet --require-hashes -r requirements/run.txt -r extras.txt
+ && pip install --quiet --no-deps --require-hashes -r requirements/run.txt -r extras.txt
 COPY pyproject.toml hatch_build.py README.md LICENSE NOTICE ./
 COPY src src
 # Large models for the image, such as --build-arg MODELS="siglip2-base detr-resnet-50".
