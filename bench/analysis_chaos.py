@@ -93,9 +93,15 @@ class FaultInjector:
         on_all = self._rng.random() < 0.1
         chosen = list(self._machines) if on_all else [self._rng.choice(self._machines)]
         fault = self._rng.choice(
-            (self._kill_analyst, self._kill_worker, self._kill_machine,
-             self._freeze_analyst, self._freeze_worker, self._freeze_machine)
-        )  # fmt: skip
+            (
+                self._kill_analyst,
+                self._kill_worker,
+                self._kill_machine,
+                self._freeze_analyst,
+                self._freeze_worker,
+                self._freeze_machine,
+            )
+        )
         running = [each for each in chosen if each.name not in self._stopped]
         for each in running:
             fault(each)

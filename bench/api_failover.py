@@ -106,8 +106,13 @@ class Load:
                 await asyncio.sleep(self._pause_s - took_s)
 
     async def _request(self, client: httpx.AsyncClient, number: int, token: str) -> None:
-        paths = ["/v1/cameras", f"/v1/cameras/cam0/footage?{between(10, 0)}", "/v1/events",
-                 "/v1/cameras/cam1/snapshot.jpg", "/v1/session"]  # fmt: skip
+        paths = [
+            "/v1/cameras",
+            f"/v1/cameras/cam0/footage?{between(10, 0)}",
+            "/v1/events",
+            "/v1/cameras/cam1/snapshot.jpg",
+            "/v1/session",
+        ]
         path = paths[number % len(paths)]
         posts = self._result.fault == "stop" and path == "/v1/session"
         try:
@@ -204,9 +209,12 @@ def prove(proxy: str, faults: list[str], cameras: int, rate: float) -> list[Roun
 
 def main() -> int:
     options = parse_options(
-        __doc__, proxy=("haproxy", "or nginx"), faults="kill,cut,stop", cameras=4,
+        __doc__,
+        proxy=("haproxy", "or nginx"),
+        faults="kill,cut,stop",
+        cameras=4,
         rate=(40.0, "requests a second"),
-    )  # fmt: skip
+    )
     rounds = prove(options.proxy, options.faults.split(","), options.cameras, options.rate)
     checks: list[Check] = []
     for each in rounds:

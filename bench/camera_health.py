@@ -125,10 +125,17 @@ def measure_ordinary(name: str, periods: Sequence[Period]) -> list[Check]:
         )
         windows = _encode(iter([*part, part[-1]]), encoding)
         for number in range(len(part)):
-            outcome = analyser.analyse(AnalysisTask(
-                key=_KEY, window=windows.window(number), previous=None, is_complete=False,
-                footage=windows.footage(number, before=False), state=state, use_tiles=False,
-            ))  # fmt: skip
+            outcome = analyser.analyse(
+                AnalysisTask(
+                    key=_KEY,
+                    window=windows.window(number),
+                    previous=None,
+                    is_complete=False,
+                    footage=windows.footage(number, before=False),
+                    state=state,
+                    use_tiles=False,
+                )
+            )
             assert outcome.grey is not None
             count += 1
             at_us = count * STEP_S * S
@@ -153,10 +160,17 @@ def measure_cost() -> list[Check]:
         first = time.process_time_ns()
         sample_blocks(picture)
         second = time.process_time_ns()
-        outcome = analyser.analyse(AnalysisTask(
-            key=_KEY, window=window, previous=None, is_complete=False, footage=pieces, state=state,
-            detect_unchanged=False,
-        ))  # fmt: skip
+        outcome = analyser.analyse(
+            AnalysisTask(
+                key=_KEY,
+                window=window,
+                previous=None,
+                is_complete=False,
+                footage=pieces,
+                state=state,
+                detect_unchanged=False,
+            )
+        )
         assert outcome.grey is not None
         third, state = time.process_time_ns(), outcome.state
         check.observe(at_us, at_us, outcome.grey, outcome.blocks)

@@ -103,8 +103,10 @@ def measure(count: int, away_s: float, folder: Path) -> ReturnResult:
     with own_network(), simulated_cameras(groups, folder, host="0.0.0.0") as cameras:
         port = urlsplit(cameras.url(0)).port or 0
         hosts = [f"127.1.{n // 250}.{n % 250 + 1}" if n % 2 else "127.2.0.1" for n in range(count)]
-        urls = [cameras.url(n).replace(urlsplit(cameras.url(n)).hostname or "", hosts[n])
-                for n in range(count)]  # fmt: skip
+        urls = [
+            cameras.url(n).replace(urlsplit(cameras.url(n)).hostname or "", hosts[n])
+            for n in range(count)
+        ]
         with recorder(folder, urls) as recording:
             recording.wait_recording(count, 180)
             time.sleep(5)
@@ -134,12 +136,17 @@ def main() -> int:
     options = parse_options(__doc__, cameras=1000, away=(60.0, "seconds without a network"))
     with tempfile.TemporaryDirectory(prefix="kilocam-return-") as folder:
         result = measure(options.cameras, options.away, Path(folder))
-    return print_result(result, [
-        at_most("cameras that are not back", result.not_back, 0),
-        within("seconds until the last one is back", result.back_last_s, 30),
-        at_most("attempts in a second", result.most_attempts_in_a_second, HANDSHAKES_PER_SECOND),
-        at_most("seconds without a cause", result.unexplained_s, 1),
-    ])  # fmt: skip
+    return print_result(
+        result,
+        [
+            at_most("cameras that are not back", result.not_back, 0),
+            within("seconds until the last one is back", result.back_last_s, 30),
+            at_most(
+                "attempts in a second", result.most_attempts_in_a_second, HANDSHAKES_PER_SECOND
+            ),
+            at_most("seconds without a cause", result.unexplained_s, 1),
+        ],
+    )
 
 
 if __name__ == "__main__":

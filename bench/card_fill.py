@@ -117,8 +117,18 @@ class CardInstallation(ProcessTree):
 
     @contextmanager
     def running(self) -> Iterator[None]:
-        argv = [sys.executable, "-m", "kilocam", "up", "--config", str(self._config),
-                "--data", str(self.data), "--http", "127.0.0.1:0"]  # fmt: skip
+        argv = [
+            sys.executable,
+            "-m",
+            "kilocam",
+            "up",
+            "--config",
+            str(self._config),
+            "--data",
+            str(self.data),
+            "--http",
+            "127.0.0.1:0",
+        ]
         with self.log.open("ab") as log, subprocess.Popen(argv, stdout=log, stderr=log) as up:
             try:
                 wait_until(self._answers, 180, "the API")
@@ -167,8 +177,10 @@ class CardInstallation(ProcessTree):
                 return await connection.fetchval(
                     f"select count(*) from {table} where camera = $1 and outcome in "
                     "('looked', 'quiet') and start between to_timestamp($2) and to_timestamp($3)",
-                    camera, from_us / S, to_us / S,
-                )  # fmt: skip
+                    camera,
+                    from_us / S,
+                    to_us / S,
+                )
             finally:
                 await connection.close()
 

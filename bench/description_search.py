@@ -96,12 +96,16 @@ class _DescribedFleet(SyntheticFleet):
         vectors = _unit(_COMMON * common + _OWN * own + strength * leaning)
         return [
             ObjectEmbedding(
-                window=results[n].window, event_id=each.event_id, label=each.label,
-                at_us=each.first_us, vector=vector.tolist(), model=self.model,
+                window=results[n].window,
+                event_id=each.event_id,
+                label=each.label,
+                at_us=each.first_us,
+                vector=vector.tolist(),
+                model=self.model,
             )
             for (n, each), vector in zip(seen.items(), vectors, strict=True)
             if each.label in KIND_OF
-        ]  # fmt: skip
+        ]
 
 
 class _Clock(SystemClock):

@@ -56,9 +56,16 @@ APART = 10
 """Minimum distance in pictures between two compared pictures of a person: one second."""
 MARGINS = (0, 0.1, 0.25, 0.5, 1, 100)
 RAW = ModelManifest(
-    name="raw", version="", file="", sha256="", licence="", source="", runtime=EMBEDDING_RUNTIME,
-    input=(1, SIDE, SIDE, 3), vectors=EmbeddingFormat(dimensions=DIMENSIONS),
-)  # fmt: skip
+    name="raw",
+    version="",
+    file="",
+    sha256="",
+    licence="",
+    source="",
+    runtime=EMBEDDING_RUNTIME,
+    input=(1, SIDE, SIDE, 3),
+    vectors=EmbeddingFormat(dimensions=DIMENSIONS),
+)
 """The unchanged vectors, neither centred nor scaled."""
 
 
@@ -186,9 +193,14 @@ def _sights(labels: Labels, model: Model) -> Iterator[Sight]:
                 ObjectEmbeddingTask(key=key, at_us=0, box=seen.box, footage=())
             )
             yield Sight(
-                use=use, kind=seen.kind, id=seen.id, number=number, size=seen.box[2] * seen.box[3],
-                vector=np.array(outcome.vector), cost_us=outcome.cost_us,
-            )  # fmt: skip
+                use=use,
+                kind=seen.kind,
+                id=seen.id,
+                number=number,
+                size=seen.box[2] * seen.box[3],
+                vector=np.array(outcome.vector),
+                cost_us=outcome.cost_us,
+            )
 
 
 def _embedder(model: Model, picture: StoredPicture) -> ObjectEmbedder:

@@ -79,9 +79,12 @@ class Result:
 def sign_footage() -> MediaFile:
     """The scene with a sign that appears."""
     return encode_media(
-        "sign", _pictures(with_sign=True), encoding=_encoding(),
-        cache=cache_directory() / "footage", cache_key=f"sign 1 {SIGN}",
-    )  # fmt: skip
+        "sign",
+        _pictures(with_sign=True),
+        encoding=_encoding(),
+        cache=cache_directory() / "footage",
+        cache_key=f"sign 1 {SIGN}",
+    )
 
 
 def speech_footage() -> tuple[MediaFile, str, float]:
@@ -90,9 +93,14 @@ def speech_footage() -> tuple[MediaFile, str, float]:
     sound = np.zeros(LOOP_S * RATE, np.int16)
     sound[SHOWN_S * RATE : SHOWN_S * RATE + len(pcm)] = pcm
     film = encode_media(
-        "speech", _pictures(with_sign=False), encoding=_encoding(), sound=sound, sound_rate=RATE,
-        cache=cache_directory() / "footage", cache_key=f"speech 1 {words} {len(pcm)}",
-    )  # fmt: skip
+        "speech",
+        _pictures(with_sign=False),
+        encoding=_encoding(),
+        sound=sound,
+        sound_rate=RATE,
+        cache=cache_directory() / "footage",
+        cache_key=f"speech 1 {words} {len(pcm)}",
+    )
     return film, words, len(pcm) / RATE
 
 

@@ -272,8 +272,9 @@ def measure_machines(settings: str) -> list[Check]:
             shown += [gap["cause"] for gap in timeline["gaps"]] != [GapCause.ERASED]
         wait_until(
             lambda: all(ErasureStatusFile(DataDir(away.data), p).confirmed for p in _PLACES),
-            _WAIT_S, "the machine that has returned",
-        )  # fmt: skip
+            _WAIT_S,
+            "the machine that has returned",
+        )
         here.kill()
         away.kill()
         return [

@@ -110,9 +110,11 @@ def checks_of(outcomes: Sequence[Outcome]) -> list[Check]:
 def main() -> int:
     """Returns the exit status."""
     options = parse_options(
-        __doc__, "folder", verbose=(False, "show right answers too"),
+        __doc__,
+        "folder",
+        verbose=(False, "show right answers too"),
         plain=(False, "without large models"),
-    )  # fmt: skip
+    )
     labels = tomllib.loads(QUESTIONS.read_text())
     with (
         added_models(*(() if options.plain else MODELS)),

@@ -120,8 +120,20 @@ def run(count: int, seconds: float) -> Result:
     ):
         copying = []
         for n in range(count):
-            argv = ["ffmpeg", "-v", "quiet", "-rtsp_transport", "tcp", "-i", served.url(n),
-                    "-c", "copy", "-f", "mpegts", f"{folder}/{n}"]  # fmt: skip
+            argv = [
+                "ffmpeg",
+                "-v",
+                "quiet",
+                "-rtsp_transport",
+                "tcp",
+                "-i",
+                served.url(n),
+                "-c",
+                "copy",
+                "-f",
+                "mpegts",
+                f"{folder}/{n}",
+            ]
             copying.append(stack.enter_context(process(argv, stdin=subprocess.DEVNULL)))
         time.sleep(_SETTLING_S)
         found = measure(seconds, [each.pid for each in copying], count)

@@ -103,8 +103,13 @@ class Prometheus:
         }
         file, self._address = cluster.folder / "prometheus.yml", f"127.0.0.1:{free_port()}"
         file.write_text(json.dumps(config))
-        argv = ["prometheus", f"--config.file={file}", f"--web.listen-address={self._address}",
-                f"--storage.tsdb.path={cluster.folder}/tsdb", "--log.level=error"]  # fmt: skip
+        argv = [
+            "prometheus",
+            f"--config.file={file}",
+            f"--web.listen-address={self._address}",
+            f"--storage.tsdb.path={cluster.folder}/tsdb",
+            "--log.level=error",
+        ]
         stack.enter_context(process(argv))
 
     def query(self, text: str) -> list[Any]:

@@ -39,10 +39,25 @@ def _compare(kilocam: RunningKilocam, http: httpx.Client, path: Path, fps: float
     end = import_video(http, path, camera, START)["to"]
     exported, clip = kilocam.folder / f"{camera}.mp4", kilocam.folder / "clip.mp4"
     subprocess.run(
-        [sys.executable, "-m", "kilocam", "export", "--data", kilocam.data, "--camera", camera,
-         "--from", START, "--to", end, "-o", exported],
-        check=True, stdout=sys.stderr,
-    )  # fmt: skip
+        [
+            sys.executable,
+            "-m",
+            "kilocam",
+            "export",
+            "--data",
+            kilocam.data,
+            "--camera",
+            camera,
+            "--from",
+            START,
+            "--to",
+            end,
+            "-o",
+            exported,
+        ],
+        check=True,
+        stdout=sys.stderr,
+    )
     query = {"from": START, "to": end, "h265": "yes"}
     answer = http.get(f"/v1/cameras/{camera}/clip.mp4", params=query).raise_for_status()
     clip.write_bytes(answer.content)

@@ -154,9 +154,10 @@ def main() -> int:
         frames = _draw(campus, [(anna, ben), (), (anna, stranger)])
         film = encode_media("door", frames, encoding=encoding)
         with running_kilocam(
-            groups=[CameraGroup(source=film, phase_s=0)], names=["door"],
+            groups=[CameraGroup(source=film, phase_s=0)],
+            names=["door"],
             each_camera="health = false\n",  # the empty scene would count as frozen
-        ) as it:  # fmt: skip
+        ) as it:
             end_s = time.time() + _FILM_S
             it.wait_ready()
             with launch_chromium() as browser:

@@ -158,10 +158,15 @@ def main() -> int:
         rounds=3,
     )
     run = partial(
-        prove, options.cameras, options.workers, options.seconds,
-        people=options.people, moving=options.moving, settling_s=options.settling,
+        prove,
+        options.cameras,
+        options.workers,
+        options.seconds,
+        people=options.people,
+        moving=options.moving,
+        settling_s=options.settling,
         wait_s=(options.shortest, options.longest),
-    )  # fmt: skip
+    )
     with compiled_release("0.3.0") as release:
         rounds = [(run(python=release), run()) for _ in range(options.rounds)]
     before, now = zip(*rounds, strict=True)

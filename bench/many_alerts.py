@@ -127,11 +127,12 @@ async def measure(it: RunningKilocam, seconds: float) -> dict[str, float]:
         if camera in called
     ]
     return {
-        "saving_alerts_s": round(saving_s), "messages": len(delays),
+        "saving_alerts_s": round(saving_s),
+        "messages": len(delays),
         "missing": len(it.names) - len(delays),
         "surplus": sum(map(len, called.values())) - len(delays),
         **{f"p{each}_s": percentile(delays, each / 100) for each in (50, 95, 100)},
-    }  # fmt: skip
+    }
 
 
 def main() -> int:

@@ -65,9 +65,15 @@ def empty_installation(camera_count: int) -> Iterator[EmptyInstallation]:
 
         user, password = LOGIN.values()
         cameras = start(
-            "simulate", "--onvif", "--onvif-port=0", "--port=0", f"--host={prefix}.10",
-            f"--cameras={camera_count}", f"--user={user}", f"--password={password}",
-        )  # fmt: skip
+            "simulate",
+            "--onvif",
+            "--onvif-port=0",
+            "--port=0",
+            f"--host={prefix}.10",
+            f"--cameras={camera_count}",
+            f"--user={user}",
+            f"--password={password}",
+        )
         urls = json.loads(cameras.wait_line(r'({"ready.*)'))["onvif"]
         started_s = time.monotonic()
         up = start("up", "--data", str(folder / "data"), "--http", "127.0.0.1:0")
@@ -137,12 +143,14 @@ def main() -> int:
         live_s = add_camera(Person(context, "desktop", []), it)
         first_s, *delays = measure_detections(it, 1 + options.detections)
     print(f"detections, s: {delays}; load average {load_average()}")
-    return print_checks([
-        within("from `kilocam up` to live video, s", live_s, 60),
-        within("first detection after adding to event, s", first_s, 2),
-        within("detection to event, median, s", round(statistics.median(delays), 3), 2),
-        within("detection to event, worst, s", max(delays) if all(delays) else 0, 2),
-    ])  # fmt: skip
+    return print_checks(
+        [
+            within("from `kilocam up` to live video, s", live_s, 60),
+            within("first detection after adding to event, s", first_s, 2),
+            within("detection to event, median, s", round(statistics.median(delays), 3), 2),
+            within("detection to event, worst, s", max(delays) if all(delays) else 0, 2),
+        ]
+    )
 
 
 if __name__ == "__main__":

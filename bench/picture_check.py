@@ -81,11 +81,14 @@ async def judge(
             for some in (questions[:1], questions[1:]):
                 yes.update(zip(some, await model.ask(crop.jpeg, some), strict=True))
                 clocks[-1].append(sum(worker.cpu_times()[:2]))
-            rows.append([
-                each.verdict([yes[text] for text in each.questions])
-                if each.can_judge(crop.object_pixels, crop.contrast) else None
-                for each in wanted
-            ])  # fmt: skip
+            rows.append(
+                [
+                    each.verdict([yes[text] for text in each.questions])
+                    if each.can_judge(crop.object_pixels, crop.contrast)
+                    else None
+                    for each in wanted
+                ]
+            )
         peak_bytes = _peak_bytes(worker.pid)
     first_s, further_s = np.diff(clocks).mean(axis=0).tolist()
     return rows, {

@@ -125,11 +125,17 @@ def _read_lines(text: str, name: str) -> Iterator[LabelledSentence]:
             texts, intent, classes, cameras, time, words, fields = columns[:7]
             named = dict(each.strip().split("=") for each in fields.split(";") if each)
             yield LabelledSentence(
-                texts=texts.split(" >> "), intent=intent, classes=classes.split(),
-                cameras=cameras.split(), span=_read_span(time), words=words.split(),
-                fields=_ALWAYS_CHECKED | named, is_by_meaning=is_by_meaning,
-                slack_us=2 * HOUR_US * bool(is_by_meaning and _PART_OF_DAY.search(time)), **site,
-            )  # fmt: skip
+                texts=texts.split(" >> "),
+                intent=intent,
+                classes=classes.split(),
+                cameras=cameras.split(),
+                span=_read_span(time),
+                words=words.split(),
+                fields=_ALWAYS_CHECKED | named,
+                is_by_meaning=is_by_meaning,
+                slack_us=2 * HOUR_US * bool(is_by_meaning and _PART_OF_DAY.search(time)),
+                **site,
+            )
 
 
 def _read_span(text: str) -> tuple[int, int] | None:
@@ -158,14 +164,18 @@ def _read_json(file: Mapping[str, Any]) -> Iterator[LabelledSentence]:
         is_rough = time and re.search("morning|afternoon|evening|night", time["words"])
         yield LabelledSentence(
             texts=[each for each in (question.get("after"), question["text"]) if each],
-            intent=re.sub("refuse$", "refused", expected["intent"]), classes=expected["classes"],
+            intent=re.sub("refuse$", "refused", expected["intent"]),
+            classes=expected["classes"],
             cameras=expected["cameras"],
             span=time and (parse_time(time["start"]), parse_time(time["end"])),
-            words=["+"] if expected["free_text"] else [], fields=fields,
+            words=["+"] if expected["free_text"] else [],
+            fields=fields,
             is_by_meaning="style" in question,
-            slack_us=2 * HOUR_US if is_rough else 0, all_cameras=file["cameras"],
-            now_us=parse_time(file["now"]), zone=ZoneInfo(file["timezone"]),
-        )  # fmt: skip
+            slack_us=2 * HOUR_US if is_rough else 0,
+            all_cameras=file["cameras"],
+            now_us=parse_time(file["now"]),
+            zone=ZoneInfo(file["timezone"]),
+        )
 
 
 class _EmptySite:
@@ -188,9 +198,13 @@ async def read_plan(sentence: LabelledSentence, model: RewordingModel | None) ->
     """Ask the sentences in turn; each plan goes to the client as JSON, and comes back."""
     cameras = [CameraState(id=e, created_us=0, state="recording") for e in sentence.all_cameras]
     finder = EventFinder(
-        _EmptySite(), cameras, lambda _: None, now_us=sentence.now_us, zone=sentence.zone,
+        _EmptySite(),
+        cameras,
+        lambda _: None,
+        now_us=sentence.now_us,
+        zone=sentence.zone,
         audio_retry_s=0,
-    )  # fmt: skip
+    )
     previous = None
     for text in sentence.texts:
         question = Question(text=text, previous=previous, language="en")

@@ -126,9 +126,13 @@ def cameras_with(run: FilmRun, label: str) -> list[str]:
 def main() -> int:
     """Print the figures of both runs, and the checks."""
     options = parse_options(
-        __doc__, "films", only=("", "names of films, with commas"), lead=80.0, rest=60.0,
+        __doc__,
+        "films",
+        only=("", "names of films, with commas"),
+        lead=80.0,
+        rest=60.0,
         photo=("", "of a person to enrol"),
-    )  # fmt: skip
+    )
     folder, pace = Path(options.films), Pace(lead_s=options.lead, rest_s=options.rest)
     film_set = read_film_set(folder)
     labels = film_set.select(options.only.split(",") if options.only else [])

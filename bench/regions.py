@@ -62,9 +62,13 @@ Sites = Mapping[str, RemoteSite]
 def make_event(camera: str, at_us: int, label: str = "person", text: str = "") -> SiteEvent:
     box = TimedBox(at_us=at_us, score=_random.uniform(0.5, 1), box=(0.1, 0.1, 0.3, 0.3))
     return SiteEvent(
-        event_id=make_timed_id(at_us, _random.randbytes(6)), camera=camera, label=label,
-        boxes=[box], text=text, colours=() if text else (_random.choice(COLOURS),),
-    )  # fmt: skip
+        event_id=make_timed_id(at_us, _random.randbytes(6)),
+        camera=camera,
+        label=label,
+        boxes=[box],
+        text=text,
+        colours=() if text else (_random.choice(COLOURS),),
+    )
 
 
 def random_event(end_us: int) -> SiteEvent:
@@ -161,9 +165,10 @@ class StreamReader:
 
     def _read(self, it: RunningKilocam) -> None:
         with (
-            suppress(httpx.HTTPError), admin_of(it) as client,
+            suppress(httpx.HTTPError),
+            admin_of(it) as client,
             client.stream("GET", "/v1/events/stream") as answer,
-        ):  # fmt: skip
+        ):
             for line in answer.iter_lines():
                 if line.startswith("data: "):
                     self.ids.append(json.loads(line.removeprefix("data: "))["id"])
@@ -199,9 +204,12 @@ def use_planted_word(user: httpx.Client, north: RunningKilocam) -> list[bytes]:
     event = call(user, f"/v1/events/{id_}")
     case = call(user, "/v1/cases", {"name": "Van", "cameras": ["north-cam0"], "event": id_, **span})
     for answer in (
-        event, case, call(user, "/v1/events", text=WORD), call(user, "/v1/search", {"query": WORD}),
+        event,
+        case,
+        call(user, "/v1/events", text=WORD),
+        call(user, "/v1/search", {"query": WORD}),
         call(user, "/v1/ask", {"question": f"Did anybody say {WORD}?"}),
-    ):  # fmt: skip
+    ):
         assert all(each in json.dumps(answer) for each in (WORD, id_)), answer
     for path in (
         "/v1/incidents",
@@ -278,10 +286,13 @@ def time_naming(client: httpx.Client, path: str, body: object) -> Check:
 def check_freezing(centre: RunningKilocam, sites: Sites, stream: StreamReader) -> list[Check]:
     north, south = sites["north"], sites["south"]
     requests = {
-        "/v1/events": None, "/v1/search": {"query": "red car"},
+        "/v1/events": None,
+        "/v1/search": {"query": "red car"},
         "/v1/ask": {"question": "Was anybody at north-cam1 in the last 10 minutes?"},
-        "/v1/incidents": None, "/v1/charts/hours": None, "/v1/events/poll": None,
-    }  # fmt: skip
+        "/v1/incidents": None,
+        "/v1/charts/hours": None,
+        "/v1/events/poll": None,
+    }
 
     def happen(it: RunningKilocam) -> set[str]:
         return store(it, [make_event("cam0", now_us()) for _ in range(250)])

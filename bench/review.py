@@ -168,13 +168,20 @@ def main() -> int:
     )
     film = real_films.crowded(real_films.H264)
     stored = FootageSpec(
-        key=CameraKey("default", "cam0"), start_us=now_us() - 2 * _STORED_S * 10**6,
-        seconds=_STORED_S, film=film, fps=real_films.FPS,
-    )  # fmt: skip
+        key=CameraKey("default", "cam0"),
+        start_us=now_us() - 2 * _STORED_S * 10**6,
+        seconds=_STORED_S,
+        film=film,
+        fps=real_films.FPS,
+    )
     day = FootageSpec(
-        key=stored.key, start_us=stored.start_us - DAY_US, seconds=86_390, fps=1, piece_s=2,
+        key=stored.key,
+        start_us=stored.start_us - DAY_US,
+        seconds=86_390,
+        fps=1,
+        piece_s=2,
         bitrate_kbps=16,
-    )  # fmt: skip
+    )
     roles = "recorder,control,api" if options.without_analysis and not options.tabs else ""
 
     def store(data: Path) -> None:

@@ -110,9 +110,16 @@ def _record(folder: Path, camera: str, start_us: int, length_us: int, kbps: int)
     """Store a camera in files of its own; returns them."""
     before = set(log_files([folder]))
     spec = FootageSpec(
-        key=CameraKey("default", camera), start_us=start_us, seconds=length_us / S, width=1280,
-        height=720, fps=15, bitrate_kbps=kbps, strict_cbr=True, loop_s=4,
-    )  # fmt: skip
+        key=CameraKey("default", camera),
+        start_us=start_us,
+        seconds=length_us / S,
+        width=1280,
+        height=720,
+        fps=15,
+        bitrate_kbps=kbps,
+        strict_cbr=True,
+        loop_s=4,
+    )
     store_footage(folder, spec)
     return set(log_files([folder])) - before
 

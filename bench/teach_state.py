@@ -54,15 +54,23 @@ def teach_state(browser: Browser, bay: Bay) -> TeachingRun:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         seconds = _SCENE_S * len(bay.past)
         past = FootageSpec(
-            key=CAMERA, start_us=now_us() - (seconds + 300) * 1_000_000, seconds=seconds, fps=FPS,
+            key=CAMERA,
+            start_us=now_us() - (seconds + 300) * 1_000_000,
+            seconds=seconds,
+            fps=FPS,
             film=film_of(bay.past, _SCENE_S, folder / "past"),
-        )  # fmt: skip
+        )
         stack.enter_context(added_models(DESCRIPTION_MODEL))
-        it = stack.enter_context(recording_kilocam(
-            groups=[CameraGroup(source=film_of(bay.live, _SCENE_S, folder / "live"), phase_s=0)],
-            names=[CAMERA.camera], prepare=lambda data: store_footage(data / "footage", past),
-            each_camera="health = false\n",  # a photo would count as a frozen picture
-        ))  # fmt: skip
+        it = stack.enter_context(
+            recording_kilocam(
+                groups=[
+                    CameraGroup(source=film_of(bay.live, _SCENE_S, folder / "live"), phase_s=0)
+                ],
+                names=[CAMERA.camera],
+                prepare=lambda data: store_footage(data / "footage", past),
+                each_camera="health = false\n",  # a photo would count as a frozen picture
+            )
+        )
         context = stack.enter_context(browser.new_context(viewport=SIZES["desktop"]))
         user = Person(context, "states", run.faults)
         _sign_in(it, user)

@@ -76,9 +76,12 @@ async def _seed(control: ControlDatabase, database: TenantDatabase, rows: int) -
     for table in PARTITIONED_TABLES:
         await control.make_partition(SchemaLocation(), table, f"{day_of(_OLD_US):%F}")
     seed = EventSeed(
-        cameras=[f"old{n}" for n in range(100)], count=rows // 10, labels=["car"],
-        from_us=_OLD_US, to_us=_OLD_US + 20 * HOUR_US,
-    )  # fmt: skip
+        cameras=[f"old{n}" for n in range(100)],
+        count=rows // 10,
+        labels=["car"],
+        from_us=_OLD_US,
+        to_us=_OLD_US + 20 * HOUR_US,
+    )
     await seed_events(database, seed)
     await seed_windows(control, "default", rows - 2 * seed.count, _OLD_US)
 

@@ -82,9 +82,12 @@ class Run:
 
     def record(self) -> None:
         options = LogOptions(
-            max_size=self.max_size, has_store=True, seal_age_us=FILE_US,
-            gather_us=2000, sync_us=20_000,
-        )  # fmt: skip
+            max_size=self.max_size,
+            has_store=True,
+            seal_age_us=FILE_US,
+            gather_us=2000,
+            sync_us=20_000,
+        )
         writer = LogWriter([self.path], "bench", options, clock=self.clock)
         writer.start()
         thinner = Thinner([self.path], RtpFrameCutter(), self.events)
@@ -161,7 +164,7 @@ class Run:
             _holds("outage: old footage is away", causes == {GapCause.AWAY}),
             _holds("outage: new footage plays", plays),
             _holds("outage: reported", "cannot be reached" in problem),
-        ]  # fmt: skip
+        ]
 
     def _keep_clip(self) -> None:
         file, key = self.folder / "kept.mp4", self.fleet.keys[0]
@@ -231,7 +234,7 @@ def check_sizes(run: Run) -> list[Check]:
         at_most("disk, MB", round(run.disk_bytes() / 1e6, 1), round(run.max_size / 1e6, 1)),
         at_most("files lost without a copy", run.lost_files + run.service.local.lost_count, 0),
         _holds("kept clip of the first day is there", clip == run.kept_clip),
-    ]  # fmt: skip
+    ]
 
 
 def check_minutes(run: Run, count: int) -> list[Check]:

@@ -92,9 +92,14 @@ def compare_session(
     if spoiled:
         problems.append(f"{len(spoiled)} pictures are damaged although no packet is missing")
     return LossReport(
-        sent=len(sent), reordered=record.reordered, lost=lost, pictures=len(originals),
-        hit=len(hit), clean=len(clean), problems=problems,
-    )  # fmt: skip
+        sent=len(sent),
+        reordered=record.reordered,
+        lost=lost,
+        pictures=len(originals),
+        hit=len(hit),
+        clean=len(clean),
+        problems=problems,
+    )
 
 
 def _video_units(session: CameraSession, payloads: Iterable[bytes]) -> list[AccessUnit]:

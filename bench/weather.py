@@ -157,9 +157,13 @@ def simulate_camera(
             yield np.clip(clean, 0, 255).astype(np.uint8)
 
     encoding = VideoEncoding(
-        width=width, height=height, fps=Fraction(FPS), key_interval_s=2, bitrate_kbps=bitrate_kbps,
+        width=width,
+        height=height,
+        fps=Fraction(FPS),
+        key_interval_s=2,
+        bitrate_kbps=bitrate_kbps,
         strict_cbr=bitrate_kbps is not None,
-    )  # fmt: skip
+    )
     video = encode_media("weather", noisy(seen(), SIGMA), encoding=encoding).video
     assert video is not None
     film = LoopedWindows("campus", video)

@@ -80,8 +80,10 @@ async def serve(pipe: Connection, viewers: int, mbits: float, seconds: float) ->
         await asyncio.sleep(max(0.0, (number + 1) / FPS - passed))
     share = 100 * (time.process_time() - used) / seconds / viewers
     probe.cancel()
-    print(f"{viewers} viewers of {mbits:g} Mbit/s: {share:.2f} % of a core each, "
-          f"longest delay of the event loop {1000 * await probe:.0f} ms")  # fmt: skip
+    print(
+        f"{viewers} viewers of {mbits:g} Mbit/s: {share:.2f} % of a core each, "
+        f"longest delay of the event loop {1000 * await probe:.0f} ms"
+    )
     pipe.send("")
     for peer in peers:
         await peer.close()

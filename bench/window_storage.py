@@ -49,13 +49,21 @@ def _with_pictures(chance: random.Random, result: AnyWindow) -> AnyWindow:
         return chance.random() / 2, chance.random() / 2, chance.random() / 4, chance.random() / 2
 
     event = event_id(window.key, window.start_us, 0)
-    return replace(result, pictures=[
-        AnalysedPicture(at_us, (box(),), True, (
-            JudgedBox("person", chance.random(), box(), Verdict.EVENT, event),
-            JudgedBox("car", chance.random(), box(), Verdict.LOW_SCORE),
-        ))
-        for at_us in range(window.start_us, window.start_us + 2_000_000, 500_000)
-    ])  # fmt: skip
+    return replace(
+        result,
+        pictures=[
+            AnalysedPicture(
+                at_us,
+                (box(),),
+                True,
+                (
+                    JudgedBox("person", chance.random(), box(), Verdict.EVENT, event),
+                    JudgedBox("car", chance.random(), box(), Verdict.LOW_SCORE),
+                ),
+            )
+            for at_us in range(window.start_us, window.start_us + 2_000_000, 500_000)
+        ],
+    )
 
 
 async def _day_bytes(

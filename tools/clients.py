@@ -91,7 +91,10 @@ def _signatures(document: Json) -> Iterator[Signature]:
             names = {e["name"]: e["name"].lower().replace("-", "_") for e in parameters}
             takes = _body(document, found)
             yield Signature(
-                found["operationId"], found["summary"], method.upper(), path,
+                found["operationId"],
+                found["summary"],
+                method.upper(),
+                path,
                 {
                     "properties": {names[e["name"]]: e["schema"] for e in parameters}
                     | takes.get("properties", {}),
@@ -101,7 +104,7 @@ def _signatures(document: Json) -> Iterator[Signature]:
                 gives if content else {"type": "null"},
                 {names[e["name"]]: e["name"] for e in parameters if e["in"] == "header"},
                 "Prefer" in named and gives != _STATUS,
-            )  # fmt: skip
+            )
 
 
 def _body(document: Json, operation: Json) -> Json:
@@ -113,11 +116,22 @@ def _body(document: Json, operation: Json) -> Json:
 
 
 def _python(schemas: Json, signatures: list[Signature]) -> tuple[str, str]:
-    types = TypeWriter(schemas, {
-        "string": "str", "integer": "int", "number": "float", "boolean": "bool", "null": "None",
-        "array": "list[{}]", "object": "dict[str, {}]", "enum": "Literal[{}]", "or": ", ",
-        "file": "bytes", "any": "Any",
-    })  # fmt: skip
+    types = TypeWriter(
+        schemas,
+        {
+            "string": "str",
+            "integer": "int",
+            "number": "float",
+            "boolean": "bool",
+            "null": "None",
+            "array": "list[{}]",
+            "object": "dict[str, {}]",
+            "enum": "Literal[{}]",
+            "or": ", ",
+            "file": "bytes",
+            "any": "Any",
+        },
+    )
     methods = []
     for each in signatures:
         given = "".join(
@@ -156,17 +170,32 @@ def _format(text: str) -> str:
     for command in (["check", "--fix-only"], ["format"]):
         text = subprocess.run(
             [sys.executable, "-m", "ruff", *command, "--stdin-filename", name],
-            input=text, cwd=SOURCE.parents[1], capture_output=True, text=True, check=True,
-        ).stdout  # fmt: skip
+            input=text,
+            cwd=SOURCE.parents[1],
+            capture_output=True,
+            text=True,
+            check=True,
+        ).stdout
     return text
 
 
 def _typescript(schemas: Json, signatures: list[Signature]) -> str:
-    types = TypeWriter(schemas, {
-        "string": "string", "integer": "number", "number": "number", "boolean": "boolean",
-        "null": "null", "array": "Array<{}>", "object": "Record<string, {}>", "enum": "{}",
-        "or": " | ", "file": "Blob", "any": "unknown",
-    })  # fmt: skip
+    types = TypeWriter(
+        schemas,
+        {
+            "string": "string",
+            "integer": "number",
+            "number": "number",
+            "boolean": "boolean",
+            "null": "null",
+            "array": "Array<{}>",
+            "object": "Record<string, {}>",
+            "enum": "{}",
+            "or": " | ",
+            "file": "Blob",
+            "any": "unknown",
+        },
+    )
 
     def record(fields: list[tuple[str, str, bool]]) -> str:
         return (

@@ -105,9 +105,13 @@ def _type(annotation: str, schema: dict[str, object]) -> str:
             f'`"{each}"`' for each in schema.get("enum", [schema.get("const")]) if each
         )
     return {
-        "string": "text", "integer": "number", "number": "number", "boolean": "`true`, `false`",
-        "array": "list", "object": "table",
-    }[str(schema["type"])]  # fmt: skip
+        "string": "text",
+        "integer": "number",
+        "number": "number",
+        "boolean": "`true`, `false`",
+        "array": "list",
+        "object": "table",
+    }[str(schema["type"])]
 
 
 def _default(value: ast.expr | None, evaluated: object) -> str:

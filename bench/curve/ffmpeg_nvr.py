@@ -165,11 +165,33 @@ def ffmpegs(folder: Path, urls: Sequence[str]) -> Iterator[list[IO[bytes]]]:
 
 def _argv(folder: Path, number: int, url: str) -> list[str]:
     read = ["-rtsp_transport", "tcp", "-threads", "1", "-i", url]
-    store = ["-c", "copy", "-f", "segment", "-segment_time", "10", "-segment_format", "mp4",
-             "-reset_timestamps", "1", str(folder / f"{number}-%05d.mp4")]  # fmt: skip
+    store = [
+        "-c",
+        "copy",
+        "-f",
+        "segment",
+        "-segment_time",
+        "10",
+        "-segment_format",
+        "mp4",
+        "-reset_timestamps",
+        "1",
+        str(folder / f"{number}-%05d.mp4"),
+    ]
     # Without buffering, each picture is a single write, which is cheaper for both sides.
-    give = ["-vf", f"fps={FPS},scale={WIDTH}:{HEIGHT}", "-threads", "1", "-f", "rawvideo",
-            "-pix_fmt", "yuv420p", "-avioflags", "direct", "pipe:1"]  # fmt: skip
+    give = [
+        "-vf",
+        f"fps={FPS},scale={WIDTH}:{HEIGHT}",
+        "-threads",
+        "1",
+        "-f",
+        "rawvideo",
+        "-pix_fmt",
+        "yuv420p",
+        "-avioflags",
+        "direct",
+        "pipe:1",
+    ]
     return ["ffmpeg", "-nostdin", "-hide_banner", "-loglevel", "fatal", *read, *store, *give]
 
 

@@ -57,7 +57,10 @@ def _encode(file: Path, encoding: VideoEncoding) -> MediaFile:
     """With sensor noise, so that the bits are picture data and no filler."""
     pictures = islice(cycle(decode_pictures(file)), (_SETTLED_S + _LOOP_S) * FPS)
     whole = encode_media(
-        "quiet", noisy(pictures, DAY.sigma), encoding=encoding,
-        cache=cache_directory() / "footage", cache_key=f"curve {file.name} {file.stat().st_size}",
-    )  # fmt: skip
+        "quiet",
+        noisy(pictures, DAY.sigma),
+        encoding=encoding,
+        cache=cache_directory() / "footage",
+        cache_key=f"curve {file.name} {file.stat().st_size}",
+    )
     return spliced(whole, (_SETTLED_S, _LOOP_S))

@@ -51,8 +51,18 @@ class AnalystMachine(ProcessTree):
         self._prepare()
         # Otherwise the status of the previous run would count as the current one.
         (self.data / "run" / "status.json").unlink(missing_ok=True)
-        argv = [sys.executable, "-m", "kilocam", "up", "--roles", "analyst",
-                "--config", str(self._config), "--data", str(self.data)]  # fmt: skip
+        argv = [
+            sys.executable,
+            "-m",
+            "kilocam",
+            "up",
+            "--roles",
+            "analyst",
+            "--config",
+            str(self._config),
+            "--data",
+            str(self.data),
+        ]
         if self._main.own_cpu_share:
             argv = with_own_cpu_share(argv)
         with self.log.open("ab") as log:

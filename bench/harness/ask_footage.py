@@ -111,9 +111,14 @@ def _film(
     key: str, pictures: Iterator[Picture], sound: NDArray[np.int16] | None = None
 ) -> MediaFile:
     return encode_media(
-        key.partition(" ")[0], pictures, encoding=_ENCODING, sound=sound, sound_rate=RATE,
-        cache=cache_directory() / "footage", cache_key=f"{key} {LEAD_S} {LOOP_S}",
-    )  # fmt: skip
+        key.partition(" ")[0],
+        pictures,
+        encoding=_ENCODING,
+        sound=sound,
+        sound_rate=RATE,
+        cache=cache_directory() / "footage",
+        cache_key=f"{key} {LEAD_S} {LOOP_S}",
+    )
 
 
 def _extended(film: MediaFile, more: int) -> MediaFile:

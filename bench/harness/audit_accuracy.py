@@ -157,10 +157,18 @@ class SimulatedCamera:
         self._numbers[window.start_us] = number
         before = self._film.activity_of(number - 1).complexity if number else 0.0
         ref = GopRef(
-            tenant=window.tenant, camera=window.camera, session=1, epoch=1,
-            start_us=window.start_us, gop_us=window.start_us, complexity=before, bytes_before=0,
-            codec="h264", durable=True, onset=self._film.activity_of(number).onset,
-        )  # fmt: skip
+            tenant=window.tenant,
+            camera=window.camera,
+            session=1,
+            epoch=1,
+            start_us=window.start_us,
+            gop_us=window.start_us,
+            complexity=before,
+            bytes_before=0,
+            codec="h264",
+            durable=True,
+            onset=self._film.activity_of(number).onset,
+        )
         now_us = window.start_us + _FIRST_PIECE_US
         self._scheduler.offer(ref, StreamPosition(1, number + 1), now_us)
         while now_us < window.end_us:

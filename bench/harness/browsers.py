@@ -98,11 +98,18 @@ class _Chromium:
 
     def __init__(self, home: Path, stack: ExitStack, size: tuple[int, int]) -> None:
         options = [
-            "--headless=new", "--no-sandbox", "--disable-gpu", "--remote-debugging-port=0",
-            f"--user-data-dir={home}", f"--proxy-server={NOBODY}", "--no-first-run",
-            f"--window-size={size[0]},{size[1]}", "--disable-background-networking",
-            "--disable-component-update", "--disable-sync",
-        ]  # fmt: skip
+            "--headless=new",
+            "--no-sandbox",
+            "--disable-gpu",
+            "--remote-debugging-port=0",
+            f"--user-data-dir={home}",
+            f"--proxy-server={NOBODY}",
+            "--no-first-run",
+            f"--window-size={size[0]},{size[1]}",
+            "--disable-background-networking",
+            "--disable-component-update",
+            "--disable-sync",
+        ]
         _start([find_chromium(), *options, "about:blank"], home, stack)
         port = _wait(lambda: _read(home / "DevToolsActivePort").split("\n")[0])
         pages = _get(f"http://127.0.0.1:{port}/json")
@@ -152,8 +159,13 @@ class _Firefox:
     def __init__(self, home: Path, stack: ExitStack, size: tuple[int, int]) -> None:
         lines = [f"user_pref({json.dumps(n)}, {json.dumps(v)});\n" for n, v in _FIREFOX.items()]
         (home / "user.js").write_text("".join(lines))
-        options = ["--headless", "--no-remote", "--remote-debugging-port=0",
-                   f"--width={size[0]}", f"--height={size[1]}"]  # fmt: skip
+        options = [
+            "--headless",
+            "--no-remote",
+            "--remote-debugging-port=0",
+            f"--width={size[0]}",
+            f"--height={size[1]}",
+        ]
         log = _start(["firefox-esr", *options, "--profile", str(home)], home, stack)
         found = _wait(lambda: re.search(r"BiDi listening on (ws://\S+)", _read(log)))
         self._socket = _Socket(f"{found[1]}/session", stack)

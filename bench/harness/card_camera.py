@@ -49,9 +49,12 @@ def running_camera(spec: PatternSpec = PATTERN, drift_ppm: float = 0) -> Simulat
         index=0, content=packet_loop(spec), faults=Faults(drift_ppm=drift_ppm), phase_s=RUNNING_S
     )
     return SimulatorCamera(
-        plan, asyncio.get_running_loop(), started=time.monotonic(), started_us=now_us(),
+        plan,
+        asyncio.get_running_loop(),
+        started=time.monotonic(),
+        started_us=now_us(),
         rng=random.Random(1),
-    )  # fmt: skip
+    )
 
 
 @dataclass
@@ -79,9 +82,15 @@ class CardCamera:
         return self.camera.timeline.wall_us(round(seconds * S))
 
     def record(
-        self, from_s: float, to_s: float, *, after: GapCause = GapCause.SILENT, delay_us: int = 0,
-        resumes: bool = False, lost_packets: int = 0,
-    ) -> None:  # fmt: skip
+        self,
+        from_s: float,
+        to_s: float,
+        *,
+        after: GapCause = GapCause.SILENT,
+        delay_us: int = 0,
+        resumes: bool = False,
+        lost_packets: int = 0,
+    ) -> None:
         """Store a session as a recorder does, with the gap before it."""
         content, start_us = self.camera.content, self.at(from_s) + delay_us
         if self.end_us:
@@ -91,9 +100,11 @@ class CardCamera:
             self.writer.open_session(self.session)
         video = self.session.tracks[0]
         scanner = PieceScanner(
-            reference=0, channels=frozenset(range(4)), clock_rate=video.clock_rate,
+            reference=0,
+            channels=frozenset(range(4)),
+            clock_rate=video.clock_rate,
             activity_meter=activity_meter_for(video),
-        )  # fmt: skip
+        )
         numbers = self._numbers(from_s, to_s)
         for first in numbers[::_BLOCKS_IN_A_READ]:
             read = range(first, min(first + _BLOCKS_IN_A_READ, numbers.stop))
@@ -107,11 +118,21 @@ class CardCamera:
                 self.end_us = wall_us + ticks * S // video.clock_rate + S // PATTERN.fps
                 self.writer.append(
                     Piece(
-                        *GATE, self.session.session, wall_us, self.end_us - wall_us,
-                        scanned.first_ts, scanned.key_offset, key_us * (scanned.key_offset >= 0),
-                        scanned.flags, scanned.packets, scanned.frames, 0.0, 0, scanned.payload,
+                        *GATE,
+                        self.session.session,
+                        wall_us,
+                        self.end_us - wall_us,
+                        scanned.first_ts,
+                        scanned.key_offset,
+                        key_us * (scanned.key_offset >= 0),
+                        scanned.flags,
+                        scanned.packets,
+                        scanned.frames,
+                        0.0,
+                        0,
+                        scanned.payload,
                     )
-                )  # fmt: skip
+                )
         assert self.writer.flush(30)
 
     async def fill(self) -> list[CardFill]:
@@ -167,16 +188,28 @@ def _packets(content: PacketLoop, numbers: range) -> Iterable[tuple[int, bytes]]
 def _session(content: PacketLoop, start_us: int, epoch: int) -> CameraSession:
     tracks = tuple(
         Track(
-            index=n, media=each.media, codec=each.codec, payload_type=each.payload_type,
-            clock_rate=each.clock_rate, channels=each.channels, rtp_channel=2 * n,
-            rtcp_channel=2 * n + 1, fmtp=each.fmtp,
+            index=n,
+            media=each.media,
+            codec=each.codec,
+            payload_type=each.payload_type,
+            clock_rate=each.clock_rate,
+            channels=each.channels,
+            rtp_channel=2 * n,
+            rtcp_channel=2 * n + 1,
+            fmtp=each.fmtp,
         )
         for n, each in enumerate(content.tracks)
-    )  # fmt: skip
+    )
     return CameraSession(
-        tenant=GATE.tenant, camera=GATE.camera, session=start_us, epoch=epoch, started_us=start_us,
-        source="rtsp://127.0.0.1/live", sdp=b"", tracks=tracks,
-    )  # fmt: skip
+        tenant=GATE.tenant,
+        camera=GATE.camera,
+        session=start_us,
+        epoch=epoch,
+        started_us=start_us,
+        source="rtsp://127.0.0.1/live",
+        sdp=b"",
+        tracks=tracks,
+    )
 
 
 class TickingClock(FakeClock):

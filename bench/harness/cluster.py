@@ -92,9 +92,23 @@ class Machine(ProcessTree):
         return Installation(DataDir(self.data), load_settings(self.config))
 
     def start(self) -> None:
-        argv = [*self.enter, sys.executable, "-m", "kilocam", "up", "--config", str(self.config),
-                "--data", str(self.data), "--roles", self.roles, "--name", self.name,
-                "--http", f"{self.address}:{self.http_port}"]  # fmt: skip
+        argv = [
+            *self.enter,
+            sys.executable,
+            "-m",
+            "kilocam",
+            "up",
+            "--config",
+            str(self.config),
+            "--data",
+            str(self.data),
+            "--roles",
+            self.roles,
+            "--name",
+            self.name,
+            "--http",
+            f"{self.address}:{self.http_port}",
+        ]
         with self.log.open("ab") as log:
             self._running = subprocess.Popen(argv, stdout=log, stderr=log, env=self.environment)
 
@@ -166,9 +180,12 @@ class Cluster:
             stack.enter_context(own_network())
             # Without an address of its own, a bridge takes the lowest one of its ports. A new
             # machine would then cut the others off until their ARP entries expire.
-            _ip("link add hub address 02:00:00:00:00:01 type bridge",
+            _ip(
+                "link add hub address 02:00:00:00:00:01 type bridge",
                 f"addr add {self.engine_address}/24 dev hub",
-                f"addr add {self.camera_address}/24 dev hub", "link set hub up")  # fmt: skip
+                f"addr add {self.camera_address}/24 dev hub",
+                "link set hub up",
+            )
 
     def start_postgres(self) -> None:
         password, port = secrets.token_hex(8), free_port()
@@ -176,13 +193,24 @@ class Cluster:
         command = engine.prepare(self.folder / "postgres.log")
         with (engine.cluster / "pg_hba.conf").open("a") as access:
             access.write("host all all all scram-sha-256\n")
-        options = [f"--listen_addresses={self.engine_address}", f"--port={port}", "--fsync=off",
-                   "--max_connections=200", "--shared_buffers=64MB"]  # fmt: skip
+        options = [
+            f"--listen_addresses={self.engine_address}",
+            f"--port={port}",
+            "--fsync=off",
+            "--max_connections=200",
+            "--shared_buffers=64MB",
+        ]
         log = self._stack.enter_context(command.output.open("ab"))
         running = self._stack.enter_context(
-            subprocess.Popen([*command.argv, *options], user=command.user or None, cwd="/",
-                             env=dict(command.env), stdout=log, stderr=log)
-        )  # fmt: skip
+            subprocess.Popen(
+                [*command.argv, *options],
+                user=command.user or None,
+                cwd="/",
+                env=dict(command.env),
+                stdout=log,
+                stderr=log,
+            )
+        )
         self.postgres = running
         self._stack.callback(running.send_signal, signal.SIGQUIT)
         self.database_url = f"postgresql://{ADMIN}:{password}@{self.engine_address}:{port}/kilocam"
@@ -190,9 +218,18 @@ class Cluster:
     def start_nats(self) -> None:
         """Start the queue; again after its process `nats` was ended."""
         self.bus_url = self.bus_url or f"nats://{self.engine_address}:{free_port()}"
-        argv = [str(find_server()), "-js", "-sd", str(self.folder / "nats"),
-                "-a", self.engine_address, "-p", self.bus_url.rpartition(":")[2],
-                "-l", str(self.folder / "nats.log")]  # fmt: skip
+        argv = [
+            str(find_server()),
+            "-js",
+            "-sd",
+            str(self.folder / "nats"),
+            "-a",
+            self.engine_address,
+            "-p",
+            self.bus_url.rpartition(":")[2],
+            "-l",
+            str(self.folder / "nats.log"),
+        ]
         self.nats = self._stack.enter_context(subprocess.Popen(argv))
         self._stack.callback(self.nats.kill)
 
@@ -254,8 +291,10 @@ class Cluster:
         assert running.stdout is not None
         running.stdout.readline()
         enter = ["nsenter", f"--net=/proc/{running.pid}/ns/net"]
-        _ip(f"link add m{number} type veth peer name eth0 netns {running.pid}",
-            f"link set m{number} master hub up")  # fmt: skip
+        _ip(
+            f"link add m{number} type veth peer name eth0 netns {running.pid}",
+            f"link set m{number} master hub up",
+        )
         _ip(f"addr add {address}/24 dev eth0", "link set eth0 up", "link set lo up", enter=enter)
         return enter
 

@@ -94,10 +94,12 @@ def camera_groups(size: CameraSize, cameras: int) -> list[CameraGroup]:
         encoding = VideoEncoding(fps=Fraction(_FPS), strict_cbr=is_strict, **form)
         pictures = islice(decode_pictures(demo.outdoor[0]), _FILM_S * _FPS)
         street = encode_media(
-            "street", (resized(each, size.width, size.height) for each in pictures),
-            cache=demo.folder, encoding=encoding,
+            "street",
+            (resized(each, size.width, size.height) for each in pictures),
+            cache=demo.folder,
+            encoding=encoding,
             cache_key=f"street {_FILM_S} {demo.outdoor[0].name}",
-        )  # fmt: skip
+        )
         still = StillSpec(background=demo.outdoor[0], strict_cbr=is_strict, seconds=_FILM_S, **form)
         streets.append(((busy + (not is_strict)) // 2, street))
         stills.append(((cameras - busy + is_strict) // 2, still_media(still, cache=demo.folder)))

@@ -32,9 +32,11 @@ def random_windows(
 def random_outcome(chance: random.Random, window: Window, busy_share: float) -> AnyWindow:
     """The window as analysed or skipped."""
     common = {
-        "window": window, "version": VERSION, "partition": window.key.partition,
+        "window": window,
+        "version": VERSION,
+        "partition": window.key.partition,
         "position": StreamPosition(7, window.start_us // 1000),
-    }  # fmt: skip
+    }
     if chance.random() < 0.002:
         return SkippedWindow(**common, reason=chance.choice(list(SkipReason)))
     is_busy = chance.random() < busy_share
@@ -55,9 +57,12 @@ def random_outcome(chance: random.Random, window: Window, busy_share: float) -> 
         stages |= {"detector": stage(1, 20_000), "audit": stage(1, 0)}
     box = (chance.random() / 2, chance.random() / 2, chance.random() / 2, chance.random() / 2)
     return WindowResult(
-        **common, looked_us=window.end_us + chance.randint(0, 2 * S), objects=(),
-        changed=box if is_busy else None, stages=stages,
-    )  # fmt: skip
+        **common,
+        looked_us=window.end_us + chance.randint(0, 2 * S),
+        objects=(),
+        changed=box if is_busy else None,
+        stages=stages,
+    )
 
 
 async def write_windows(writer: WindowWriter, windows: list[AnyWindow]) -> None:

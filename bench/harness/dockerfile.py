@@ -60,9 +60,22 @@ class Image:
         home = "/root" if self.user == "0:0" else "/tmp"
         variables = [f"{k}={v}" for k, v in {"HOME": home, **self.env, **env}.items()]
         return [
-            "unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", _ENTER, "enter",
-            str(self.root), str(volume or ""), self.user, self.workdir, *variables, *argv,
-        ]  # fmt: skip
+            "unshare",
+            "--mount",
+            "--pid",
+            "--fork",
+            "--kill-child",
+            "sh",
+            "-c",
+            _ENTER,
+            "enter",
+            str(self.root),
+            str(volume or ""),
+            self.user,
+            self.workdir,
+            *variables,
+            *argv,
+        ]
 
 
 def instructions(dockerfile: Path) -> Iterator[tuple[str, str]]:

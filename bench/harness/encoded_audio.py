@@ -53,14 +53,26 @@ class _Sent:
     def rtp(self, at_us: int, channel: int, kind: int, ts: int, bodies: list[bytes]) -> None:
         for body in bodies:
             self.numbers[channel] += 1
-            packet = RtpPacket(kind, body is bodies[-1], self.numbers[channel] & 0xFFFF,
-                               ts & 0xFFFFFFFF, channel + 1, body)  # fmt: skip
+            packet = RtpPacket(
+                kind,
+                body is bodies[-1],
+                self.numbers[channel] & 0xFFFF,
+                ts & 0xFFFFFFFF,
+                channel + 1,
+                body,
+            )
             first = ts if channel == 0 and body is bodies[0] else None
             self.packets.append((at_us, frame(channel, build_rtp(packet)), first))
 
     def report(self, at_us: int, channel: int, wall_us: int, ts: int) -> None:
-        data = sender_report(ssrc=1, wall_us=wall_us + _CAMERA_CLOCK_US, timestamp=ts & 0xFFFFFFFF,
-                             packets=1, octets=1, cname=b"camera")  # fmt: skip
+        data = sender_report(
+            ssrc=1,
+            wall_us=wall_us + _CAMERA_CLOCK_US,
+            timestamp=ts & 0xFFFFFFFF,
+            packets=1,
+            octets=1,
+            cname=b"camera",
+        )
         self.packets.append((at_us, frame(channel + 1, data), None))
 
 
@@ -91,18 +103,41 @@ def sounding(scene: Scene) -> StoredPieces:
         bodies = packetize_aac(data) if scene.sound.codec == "mpeg4-generic" else [data]
         sent.rtp(at_us, 2, 97, _SOUND_BASE + ticks, bodies)
     session = CameraSession(
-        tenant="default", camera="yard", session=scene.session, epoch=1,
-        started_us=scene.start_us, source="rtsp://x", sdp=b"", tracks=tracks,
-    )  # fmt: skip
+        tenant="default",
+        camera="yard",
+        session=scene.session,
+        epoch=1,
+        started_us=scene.start_us,
+        source="rtsp://x",
+        sdp=b"",
+        tracks=tracks,
+    )
     return tuple((session, piece) for piece in _pieces(scene, sent))
 
 
 def _tracks(scene: Scene) -> tuple[Track, ...]:
-    video = Track(index=0, media="video", codec="h264", payload_type=96, clock_rate=VIDEO_CLOCK,
-                  channels=0, rtp_channel=0, rtcp_channel=1, fmtp="")  # fmt: skip
-    sound = Track(index=1, media="audio", codec=scene.sound.codec, payload_type=97,
-                  clock_rate=scene.sound.rate, channels=scene.sound.channels, rtp_channel=2,
-                  rtcp_channel=3, fmtp=scene.sound.fmtp)  # fmt: skip
+    video = Track(
+        index=0,
+        media="video",
+        codec="h264",
+        payload_type=96,
+        clock_rate=VIDEO_CLOCK,
+        channels=0,
+        rtp_channel=0,
+        rtcp_channel=1,
+        fmtp="",
+    )
+    sound = Track(
+        index=1,
+        media="audio",
+        codec=scene.sound.codec,
+        payload_type=97,
+        clock_rate=scene.sound.rate,
+        channels=scene.sound.channels,
+        rtp_channel=2,
+        rtcp_channel=3,
+        fmtp=scene.sound.fmtp,
+    )
     return (video, sound) if scene.video else (sound,)
 
 
@@ -124,10 +159,20 @@ def _pieces(scene: Scene, sent: _Sent) -> list[Piece]:
         flags = PieceFlag.DISCONTINUITY if begin == scene.broken_at_us else PieceFlag.NONE
         pieces.append(
             Piece(
-                tenant="default", camera="yard", session=scene.session, wall_us=wall_us,
-                duration_us=_TURN_US, media_ts=media_ts, key_offset=-1, key_us=0,
-                flags=flags, packets=len(part), frames=0, complexity=0.0, sampled=0,
+                tenant="default",
+                camera="yard",
+                session=scene.session,
+                wall_us=wall_us,
+                duration_us=_TURN_US,
+                media_ts=media_ts,
+                key_offset=-1,
+                key_us=0,
+                flags=flags,
+                packets=len(part),
+                frames=0,
+                complexity=0.0,
+                sampled=0,
                 payload=b"".join(data for _, data, _ in part),
             )
-        )  # fmt: skip
+        )
     return pieces

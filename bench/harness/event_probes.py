@@ -34,9 +34,17 @@ async def databases(it: RunningKilocam) -> AsyncIterator[tuple[ControlDatabase, 
 async def tenant_command(it: RunningKilocam, *arguments: str) -> str:
     """The output of `kilocam tenant …`, which must succeed."""
     process = await asyncio.create_subprocess_exec(
-        sys.executable, "-m", "kilocam", "tenant", *arguments, "--data", it.data,
-        "--config", it.config, stdout=asyncio.subprocess.PIPE,
-    )  # fmt: skip
+        sys.executable,
+        "-m",
+        "kilocam",
+        "tenant",
+        *arguments,
+        "--data",
+        it.data,
+        "--config",
+        it.config,
+        stdout=asyncio.subprocess.PIPE,
+    )
     try:
         async with asyncio.timeout(900):
             output, _ = await process.communicate()

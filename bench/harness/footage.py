@@ -170,9 +170,12 @@ class _OpenGops(VideoEncoding):
 def _open_loop(spec: PatternSpec) -> MediaFile:
     fps = Fraction(spec.fps)
     encoding = _OpenGops(
-        width=spec.width, height=spec.height, fps=fps, key_interval_s=spec.key_interval_s,
+        width=spec.width,
+        height=spec.height,
+        fps=fps,
+        key_interval_s=spec.key_interval_s,
         b_frames=spec.b_frames,
-    )  # fmt: skip
+    )
     return encode_media("open", draw_pattern(spec), encoding=encoding)
 
 
@@ -183,11 +186,17 @@ def loop_of(spec: FootageSpec, change: Change | None = None) -> MediaFile:
     width, height = (change.width, change.height) if change else (spec.width, spec.height)
     return (_loop if spec.idr else _open_loop)(
         PatternSpec(
-            width=width, height=height, fps=spec.fps, seconds=spec.loop_s, sound=spec.sound,
-            key_interval_s=spec.key_interval_s, b_frames=spec.b_frames,
-            bitrate_kbps=spec.bitrate_kbps, strict_cbr=spec.strict_cbr,
+            width=width,
+            height=height,
+            fps=spec.fps,
+            seconds=spec.loop_s,
+            sound=spec.sound,
+            key_interval_s=spec.key_interval_s,
+            b_frames=spec.b_frames,
+            bitrate_kbps=spec.bitrate_kbps,
+            strict_cbr=spec.strict_cbr,
         )
-    )  # fmt: skip
+    )
 
 
 def session_of(spec: FootageSpec, number: int, started_us: int, epoch: int = 1) -> CameraSession:
@@ -196,25 +205,42 @@ def session_of(spec: FootageSpec, number: int, started_us: int, epoch: int = 1) 
     assert media.video is not None
     tracks = [
         Track(
-            index=0, media="video", codec=spec.codec, payload_type=96, clock_rate=CLOCK, channels=0,
-            rtp_channel=0, rtcp_channel=1,
+            index=0,
+            media="video",
+            codec=spec.codec,
+            payload_type=96,
+            clock_rate=CLOCK,
+            channels=0,
+            rtp_channel=0,
+            rtcp_channel=1,
             fmtp=f"packetization-mode=1;sprop-parameter-sets={_sprop(media.video.parameter_sets)}",
         )
-    ]  # fmt: skip
+    ]
     if media.audio is not None:
         config = "" if spec.sound_adts else f"config={media.audio.config.hex()}"
         tracks.append(
             Track(
-                index=1, media="audio", codec="mpeg4-generic", payload_type=97,
-                clock_rate=SOUND_CLOCK, channels=1, rtp_channel=2, rtcp_channel=3,
+                index=1,
+                media="audio",
+                codec="mpeg4-generic",
+                payload_type=97,
+                clock_rate=SOUND_CLOCK,
+                channels=1,
+                rtp_channel=2,
+                rtcp_channel=3,
                 fmtp=f"mode=AAC-hbr;sizelength=13;indexlength=3;indexdeltalength=3;{config}",
             )
-        )  # fmt: skip
+        )
     return CameraSession(
-        tenant=spec.key.tenant, camera=spec.key.camera, session=number, epoch=epoch,
-        started_us=started_us, source="rtsp://camera.example/stream", sdp=b"v=0",
+        tenant=spec.key.tenant,
+        camera=spec.key.camera,
+        session=number,
+        epoch=epoch,
+        started_us=started_us,
+        source="rtsp://camera.example/stream",
+        sdp=b"v=0",
         tracks=tuple(tracks),
-    )  # fmt: skip
+    )
 
 
 def _adts(frame: bytes) -> bytes:
@@ -317,12 +343,21 @@ class SimulatedSession:
                     duration_us = ticks * 1_000_000 // CLOCK
                     key_us = self._wall_of(cut.key_ts) if cut.key_offset >= 0 else 0
                 yield Piece(
-                    tenant=self.session.tenant, camera=self.session.camera,
-                    session=self._number, wall_us=wall_us, duration_us=duration_us, media_ts=ts,
-                    key_offset=cut.key_offset, key_us=key_us, flags=cut.flags,
-                    packets=cut.packets, frames=cut.frames, complexity=cut.complexity,
-                    sampled=cut.sampled, payload=cut.payload,
-                )  # fmt: skip
+                    tenant=self.session.tenant,
+                    camera=self.session.camera,
+                    session=self._number,
+                    wall_us=wall_us,
+                    duration_us=duration_us,
+                    media_ts=ts,
+                    key_offset=cut.key_offset,
+                    key_us=key_us,
+                    flags=cut.flags,
+                    packets=cut.packets,
+                    frames=cut.frames,
+                    complexity=cut.complexity,
+                    sampled=cut.sampled,
+                    payload=cut.payload,
+                )
 
     def _wall_of(self, ts: int) -> int:
         return self._start_us + (ts - self._first_ts) * 1_000_000 // CLOCK
@@ -375,10 +410,14 @@ class SimulatedSession:
                 self._truth.shots.append(
                     SentPicture(
                         wall_us=self._wall_of(self._first_ts + ticks),
-                        number=sample.pts // interval, key=sample.key, whole=whole,
-                        session=self._number, width=video.width, units=units,
+                        number=sample.pts // interval,
+                        key=sample.key,
+                        whole=whole,
+                        session=self._number,
+                        width=video.width,
+                        units=units,
                     )
-                )  # fmt: skip
+                )
                 yield at_s, packets
                 sent += 1
 

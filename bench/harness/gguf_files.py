@@ -32,25 +32,35 @@ _CHAT_ML = (
 )
 _ATTENTION = {f"attn_{each}": f"self_attn.{each}_proj" for each in "qkv"}
 _TEXT_LAYER = _ATTENTION | {
-    "attn_norm": "input_layernorm", "attn_output": "self_attn.o_proj",
-    "ffn_norm": "post_attention_layernorm", "ffn_gate": "mlp.gate_proj", "ffn_up": "mlp.up_proj",
+    "attn_norm": "input_layernorm",
+    "attn_output": "self_attn.o_proj",
+    "ffn_norm": "post_attention_layernorm",
+    "ffn_gate": "mlp.gate_proj",
+    "ffn_up": "mlp.up_proj",
     "ffn_down": "mlp.down_proj",
-}  # fmt: skip
+}
 _PICTURE_LAYER = _ATTENTION | {
-    "ln1": "layer_norm1", "attn_out": "self_attn.out_proj", "ln2": "layer_norm2",
-    "ffn_up": "mlp.fc1", "ffn_down": "mlp.fc2",
-}  # fmt: skip
+    "ln1": "layer_norm1",
+    "attn_out": "self_attn.out_proj",
+    "ln2": "layer_norm2",
+    "ffn_up": "mlp.fc1",
+    "ffn_down": "mlp.fc2",
+}
 
 
 def write_text_model(weights: SafetensorsFile, tokenizer: Path, file: Path) -> None:
     """Write the file for `--model`."""
     sees = "lm_head.weight" in weights  # the last layer of SmolLM2 is its vocabulary
     name, llama = ("model.text_model", smolvlm.SHAPE) if sees else ("model", smollm.SHAPE)
-    sources = {"token_embd": f"{name}.embed_tokens", "output_norm": f"{name}.norm"} | {
-        f"blk.{number}.{part}": f"{name}.layers.{number}.{source}"
-        for number in range(llama.layer_count)
-        for part, source in _TEXT_LAYER.items()
-    } | ({"output": "lm_head"} if sees else {})  # fmt: skip
+    sources = (
+        {"token_embd": f"{name}.embed_tokens", "output_norm": f"{name}.norm"}
+        | {
+            f"blk.{number}.{part}": f"{name}.layers.{number}.{source}"
+            for number in range(llama.layer_count)
+            for part, source in _TEXT_LAYER.items()
+        }
+        | ({"output": "lm_head"} if sees else {})
+    )
     values = {
         "general.architecture": "llama",
         "llama.block_count": llama.layer_count,

@@ -32,14 +32,40 @@ def installed_programs() -> Path:
     if not stamp.exists() or stamp.read_text() != _LOCK.read_text():
         require("micromamba")
         shutil.rmtree(prefix, ignore_errors=True)
-        subprocess.run([
-            "micromamba", "create", "--quiet", "--yes", "--prefix", prefix, "--override-channels",
-            "--channel", "conda-forge", "python=3.14", "python-gil", "pip", "mosquitto",
-        ], check=True)  # fmt: skip
-        subprocess.run([
-            prefix / "bin/python", "-I", "-m", "pip", "install", "-qq", "--no-compile", "--no-deps",
-            "--require-hashes", "--requirement", _LOCK,
-        ], check=True)  # fmt: skip
+        subprocess.run(
+            [
+                "micromamba",
+                "create",
+                "--quiet",
+                "--yes",
+                "--prefix",
+                prefix,
+                "--override-channels",
+                "--channel",
+                "conda-forge",
+                "python=3.14",
+                "python-gil",
+                "pip",
+                "mosquitto",
+            ],
+            check=True,
+        )
+        subprocess.run(
+            [
+                prefix / "bin/python",
+                "-I",
+                "-m",
+                "pip",
+                "install",
+                "-qq",
+                "--no-compile",
+                "--no-deps",
+                "--require-hashes",
+                "--requirement",
+                _LOCK,
+            ],
+            check=True,
+        )
         shutil.copy(_LOCK, stamp)
     return prefix
 
@@ -103,10 +129,13 @@ class HomeAssistant(_Server):
     def request(self, path: str, body: dict[str, Any] | None = None) -> httpx.Response:
         """GET, or POST a body."""
         return httpx.request(
-            "GET" if body is None else "POST", f"http://127.0.0.1:{self.port}/api/{path}",
+            "GET" if body is None else "POST",
+            f"http://127.0.0.1:{self.port}/api/{path}",
             headers={"Authorization": f"Bearer {(self._folder / 'token').read_text()}"},
-            json=body, timeout=90, trust_env=False,
-        )  # fmt: skip
+            json=body,
+            timeout=90,
+            trust_env=False,
+        )
 
     def add_broker(self, port: int) -> None:
         """Fill in the form of the MQTT integration."""

@@ -28,9 +28,12 @@ class LeaseHolders:
         for _ in range(count):
             bus = Bus(self._target, [], name="holder")
             leases = bus.leases(
-                GROUP, holder="analyst", ttl_s=self._ttl_s, weight=weight,
+                GROUP,
+                holder="analyst",
+                ttl_s=self._ttl_s,
+                weight=weight,
                 divide_above=self._divide_above,
-            )  # fmt: skip
+            )
             await bus.__aenter__()
             await bus.wait_connected(20)
             await leases.__aenter__()

@@ -89,10 +89,18 @@ async def seed_events(database: TenantDatabase, seed: EventSeed) -> None:
     for first in range(0, seed.count, _BATCH):
         async with database.for_tenant(seed.tenant) as transaction:
             await transaction.execute(
-                _EVENTS, seed.tenant, seed.cameras, seed.from_us, every_us, first,
-                min(seed.count, first + _BATCH), seed.labels, seed.per_visit, seed.zones,
+                _EVENTS,
+                seed.tenant,
+                seed.cameras,
+                seed.from_us,
+                every_us,
+                first,
+                min(seed.count, first + _BATCH),
+                seed.labels,
+                seed.per_visit,
+                seed.zones,
                 seed.with_tracks,
-            )  # fmt: skip
+            )
     async with database.for_tenant(seed.tenant) as transaction:
         await transaction.execute(_HOURS, seed.tenant, seed.cameras, seed.from_us, seed.to_us)
         last = await transaction.fetchval("select txid_current() + changes_ahead()")

@@ -19,9 +19,16 @@ from kilocam.record.format import HEADER_MAX, MAGIC, unpack_header
 FRAME_US = 100_000
 _PACKET = re.compile(rb"\$[\0\2].{14}<planted [^>]+>", re.DOTALL)
 _VIDEO = Track(
-    index=0, media="video", codec="h264", payload_type=96, clock_rate=90_000, channels=1,
-    rtp_channel=0, rtcp_channel=1, fmtp="",
-)  # fmt: skip
+    index=0,
+    media="video",
+    codec="h264",
+    payload_type=96,
+    clock_rate=90_000,
+    channels=1,
+    rtp_channel=0,
+    rtcp_channel=1,
+    fmtp="",
+)
 _SOUND = replace(_VIDEO, index=1, media="audio", codec="pcmu", rtp_channel=2, rtcp_channel=3)
 _FIRST_TS = 0xFFFF_0000
 
@@ -54,14 +61,21 @@ class MarkedFootage:
         keyed = next((each for each in numbers if each % (3 * self.gop) == 0), None)
         begin = frames[0] if frames else first // 3
         return Piece(
-            tenant=key.tenant, camera=key.camera, session=self.start_us,
-            wall_us=self.time_of(begin), duration_us=len(frames) * FRAME_US,
+            tenant=key.tenant,
+            camera=key.camera,
+            session=self.start_us,
+            wall_us=self.time_of(begin),
+            duration_us=len(frames) * FRAME_US,
             media_ts=_FIRST_TS + 9000 * begin,
             key_offset=-1 if keyed is None else sum(map(len, packets[: keyed - first])),
             key_us=0 if keyed is None else self.time_of(keyed // 3),
-            flags=PieceFlag.NONE if keyed is None else PieceFlag.KEY, packets=len(packets),
-            frames=len(frames), complexity=0.0, sampled=0, payload=b"".join(packets),
-        )  # fmt: skip
+            flags=PieceFlag.NONE if keyed is None else PieceFlag.KEY,
+            packets=len(packets),
+            frames=len(frames),
+            complexity=0.0,
+            sampled=0,
+            payload=b"".join(packets),
+        )
 
     def open_log(self, path: Path, cipher: RecordCipher = NO_KEYS) -> LogWriter:
         writer = LogWriter([path], "marked", LogOptions(reserve=0, gather_us=100, cipher=cipher))
@@ -69,9 +83,15 @@ class MarkedFootage:
         for key in self.keys:
             writer.set_sub_stream(key, is_recorded=True)
             session = CameraSession(
-                tenant=key.tenant, camera=key.camera, session=self.start_us, epoch=writer.epoch,
-                started_us=self.start_us, source="", sdp=b"", tracks=(_VIDEO, _SOUND),
-            )  # fmt: skip
+                tenant=key.tenant,
+                camera=key.camera,
+                session=self.start_us,
+                epoch=writer.epoch,
+                started_us=self.start_us,
+                source="",
+                sdp=b"",
+                tracks=(_VIDEO, _SOUND),
+            )
             writer.open_session(session)
         return writer
 

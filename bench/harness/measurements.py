@@ -133,10 +133,12 @@ class AnalysisRun:
         return [
             at_most("faults", len(self.faults), 0),
             Check(
-                "windows analysed or skipped", processed, str(self.windows),
+                "windows analysed or skipped",
+                processed,
+                str(self.windows),
                 processed == self.windows,
             ),
-        ]  # fmt: skip
+        ]
 
 
 # -- events ------------------------------------------------------------------------------------

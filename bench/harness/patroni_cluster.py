@@ -43,11 +43,18 @@ class PatroniCluster:
         hosts = ",".join(f"127.0.0.1:{port}" for port in self._postgres)
         self.url = f"postgresql://postgres:{self._password}@{hosts}/kilocam"
         client, peers = f"http://127.0.0.1:{self._etcd}", f"http://127.0.0.1:{peer}"
-        self._run("etcd", [
-            "etcd", "--data-dir=etcd", f"--listen-client-urls={client}",
-            f"--advertise-client-urls={client}", f"--listen-peer-urls={peers}",
-            f"--initial-advertise-peer-urls={peers}", f"--initial-cluster=default={peers}",
-        ])  # fmt: skip
+        self._run(
+            "etcd",
+            [
+                "etcd",
+                "--data-dir=etcd",
+                f"--listen-client-urls={client}",
+                f"--advertise-client-urls={client}",
+                f"--listen-peer-urls={peers}",
+                f"--initial-advertise-peer-urls={peers}",
+                f"--initial-cluster=default={peers}",
+            ],
+        )
         # The first host of the address becomes the primary: its death is the hardest case.
         self._nodes = [self._start_node(0)]
         wait_until(lambda: self.roles().get(0) == "leader", 120, "a primary")
@@ -58,10 +65,15 @@ class PatroniCluster:
     def _run(self, name: str, argv: list[str]) -> "subprocess.Popen[bytes]":
         with (self._folder / f"{name}.log").open("ab") as log:
             running = subprocess.Popen(
-                argv, cwd=self._folder, user=self._user.uid, group=self._user.gid, extra_groups=(),
+                argv,
+                cwd=self._folder,
+                user=self._user.uid,
+                group=self._user.gid,
+                extra_groups=(),
                 env={"PATH": "/usr/bin:/bin", "HOME": str(self._folder), "LANG": "C.UTF-8"},
-                stdout=log, stderr=log,
-            )  # fmt: skip
+                stdout=log,
+                stderr=log,
+            )
         self._stack.callback(self._kill, name, running)
         return running
 
@@ -79,29 +91,36 @@ class PatroniCluster:
         name = f"node{number}"
         address, rest = f"127.0.0.1:{self._postgres[number]}", f"127.0.0.1:{self._rest[number]}"
         shared = {
-            "ttl": LEADER_TTL_S, "loop_wait": 2, "retry_timeout": 8,
-            "synchronous_mode": True, "synchronous_mode_strict": True,
-        }  # fmt: skip
+            "ttl": LEADER_TTL_S,
+            "loop_wait": 2,
+            "retry_timeout": 8,
+            "synchronous_mode": True,
+            "synchronous_mode_strict": True,
+        }
         config = {
-            "scope": "kilocam", "name": name,
+            "scope": "kilocam",
+            "name": name,
             "restapi": {"listen": rest, "connect_address": rest},
             "etcd3": {"hosts": [f"127.0.0.1:{self._etcd}"]},
             "watchdog": {"mode": "off"},
             "bootstrap": {"dcs": shared, "initdb": [{"encoding": "UTF8"}, "no-sync"]},
             "postgresql": {
-                "listen": address, "connect_address": address,
-                "data_dir": str(self._folder / name), "pgpass": str(self._folder / f"{name}.pass"),
+                "listen": address,
+                "connect_address": address,
+                "data_dir": str(self._folder / name),
+                "pgpass": str(self._folder / f"{name}.pass"),
                 "bin_dir": str(EmbeddedPostgres(self._folder, "")._binaries),
                 "basebackup": [{"checkpoint": "fast"}, "no-sync"],
                 "parameters": {"unix_socket_directories": "", "shared_buffers": "32MB"},
-                "pg_hba": [f"host {each} all 127.0.0.1/32 scram-sha-256"
-                           for each in ("all", "replication")],
+                "pg_hba": [
+                    f"host {each} all 127.0.0.1/32 scram-sha-256" for each in ("all", "replication")
+                ],
                 "authentication": {
                     "superuser": {"username": "postgres", "password": self._password},
                     "replication": {"username": "replicator", "password": self._password},
                 },
             },
-        }  # fmt: skip
+        }
         (self._folder / f"{name}.yml").write_text(json.dumps(config))
         return self._run(name, ["patroni", f"{name}.yml"])
 

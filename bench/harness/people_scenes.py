@@ -101,9 +101,13 @@ def quiet(*, strict_cbr: bool = False) -> StillSpec:
     """The same street without people, with sensor noise."""
     footage = DemoFootage.find(cache_directory())
     return StillSpec(
-        background=footage.outdoor[0], width=WIDTH, height=HEIGHT, fps=FPS, bitrate_kbps=KBPS,
+        background=footage.outdoor[0],
+        width=WIDTH,
+        height=HEIGHT,
+        fps=FPS,
+        bitrate_kbps=KBPS,
         strict_cbr=strict_cbr,
-    )  # fmt: skip
+    )
 
 
 def entrance(*, strict_cbr: bool = False) -> MediaFile:
@@ -119,17 +123,23 @@ def entrance(*, strict_cbr: bool = False) -> MediaFile:
         for picture in islice(decode_pictures(footage.outdoor[0]), BUSY_S * FPS)
     )
     return encode_media(
-        "entrance", chain(empty, busy), cache=footage.folder,
+        "entrance",
+        chain(empty, busy),
+        cache=footage.folder,
         encoding=_encoding(2.0, strict_cbr=strict_cbr),
         cache_key=f"entrance 2 {EMPTY_S} {BUSY_S} {footage.outdoor[0].name}",
-    )  # fmt: skip
+    )
 
 
 def _encoding(key_interval_s: float, *, strict_cbr: bool) -> VideoEncoding:
     return VideoEncoding(
-        width=WIDTH, height=HEIGHT, fps=Fraction(FPS), bitrate_kbps=KBPS,
-        key_interval_s=key_interval_s, strict_cbr=strict_cbr,
-    )  # fmt: skip
+        width=WIDTH,
+        height=HEIGHT,
+        fps=Fraction(FPS),
+        bitrate_kbps=KBPS,
+        key_interval_s=key_interval_s,
+        strict_cbr=strict_cbr,
+    )
 
 
 # -- events ------------------------------------------------------------------------------------

@@ -132,10 +132,12 @@ def film(
         for each in _pictures(encoding, seconds, visits)
     )
     return encode_media(
-        "campus", noisy(lit, light.sigma), encoding=encoding,
+        "campus",
+        noisy(lit, light.sigma),
+        encoding=encoding,
         cache=DemoFootage.find(cache_directory()).folder,
         cache_key=f"real {seconds} {list(visits)} {light.sigma}",
-    )  # fmt: skip
+    )
 
 
 def _pictures(

@@ -101,9 +101,19 @@ class RunningKilocam(ProcessTree):
             for n, name in enumerate(self.names)
         ]
         self.config.write_text(extra + "".join(entries))
-        argv = [self.python, "-m", "kilocam", "up", "--config", str(self.config),
-                "--data", str(self.data), "--http", "127.0.0.1:0",
-                *(["--roles", roles] if roles else [])]  # fmt: skip
+        argv = [
+            self.python,
+            "-m",
+            "kilocam",
+            "up",
+            "--config",
+            str(self.config),
+            "--data",
+            str(self.data),
+            "--http",
+            "127.0.0.1:0",
+            *(["--roles", roles] if roles else []),
+        ]
         if self.own_cpu_share:
             argv = with_own_cpu_share(argv)
         with self.log.open("ab") as log, self.output.open("wb") as output:

@@ -75,8 +75,11 @@ class S3Program:
         with (self._folder / "server.log").open("ab") as log:
             self._process = subprocess.Popen(
                 [sys.executable, "-c", DIE_WITH_PARENT, self._program, *words],
-                stdout=log, stderr=log, cwd=self._folder, env=environment,
-            )  # fmt: skip
+                stdout=log,
+                stderr=log,
+                cwd=self._folder,
+                env=environment,
+            )
         if self._needs_set_up:
             self._set_up_garage()
             self._needs_set_up = False

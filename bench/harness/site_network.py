@@ -127,9 +127,11 @@ class SiteNetwork:
         self.sites: dict[str, RemoteSite] = {}
         self._stack, self._folder = stack, folder
         self.certificate.write_bytes(
-            _run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout - "
-                 f"-subj /CN=centre -addext subjectAltName=IP:{CENTRE}")
-        )  # fmt: skip
+            _run(
+                "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout - "
+                f"-subj /CN=centre -addext subjectAltName=IP:{CENTRE}"
+            )
+        )
         _run(f"ip addr add {CENTRE}/32 dev lo")
 
     def publish(self, urls: Sequence[str], balance: str = "") -> None:

@@ -19,8 +19,10 @@ def small_disk(place: Path, size_mb: int) -> Iterator[Path]:
     options = f"size={size_mb}m,mode=755"
     made = subprocess.run(
         ["mount", "-t", "tmpfs", "-o", options, "tmpfs", str(place)],
-        capture_output=True, text=True, check=False,
-    )  # fmt: skip
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     if made.returncode != 0:
         pytest.skip(f"no file system can be mounted here: {made.stderr.strip()}")
     try:

@@ -139,11 +139,16 @@ def stand_in_workers(
     )
     (models / f"{NAME}.options").write_text(options)
     manifest = {
-        "name": NAME, "version": "1", "file": f"{NAME}.options", "runtime": NAME,
-        "sha256": hashlib.sha256(options.encode()).hexdigest(), "licence": "Apache-2.0",
-        "source": __name__, "input": [1, BrightAreas.height, BrightAreas.width, 3],
+        "name": NAME,
+        "version": "1",
+        "file": f"{NAME}.options",
+        "runtime": NAME,
+        "sha256": hashlib.sha256(options.encode()).hexdigest(),
+        "licence": "Apache-2.0",
+        "source": __name__,
+        "input": [1, BrightAreas.height, BrightAreas.width, 3],
         "classes": {"0": "person"},
-    }  # fmt: skip
+    }
     (models / f"{NAME}.json").write_text(json.dumps(manifest))
     path = os.pathsep.join([str(folder), str(Path(__file__).parents[2])])
     with patch.dict(os.environ, KILOCAM_CACHE=str(folder / "cache"), PYTHONPATH=path):

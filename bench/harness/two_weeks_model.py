@@ -25,9 +25,12 @@ _EVENTS_A_DAY = 4
 
 def _rule(keep: int, events: int = 0, key_frames: int = 0) -> RetentionRule:
     return RetentionRule(
-        keep_us=keep * DAY_US, events_us=events * DAY_US, key_frames_us=key_frames * DAY_US,
-        before_us=_MARGIN_US, after_us=_MARGIN_US,
-    )  # fmt: skip
+        keep_us=keep * DAY_US,
+        events_us=events * DAY_US,
+        key_frames_us=key_frames * DAY_US,
+        before_us=_MARGIN_US,
+        after_us=_MARGIN_US,
+    )
 
 
 RULES = {

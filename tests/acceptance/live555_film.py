@@ -45,8 +45,9 @@ def _source(work: Path) -> Path:
     pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "download", "--quiet"]
     subprocess.run(
         [*pip, "--no-deps", "--require-hashes", "--dest", str(work), "-r", str(requirement)],
-        check=True, timeout=100,
-    )  # fmt: skip
+        check=True,
+        timeout=100,
+    )
     with tarfile.open(next(work.glob("*.tar.gz"))) as archive:
         # Debian 12's Python (3.11.2) knows no filters; what is taken out is known by its hash.
         safe = {"filter": "data"} if hasattr(tarfile, "data_filter") else {}

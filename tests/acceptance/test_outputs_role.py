@@ -124,8 +124,9 @@ def test_outputs_continue_after_kills_and_do_not_delay_each_other(
     wait_until(lambda: streams.counted() == 20, 60, "files of 20 events", every_s=0.25)
     wait_until(
         lambda: re.search(r"hook.*127\.0\.0\.1:1\b", str(streams.child("streams-0").get("says"))),
-        30, "unavailable outputs are reported",
-    )  # fmt: skip
+        30,
+        "unavailable outputs are reported",
+    )
     assert streams.child("streams-0")["ready"]
     wait_until(lambda: streams.figure("streams-0", "behind_s") > 0, 30, "how far it is behind")
     wait_until(lambda: _states(streams) == ["ok", "failing"], 30, "the stored states", every_s=0.25)

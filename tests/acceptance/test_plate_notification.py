@@ -39,9 +39,12 @@ def test_rule_for_unknown_plates_notifies_once_for_each_unknown_car() -> None:
         width=width, height=height, fps=Fraction(FPS), bitrate_kbps=3000, key_interval_s=2.0
     )
     film = encode_media(
-        "cars", pictures(), encoding=encoding, cache=cache_directory() / "footage",
+        "cars",
+        pictures(),
+        encoding=encoding,
+        cache=cache_directory() / "footage",
         cache_key=f"cars 1 {KNOWN} {UNKNOWN}",
-    )  # fmt: skip
+    )
     with (
         recording_kilocam(groups=[CameraGroup(source=film, phase_s=0)]) as it,
         httpx.Client(base_url=it.url, timeout=90) as ann,

@@ -16,9 +16,16 @@ from kilocam.rtsp import Credentials
 async def probed(url: str, *options: str) -> tuple[int, str, str]:
     """Status, output and errors of `kilocam probe`, which gets the address where nobody sees it."""
     probing = await asyncio.create_subprocess_exec(
-        sys.executable, "-m", "kilocam", "probe", "-", *options,
-        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-    )  # fmt: skip
+        sys.executable,
+        "-m",
+        "kilocam",
+        "probe",
+        "-",
+        *options,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+    )
     out, errors = await probing.communicate(url.encode())
     assert probing.returncode is not None
     assert "secret" not in out.decode() + errors.decode()

@@ -47,9 +47,12 @@ def refused(
     argv = [*wrapper, sys.executable, "-m", "kilocam", "up", "--roles", "recorder"]
     done = subprocess.run(
         [*argv, "--http", "127.0.0.1:0", *map(str, arguments)],
-        capture_output=True, text=True, timeout=60, check=False,
+        capture_output=True,
+        text=True,
+        timeout=60,
+        check=False,
         env=os.environ | (environment or {}),
-    )  # fmt: skip
+    )
     assert done.returncode == 2, done.stderr
     assert done.stdout == ""
     assert done.stderr.startswith("kilocam: ")
@@ -136,8 +139,14 @@ def test_parent_folder_closed_to_the_database_user_is_refused() -> None:
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root runs the database as another user")
 def test_recording_starts_although_the_database_user_cannot_enter_a_parent_folder() -> None:
     now = now_us()
-    name = FileName(created_us=now, recorder="recorder-0", keep_s=604_800, first_us=now,
-                    last_us=now, sealed=True)  # fmt: skip
+    name = FileName(
+        created_us=now,
+        recorder="recorder-0",
+        keep_s=604_800,
+        first_us=now,
+        last_us=now,
+        sealed=True,
+    )
     with open_directory() as folder:
         data = folder / "closed" / "data"
         (data / "footage").mkdir(parents=True)

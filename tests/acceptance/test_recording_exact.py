@@ -68,10 +68,25 @@ def export_first_playing(recording: RecorderProcess, camera: str, exported: Path
     times = [format_time(us) for us in (marks[0].entry.wall_us, marks[-1].entry.end_us)]
     # While it is recorded: the newest footage comes through the recorder's socket.
     subprocess.run(
-        [sys.executable, "-m", "kilocam", "export", "--camera", camera, "--from", times[0],
-         "--to", times[1], "-o", str(exported), "--data", str(recording.data)],
-        check=True, timeout=60,
-    )  # fmt: skip
+        [
+            sys.executable,
+            "-m",
+            "kilocam",
+            "export",
+            "--camera",
+            camera,
+            "--from",
+            times[0],
+            "--to",
+            times[1],
+            "-o",
+            str(exported),
+            "--data",
+            str(recording.data),
+        ],
+        check=True,
+        timeout=60,
+    )
     return open_media(exported)
 
 

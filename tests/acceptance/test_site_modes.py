@@ -85,8 +85,9 @@ def test_erasure_at_a_site_takes_the_central_copies(centre, edge):
         wait_until(lambda: centre.get_json(footage)["ranges"], 120, "the fetched footage")
         answer = httpx.delete(
             f"{site.url}/v1/cameras/cam0/footage?{between(900, -1)}&reason=Request",
-            headers={"Authorization": f"Bearer {site.token}"}, timeout=300,
-        )  # fmt: skip
+            headers={"Authorization": f"Bearer {site.token}"},
+            timeout=300,
+        )
         assert answer.json()["pending"] == []
         assert (is_queued(site), is_queued(centre)) == (False, False)
         assert "zebrafink" not in str(list_events(centre, "north-cam0"))

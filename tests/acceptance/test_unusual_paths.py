@@ -38,8 +38,12 @@ class UnusualPath:
         """A command of somebody on the same machine."""
         return subprocess.run(
             [sys.executable, "-m", "kilocam", *arguments, "--data", str(self.data)],
-            input=given, capture_output=True, text=True, timeout=60, check=False,
-        )  # fmt: skip
+            input=given,
+            capture_output=True,
+            text=True,
+            timeout=60,
+            check=False,
+        )
 
 
 @pytest.fixture(scope="module")
@@ -81,8 +85,12 @@ async def test_recorder_socket_works_with_a_long_path(installed: UnusualPath) ->
 def test_probe_and_camera_add_read_the_address_from_standard_input(installed: UnusualPath) -> None:
     looked = subprocess.run(
         [sys.executable, "-m", "kilocam", "probe", "-", "--seconds", "1"],
-        input=installed.camera, capture_output=True, text=True, timeout=60, check=False,
-    )  # fmt: skip
+        input=installed.camera,
+        capture_output=True,
+        text=True,
+        timeout=60,
+        check=False,
+    )
     assert "video h264" in looked.stdout, looked.stderr
     added = installed.kilocam("camera", "add", "gate", "-", given=f"{installed.camera}\n")
     assert added.returncode == 0, added.stderr

@@ -34,12 +34,17 @@ def packets(channel: int, payload_type: int) -> Iterator[bytes]:
             frame(
                 channel,
                 struct.pack(
-                    ">BBHII", 0x80, payload_type | (0x80 if n == last else 0),
-                    next(number) & 0xFFFF, at * 90_000 // FPS, 7,
-                ) + payload,
+                    ">BBHII",
+                    0x80,
+                    payload_type | (0x80 if n == last else 0),
+                    next(number) & 0xFFFF,
+                    at * 90_000 // FPS,
+                    7,
+                )
+                + payload,
             )
             for n, payload in enumerate(payloads)
-        )  # fmt: skip
+        )
 
 
 class Dialogue:

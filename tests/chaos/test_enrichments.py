@@ -47,9 +47,12 @@ def test_waiting_vehicle_gets_its_plate_after_the_analyst_is_killed() -> None:
         width=width, height=height, fps=Fraction(FPS), bitrate_kbps=3000, key_interval_s=2.0
     )
     film = encode_media(
-        "car", pictures(), encoding=encoding, cache=cache_directory() / "footage",
+        "car",
+        pictures(),
+        encoding=encoding,
+        cache=cache_directory() / "footage",
         cache_key=f"one car 1 {PLATE}",
-    )  # fmt: skip
+    )
     with recording_kilocam(groups=[CameraGroup(source=film, phase_s=0)]) as it:
 
         def cars_that_left(after_us: int) -> list[dict[str, Any]]:

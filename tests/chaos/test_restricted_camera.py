@@ -25,9 +25,10 @@ class Redirect(socketserver.BaseRequestHandler):
 
 def add_camera(it, token, url):
     request = urllib.request.Request(
-        f"{it.url}/v1/cameras", json.dumps({"id": "door", "url": url}).encode(),
+        f"{it.url}/v1/cameras",
+        json.dumps({"id": "door", "url": url}).encode(),
         {"Authorization": f"Bearer {token}", "Content-Type": "application/json"},
-    )  # fmt: skip
+    )
     urllib.request.urlopen(request, timeout=60).close()
 
 

@@ -29,8 +29,18 @@ def _full_pipe() -> tuple[int, int]:
 @pytest.mark.timeout(120)
 def test_recorder_is_restarted_while_standard_error_is_blocked(tmp_path: Path) -> None:
     reader, writer = _full_pipe()
-    argv = [sys.executable, "-m", "kilocam", "up", "--roles", "recorder",
-            "--data", str(tmp_path / "data"), "--http", "127.0.0.1:0"]  # fmt: skip
+    argv = [
+        sys.executable,
+        "-m",
+        "kilocam",
+        "up",
+        "--roles",
+        "recorder",
+        "--data",
+        str(tmp_path / "data"),
+        "--http",
+        "127.0.0.1:0",
+    ]
     running = subprocess.Popen(argv, stdout=subprocess.DEVNULL, stderr=writer)
     os.close(writer)
     recording = RecorderProcess(running, tmp_path / "data")

@@ -85,9 +85,10 @@ async def test_killed_move_can_be_cancelled_until_it_is_decided(servers, it):
 
 async def test_each_server_killed_during_a_move(servers, it):
     for step, victim, source, target in [
-        (COPYING, "far", "home", "far"), (PAUSED, "far", "far", "home"),
+        (COPYING, "far", "home", "far"),
+        (PAUSED, "far", "far", "home"),
         (DECIDED, "home", "home", "far"),
-    ]:  # fmt: skip
+    ]:
         before, id_ = await it.checksums(source), await it.moves.order("acme", target)
         async with signalled(servers, id_, step, signal.SIGSTOP):
             server = servers[victim].server

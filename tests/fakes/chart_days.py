@@ -33,19 +33,31 @@ async def store_walks(
     """Store a window with an event for each walk, whose points are those of the feet."""
     objects = tuple(
         Contribution(
-            event_id=event_id(key, at_us, number), opens=True, label=label, still=False,
+            event_id=event_id(key, at_us, number),
+            opens=True,
+            label=label,
+            still=False,
             boxes=tuple(
                 TimedBox(
                     at_us=at_us + step * 2_000_000 // len(walk),
-                    box=(x - 0.02, y - 0.1, 0.04, 0.1), score=0.9,
+                    box=(x - 0.02, y - 0.1, 0.04, 0.1),
+                    score=0.9,
                 )
                 for step, (x, y) in enumerate(walk)
             ),
         )
         for number, walk in enumerate(walks)
-    )  # fmt: skip
+    )
     window = Window(tenant=key.tenant, camera=key.camera, start_us=at_us, end_us=at_us + 2_000_000)
-    await WindowWriter(database, "test", rules_of=load_camera_rules).write(WindowResult(
-        window=window, version="test", partition=key.partition, position=StreamPosition(7, at_us),
-        looked_us=at_us, objects=objects, changed=None, stages={},
-    ))  # fmt: skip
+    await WindowWriter(database, "test", rules_of=load_camera_rules).write(
+        WindowResult(
+            window=window,
+            version="test",
+            partition=key.partition,
+            position=StreamPosition(7, at_us),
+            looked_us=at_us,
+            objects=objects,
+            changed=None,
+            stages={},
+        )
+    )

@@ -59,12 +59,18 @@ def record_media(media: MediaFile, *, has_marks: bool = True) -> Recording:
     loop = build_packet_loop(media)
     tracks = tuple(
         Track(
-            index=n, media=each.media, codec=each.codec, payload_type=each.payload_type,
-            clock_rate=each.clock_rate, channels=each.channels, rtp_channel=2 * n,
-            rtcp_channel=2 * n + 1, fmtp=each.fmtp,
+            index=n,
+            media=each.media,
+            codec=each.codec,
+            payload_type=each.payload_type,
+            clock_rate=each.clock_rate,
+            channels=each.channels,
+            rtp_channel=2 * n,
+            rtcp_channel=2 * n + 1,
+            fmtp=each.fmtp,
         )
         for n, each in enumerate(loop.tracks)
-    )  # fmt: skip
+    )
     counts, data = [0, 0], []
     for block in loop.blocks:
         for head, packet in block.packets():
@@ -79,23 +85,41 @@ def record_packets(
 ) -> Recording:
     """Cut framed packets into pieces; timestamp 0 of the first track is at T0."""
     session = CameraSession(
-        tenant="default", camera="old", session=1, epoch=1, started_us=T0, source="rtsp://x",
-        sdp=b"", tracks=tuple(tracks),
-    )  # fmt: skip
+        tenant="default",
+        camera="old",
+        session=1,
+        epoch=1,
+        started_us=T0,
+        source="rtsp://x",
+        sdp=b"",
+        tracks=tuple(tracks),
+    )
     scanner = PieceScanner(
-        reference=0, channels=frozenset(range(4)), clock_rate=90_000,
+        reference=0,
+        channels=frozenset(range(4)),
+        clock_rate=90_000,
         activity_meter=activity_meter_for(tracks[0]) if has_marks else None,
-    )  # fmt: skip
+    )
     pieces = tuple(
         Piece(
-            "default", "old", 1, T0 + each.first_ts * 100 // 9,
-            (each.last_ts - each.first_ts) * 100 // 9 + 1_000_000 // FPS, each.first_ts,
-            each.key_offset, T0 + each.key_ts * 100 // 9 if each.key_offset >= 0 else 0, each.flags,
-            each.packets, each.frames, each.complexity, each.sampled, each.payload,
+            "default",
+            "old",
+            1,
+            T0 + each.first_ts * 100 // 9,
+            (each.last_ts - each.first_ts) * 100 // 9 + 1_000_000 // FPS,
+            each.first_ts,
+            each.key_offset,
+            T0 + each.key_ts * 100 // 9 if each.key_offset >= 0 else 0,
+            each.flags,
+            each.packets,
+            each.frames,
+            each.complexity,
+            each.sampled,
+            each.payload,
         )
         for data in reads
         for each in scanner.feed(data)
-    )  # fmt: skip
+    )
     keys_us = tuple(piece.key_us for piece in pieces if piece.key_us)
     return Recording(CameraKey("default", "old"), session, pieces, keys_us)
 

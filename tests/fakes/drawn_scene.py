@@ -96,9 +96,12 @@ class DrawnCamera:
     def __post_init__(self):
         self._tracker = Tracker(CameraKey("default", "yard"))
         self._analysis = PictureAnalysis(
-            self.detector, self._tracker, None, StageCounter(lambda: 0, {}),
+            self.detector,
+            self._tracker,
+            None,
+            StageCounter(lambda: 0, {}),
             PictureOptions(labels=self.labels, had_change=True),
-        )  # fmt: skip
+        )
 
     @property
     def classes(self):

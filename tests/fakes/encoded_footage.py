@@ -97,13 +97,26 @@ def record(name: str, units: Sequence[bytes], *, codec: str = "h264") -> Recordi
     """
     newer = codec == "h265"
     track = Track(
-        index=0, media="video", codec=codec, payload_type=96, clock_rate=CLOCK, channels=0,
-        rtp_channel=0, rtcp_channel=1, fmtp="packetization-mode=1",
-    )  # fmt: skip
+        index=0,
+        media="video",
+        codec=codec,
+        payload_type=96,
+        clock_rate=CLOCK,
+        channels=0,
+        rtp_channel=0,
+        rtcp_channel=1,
+        fmtp="packetization-mode=1",
+    )
     session = CameraSession(
-        tenant="default", camera=name, session=1, epoch=1, started_us=T0, source="rtsp://x",
-        sdp=b"", tracks=(track,),
-    )  # fmt: skip
+        tenant="default",
+        camera=name,
+        session=1,
+        epoch=1,
+        started_us=T0,
+        source="rtsp://x",
+        sdp=b"",
+        tracks=(track,),
+    )
     pieces, keys_us, sequence = [], [], 0
     for first in range(0, len(units), RATE // 2):
         payload, key_us = b"", 0
@@ -124,13 +137,22 @@ def record(name: str, units: Sequence[bytes], *, codec: str = "h264") -> Recordi
         (pts,) = struct.unpack(">q", part[0][:8])
         pieces.append(
             Piece(
-                tenant="default", camera=name, session=1, wall_us=T0 + pts * 1_000_000 // RATE,
-                duration_us=500_000, media_ts=pts * CLOCK // RATE,
-                key_offset=0 if key_us else -1, key_us=key_us,
+                tenant="default",
+                camera=name,
+                session=1,
+                wall_us=T0 + pts * 1_000_000 // RATE,
+                duration_us=500_000,
+                media_ts=pts * CLOCK // RATE,
+                key_offset=0 if key_us else -1,
+                key_us=key_us,
                 flags=PieceFlag.KEY if key_us else PieceFlag.NONE,
-                packets=len(part), frames=len(part), complexity=0.0, sampled=0, payload=payload,
+                packets=len(part),
+                frames=len(part),
+                complexity=0.0,
+                sampled=0,
+                payload=payload,
             )
-        )  # fmt: skip
+        )
     return Recording(CameraKey("default", name), session, tuple(pieces), tuple(keys_us))
 
 

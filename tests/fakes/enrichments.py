@@ -37,11 +37,18 @@ async def analyst_enrichments(
     clock = clock or SystemClock()
     storage = LiveResultStorage(database, DisabledClassLog(database, lambda _: ()))
     parts = EnrichmentParts(
-        footage=footage, sound=footage, database=database, clock=clock,
-        settings=settings or Settings(), switches=EnrichmentSwitches(database, clock),
-        objects=storage, states=DetectionStateStore(), labels=lambda _: None, keyring=Keyring([]),
+        footage=footage,
+        sound=footage,
+        database=database,
+        clock=clock,
+        settings=settings or Settings(),
+        switches=EnrichmentSwitches(database, clock),
+        objects=storage,
+        states=DetectionStateStore(),
+        labels=lambda _: None,
+        keyring=Keyring([]),
         corrections=CorrectionCache(database, clock).of_camera,
-    )  # fmt: skip
+    )
     async with enrichment_runner(parts) as runner:
         storage.on_saved = runner.add_objects
         yield runner, storage

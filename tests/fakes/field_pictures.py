@@ -16,8 +16,23 @@ def encode_fields(frames: Iterable[VideoFrame], gop: int) -> Iterator[tuple[byte
         width, height, at = frame.width, frame.height, number % gop
         pixels = frame.reformat(format="yuv420p").to_ndarray()
         planes = pixels[:height], *pixels[height:].reshape(2, height // 2, width // 2)
-        sps = _nal(0x67, _bits((8, 77), (8, 0), (8, 30), 0, 0, 2, 2, (1, 0), width // 16 - 1,
-                               height // 32 - 1, (5, 0b00100), (1, 1)))  # fmt: skip
+        sps = _nal(
+            0x67,
+            _bits(
+                (8, 77),
+                (8, 0),
+                (8, 30),
+                0,
+                0,
+                2,
+                2,
+                (1, 0),
+                width // 16 - 1,
+                height // 32 - 1,
+                (5, 0b00100),
+                (1, 1),
+            ),
+        )
         pps = _nal(0x68, _bits(0, 0, (2, 0), 0, 0, 0, (3, 0), 0, 0, 0, (3, 0), (1, 1)))
         top = _field([each[::2] for each in planes], at, is_bottom=False)
         yield (

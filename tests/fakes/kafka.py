@@ -31,9 +31,11 @@ class Brokers:
 
     def __init__(self) -> None:
         self._process = subprocess.Popen(
-            [sys.executable, "-c", _CLUSTER], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            [sys.executable, "-c", _CLUSTER],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
             text=True,
-        )  # fmt: skip
+        )
         assert self._process.stdout is not None
         self.bootstrap = self._process.stdout.readline().strip()
         assert self.bootstrap
@@ -50,11 +52,13 @@ class Brokers:
 
     def consume(self, topic: str, until: int, seconds: float = 30.0) -> list[Message]:
         """Everything of a topic, at least so many messages (blocking)."""
-        consumer = Consumer({
-            "bootstrap.servers": self.bootstrap,
-            "group.id": f"test-{time.monotonic_ns()}",
-            "auto.offset.reset": "earliest",
-        })  # fmt: skip
+        consumer = Consumer(
+            {
+                "bootstrap.servers": self.bootstrap,
+                "group.id": f"test-{time.monotonic_ns()}",
+                "auto.offset.reset": "earliest",
+            }
+        )
         consumer.subscribe([topic])
         found: list[Message] = []
         give_up = time.monotonic() + seconds

@@ -15,9 +15,12 @@ SAMPLE = FaceSample(vector=(0.25,) * 128, jpeg=b"\xff\xd8\xff a face", model="te
 
 
 async def know_people(
-    documents: DocumentStore, tenant: str, cameras: Iterable[str], names: Mapping[str, str],
+    documents: DocumentStore,
+    tenant: str,
+    cameras: Iterable[str],
+    names: Mapping[str, str],
     **settings: bool,
-) -> None:  # fmt: skip
+) -> None:
     """Switch faces on for some cameras, and store people by id."""
     for id_, name in names.items():
         await documents.put(tenant, KnownPerson(id=id_, name=name))

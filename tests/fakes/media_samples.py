@@ -91,8 +91,18 @@ class Probed:
 def probe_packets(file: Path, stream: str = "v:0") -> list[Probed]:
     """Packets of a stream in file order, without those an edit list hides."""
     entries = "packet=pts,dts,duration,size,flags"
-    shown = _run("ffprobe", "-v", "error", "-select_streams", stream, "-show_entries", entries,
-                 "-of", "json", str(file))  # fmt: skip
+    shown = _run(
+        "ffprobe",
+        "-v",
+        "error",
+        "-select_streams",
+        stream,
+        "-show_entries",
+        entries,
+        "-of",
+        "json",
+        str(file),
+    )
     return [
         Probed(
             pts=int(p["pts"]),
@@ -108,8 +118,18 @@ def probe_packets(file: Path, stream: str = "v:0") -> list[Probed]:
 
 def probe_frames(file: Path, stream: str = "v:0") -> list[dict[str, int]]:
     """Decoded frames in the order shown: pts, width, height."""
-    shown = _run("ffprobe", "-v", "error", "-select_streams", stream, "-show_entries",
-                 "frame=pts,width,height", "-of", "json", str(file))  # fmt: skip
+    shown = _run(
+        "ffprobe",
+        "-v",
+        "error",
+        "-select_streams",
+        stream,
+        "-show_entries",
+        "frame=pts,width,height",
+        "-of",
+        "json",
+        str(file),
+    )
     frames: list[dict[str, int]] = json.loads(shown)["frames"]
     return frames
 

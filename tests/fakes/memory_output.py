@@ -17,10 +17,18 @@ from kilocam.outputs import (
 
 def outgoing(number: int, camera: str = "gate") -> OutgoingEvent:
     return OutgoingEvent(
-        tenant="default", id=f"event-{number}", camera=camera, label="person", start_us=number,
-        end_us=number, best_us=number, changed=number, cursor=str(number), withdrawn=False,
+        tenant="default",
+        id=f"event-{number}",
+        camera=camera,
+        label="person",
+        start_us=number,
+        end_us=number,
+        best_us=number,
+        changed=number,
+        cursor=str(number),
+        withdrawn=False,
         body={"id": f"event-{number}", "changed": number},
-    )  # fmt: skip
+    )
 
 
 class MemorySource:

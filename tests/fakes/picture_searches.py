@@ -83,7 +83,11 @@ class PictureSearches:
         self, cameras: CameraLookup, problem: Callable[[], Awaitable[str]], encode: EncodeImage
     ) -> SimilarityOperations:
         return SimilarityOperations(
-            index=SimilarityIndex(self.database), same_objects=self.same_objects,
-            events=self.events, cameras=cameras, problem=problem, encode=encode,
+            index=SimilarityIndex(self.database),
+            same_objects=self.same_objects,
+            events=self.events,
+            cameras=cameras,
+            problem=problem,
+            encode=encode,
             documents=DocumentStore(self.database),
-        )  # fmt: skip
+        )

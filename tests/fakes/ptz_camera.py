@@ -67,9 +67,13 @@ class PtzCamera:
             )
 
         server = RtspServer(
-            resolve, session_id="session", nonce="nonce", credentials=LOGIN,
-            features=frozenset({FEATURE}), on_frame=lambda _, packet: self.speaker.hear(packet),
-        )  # fmt: skip
+            resolve,
+            session_id="session",
+            nonce="nonce",
+            credentials=LOGIN,
+            features=frozenset({FEATURE}),
+            on_frame=lambda _, packet: self.speaker.hear(packet),
+        )
         self.writers.add(writer)
         self.connection_count += 1
         with suppress(ConnectionError):

@@ -222,12 +222,19 @@ async def question_gateway(
                 DigestService(database, UTC, FakeClock(NOW)), fleet, cameras, zone_of=lambda _: UTC
             )
             sources = AnswerSources(
-                fleet=fleet, statuses=_NoRecorders(), cameras=cameras, events=events,
-                similarity=similarity, backfills=backfills, hits=hits, playback=playback,
+                fleet=fleet,
+                statuses=_NoRecorders(),
+                cameras=cameras,
+                events=events,
+                similarity=similarity,
+                backfills=backfills,
+                hits=hits,
+                playback=playback,
                 paths=PathLookup(PathStore(database), Regions()),
-                digests=digests, searches=SavedSearchStore(database, events),
+                digests=digests,
+                searches=SavedSearchStore(database, events),
                 pictures=PictureChecks(judge, cameras, playback),
-            )  # fmt: skip
+            )
             AskOperations(asking, sources, translator, limit).register(catalogue)
             mount_operations(app, catalogue, CallerAuthenticator(fleet.tokens, sessions, limit))
             windows = WindowWriter(database, VERSION, rules_of=load_camera_rules)

@@ -34,9 +34,20 @@ def _preludes(mine: str) -> list[str]:
     key_id, expires, _ = mine.split(".")
     far = str(int(time.time()) + 86_400)
     claims = [
-        mine, "", key_id, f"{key_id}.", f"{key_id}..", f"{key_id}.{expires}.", f"{key_id}.{far}",
-        f"{key_id}.{expires}.{'0' * 64}", "nonsense", ".", "..", f".{expires}.", f"x.{far}.x",
-    ]  # fmt: skip
+        mine,
+        "",
+        key_id,
+        f"{key_id}.",
+        f"{key_id}..",
+        f"{key_id}.{expires}.",
+        f"{key_id}.{far}",
+        f"{key_id}.{expires}.{'0' * 64}",
+        "nonsense",
+        ".",
+        "..",
+        f".{expires}.",
+        f"x.{far}.x",
+    ]
     return [
         "select 1",
         "reset kilocam.tenant",
@@ -279,12 +290,12 @@ async def prepare_scene(installation: Installation, shard: str = "home") -> None
         for tenant, note in ((VICTIM, VICTIMS_WORD), (ATTACKER, OWN_WORD)):
             async with database.for_tenant(tenant) as transaction:
                 await transaction.execute(
-                    "insert into sighting values ($1, $2, $3)",
-                    tenant, 1_795_435_200_000_000, note,
-                )  # fmt: skip
+                    "insert into sighting values ($1, $2, $3)", tenant, 1_795_435_200_000_000, note
+                )
                 await transaction.execute(
                     "insert into kilocam.outbox (tenant, topic, body) values ($1, 't', $2)",
-                    tenant, {"note": note},
-                )  # fmt: skip
+                    tenant,
+                    {"note": note},
+                )
         known = f"insert into kilocam.last_known values ('_system', '', '{VICTIMS_WORD}', '[]')"
         await run_as_admin(installation, known, "analyze")

@@ -45,14 +45,18 @@ class TraceCollector(HTTPServer):
         self.received += body
         self.spans += [
             ReceivedSpan(
-                _attributes(sender.resource)["service.name"], span.name, span.trace_id.hex(),
-                span.span_id.hex(), span.parent_span_id.hex(), _attributes(span),
+                _attributes(sender.resource)["service.name"],
+                span.name,
+                span.trace_id.hex(),
+                span.span_id.hex(),
+                span.parent_span_id.hex(),
+                _attributes(span),
                 [_attributes(event) for event in span.events],
             )
             for sender in ExportTraceServiceRequest.FromString(body).resource_spans
             for scope in sender.scope_spans
             for span in scope.spans
-        ]  # fmt: skip
+        ]
 
 
 class _Handler(BaseHTTPRequestHandler):

@@ -38,9 +38,13 @@ class UsbCamera:
         self.device.unlink()
 
     def add(
-        self, coding: str, film: Iterable[bytes], width: int = WIDTH, height: int = HEIGHT,
+        self,
+        coding: str,
+        film: Iterable[bytes],
+        width: int = WIDTH,
+        height: int = HEIGHT,
         fps: int = FPS,
-    ) -> None:  # fmt: skip
+    ) -> None:
         """A mode; `coding` is YUYV, MJPG or H264."""
         room = width * height * 2
         part = self.device.with_name("part")
@@ -61,9 +65,11 @@ def coded(coding: str, pictures: Iterable[av.VideoFrame]) -> list[bytes]:
     assert isinstance(encoder, av.VideoCodecContext)
     encoder.width, encoder.height, encoder.pix_fmt = WIDTH, HEIGHT, pixels
     encoder.time_base = Fraction(1, FPS)
-    encoder.options = {"huffman": "default", "qmax": "2"} if coding == "MJPG" else {
-        "tune": "zerolatency", "preset": "veryfast", "g": str(FPS),
-    }  # fmt: skip
+    encoder.options = (
+        {"huffman": "default", "qmax": "2"}
+        if coding == "MJPG"
+        else {"tune": "zerolatency", "preset": "veryfast", "g": str(FPS)}
+    )
     film = [bytes(packet) for picture in pictures for packet in encoder.encode(picture)]
     return [_without_tables(picture) for picture in film] if coding == "MJPG" else film
 

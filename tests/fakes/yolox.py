@@ -27,11 +27,17 @@ def yolox_network(*, is_rigid: bool = False) -> bytes:
     weights[4, :, 0, 0] = -0.01, -0.01, 0.0035  # blue, green, red
     bias[:6] = 0.5, 0.5, np.log(2), np.log(4), 0, 1
     values = {
-        "weights": weights, "bias": bias, "none": weights * 0, "starts": np.array([0, 0]),
-        "ends": np.array([SIZE, SIZE]), "axes": np.array([2, 3]), "steps": np.array([2, 2]),
-        "empty": np.zeros(0, np.float32), "sizes": np.array([1, 3, SIZE // 16, SIZE // 16]),
+        "weights": weights,
+        "bias": bias,
+        "none": weights * 0,
+        "starts": np.array([0, 0]),
+        "ends": np.array([SIZE, SIZE]),
+        "axes": np.array([2, 3]),
+        "steps": np.array([2, 2]),
+        "empty": np.zeros(0, np.float32),
+        "sizes": np.array([1, 3, SIZE // 16, SIZE // 16]),
         "zeros": np.zeros((1, 1, SIZE, SIZE) if is_rigid else (1,), np.float32),
-    }  # fmt: skip
+    }
     node = helper.make_node
     nodes = [
         node("Add", ["in", "zeros"], ["added"]),
@@ -62,10 +68,16 @@ def install_yolox(directory: Path, network: bytes | None = None) -> ModelManifes
     """Install the network under the name of the default detector."""
     network = network or yolox_network()
     manifest = ModelManifest(
-        name=YOLOX_MODEL, version="spots", file="spots.onnx", licence="MIT", source="the tests",
-        sha256=hashlib.sha256(network).hexdigest(), input=(1, 3, SIZE, SIZE),
-        classes={0: "person", 2: "car"}, runtime=YOLOX_RUNTIME,
-    )  # fmt: skip
+        name=YOLOX_MODEL,
+        version="spots",
+        file="spots.onnx",
+        licence="MIT",
+        source="the tests",
+        sha256=hashlib.sha256(network).hexdigest(),
+        input=(1, 3, SIZE, SIZE),
+        classes={0: "person", 2: "car"},
+        runtime=YOLOX_RUNTIME,
+    )
     (directory / manifest.file).write_bytes(network)
     (directory / f"{YOLOX_MODEL}.json").write_text(manifest.to_json())
     return manifest

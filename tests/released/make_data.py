@@ -101,10 +101,13 @@ def main(release):
         end = datetime.now(UTC).isoformat()
         with running(data, config) as server:
             answers = {
-                "start": start, "end": end, "tenants": describe(server, start, end),
-                "secrets": secrets, "access": describe_access(server, secrets),
+                "start": start,
+                "end": end,
+                "tenants": describe(server, start, end),
+                "secrets": secrets,
+                "access": describe_access(server, secrets),
                 "additions": describe_additions(server),
-            }  # fmt: skip
+            }
         _download(Bucket.from_settings(load_settings(config).storage), place / "store")
         config.write_text(config.read_text().replace(in_store, STORE_SETTINGS))
         (HERE / release).mkdir(exist_ok=True)
@@ -228,19 +231,27 @@ async def add_walkers(data, config):
                     for step in range(10)
                 )
                 seen = Contribution(
-                    event_id=event_id(key, at_us, 0), opens=True, label="person", still=False,
-                    boxes=boxes, colours=("red",),
-                )  # fmt: skip
+                    event_id=event_id(key, at_us, 0),
+                    opens=True,
+                    label="person",
+                    still=False,
+                    boxes=boxes,
+                    colours=("red",),
+                )
                 window = Window(
                     tenant=tenant, camera=key.camera, start_us=at_us, end_us=at_us + 2_000_000
                 )
                 await windows.write(
                     WindowResult(
-                        window=window, version="made", partition=key.partition,
-                        position=StreamPosition(1, 1), looked_us=at_us, objects=(seen,),
+                        window=window,
+                        version="made",
+                        partition=key.partition,
+                        position=StreamPosition(1, 1),
+                        looked_us=at_us,
+                        objects=(seen,),
                         stages={"detector": StageCount(seen=1, passed=1)},
                     )
-                )  # fmt: skip
+                )
 
 
 def _pack(place, file):

@@ -70,10 +70,22 @@ def running(data: Path, config: Path) -> Iterator[Server]:
     }
     with log.open("wb") as errors, printed.open("wb") as output:
         process = subprocess.Popen(
-            [sys.executable, "-m", "kilocam", "up", "--config", str(config), "--data", str(data),
-             "--http", "127.0.0.1:0"],
-            stdout=output, stderr=errors, env=environment,
-        )  # fmt: skip
+            [
+                sys.executable,
+                "-m",
+                "kilocam",
+                "up",
+                "--config",
+                str(config),
+                "--data",
+                str(data),
+                "--http",
+                "127.0.0.1:0",
+            ],
+            stdout=output,
+            stderr=errors,
+            env=environment,
+        )
     try:
         yield Server(_wait(process, printed, log), (data / "admin-token").read_text().strip())
     finally:

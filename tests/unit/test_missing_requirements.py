@@ -35,9 +35,11 @@ def test_plain(): pass
 def run_without_programs(folder: Path, *options: str) -> str:
     (folder / "test_sample.py").write_text(TESTS)
     env = os.environ | {
-        "PATH": str(folder), "KILOCAM_TEST_CACHE": str(folder), "PYTHONPATH": str(ROOT),
+        "PATH": str(folder),
+        "KILOCAM_TEST_CACHE": str(folder),
+        "PYTHONPATH": str(ROOT),
         "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
-    }  # fmt: skip
+    }
     argv = [sys.executable, "-m", "pytest", "-q", "-p", "tests.missing_requirements", *options]
     return subprocess.run(
         argv, cwd=folder, env=env, capture_output=True, text=True, check=False

@@ -83,9 +83,13 @@ class Credentials:
 
         def edit(user: User) -> User:
             return self._check_invitation(user, invitation).replace(
-                password_hash=stored, code_key="", passkeys=(), stamp=random_id(),
-                invitation_hash="", invited_until_us=0,
-            )  # fmt: skip
+                password_hash=stored,
+                code_key="",
+                passkeys=(),
+                stamp=random_id(),
+                invitation_hash="",
+                invited_until_us=0,
+            )
 
         user = await self._directory.change(tenant, user.id, edit)
         return self._directory.admit(tenant, user.id, user.stamp)

@@ -60,10 +60,15 @@ class OidcClient:
             provider = await OidcProvider.discover(self._settings)
         url = _with_query(
             provider.configuration["authorization_endpoint"],
-            response_type="code", client_id=self._settings.client_id, scope=self._settings.scopes,
-            redirect_uri=redirect_uri, state=flow["state"], nonce=flow["nonce"],
-            code_challenge=challenge.decode().rstrip("="), code_challenge_method="S256",
-        )  # fmt: skip
+            response_type="code",
+            client_id=self._settings.client_id,
+            scope=self._settings.scopes,
+            redirect_uri=redirect_uri,
+            state=flow["state"],
+            nonce=flow["nonce"],
+            code_challenge=challenge.decode().rstrip("="),
+            code_challenge_method="S256",
+        )
         return url, self._sessions.sign("oidc", flow, now_us() + _FLOW_US)
 
     async def finish(self, redirect_uri: str, kept: str, answer: Mapping[str, str]) -> OidcSignIn:

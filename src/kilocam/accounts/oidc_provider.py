@@ -118,10 +118,14 @@ class OidcProvider:
                 raise ProviderFailed("publishes no signing key", _SET_KEY)
             keys, key_id = jwt.PyJWKSet.from_dict(published), header.get("kid")
             return jwt.decode(
-                token, (keys[key_id] if key_id else keys.keys[0]).key, _ALGORITHMS,
-                audience=audience, issuer=self.configuration["issuer"], leeway=60,
+                token,
+                (keys[key_id] if key_id else keys.keys[0]).key,
+                _ALGORITHMS,
+                audience=audience,
+                issuer=self.configuration["issuer"],
+                leeway=60,
                 options={"require": ["exp", "sub"], "verify_aud": audience is not None},
-            )  # fmt: skip
+            )
         except (jwt.PyJWTError, KeyError, TypeError) as error:
             raise ProviderFailed(f"sent a token that is not valid ({error})") from None
 

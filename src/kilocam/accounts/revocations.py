@@ -93,6 +93,7 @@ def _read(file: Path) -> dict[str, int]:
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
         _log.error(
             "%s cannot be read (%s): sessions that were ended may open again until they expire",
-            file, error,
-        )  # fmt: skip
+            file,
+            error,
+        )
         return {}

@@ -168,13 +168,17 @@ class SessionManager:
     def _check(self, text: str, purpose: Purpose) -> LoginSession:
         claims = self.read(purpose, text)
         principal = Principal(
-            tenant=claims["tenant"], role=Role(claims["role"]), subject=claims["subject"],
+            tenant=claims["tenant"],
+            role=Role(claims["role"]),
+            subject=claims["subject"],
             stamp=claims.get("stamp", ""),
-        )  # fmt: skip
+        )
         return LoginSession(
-            id=claims["id"], principal=principal, expires_us=claims["until"],
+            id=claims["id"],
+            principal=principal,
+            expires_us=claims["until"],
             limit_us=claims.get("session_until"),
-        )  # fmt: skip
+        )
 
     def sign(self, purpose: Purpose, claims: Mapping[str, object], until_us: int) -> str:
         """A text that carries `claims` through a browser, which can read but not change them."""

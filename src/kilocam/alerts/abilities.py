@@ -70,11 +70,14 @@ class AbilityReader:
 async def _load_abilities(transaction: Transaction, tenant: str) -> list[CameraAbility]:
     found = [
         CameraAbility(
-            camera=box.camera, label=STATE, box=box.name, is_taught=box.is_taught,
+            camera=box.camera,
+            label=STATE,
+            box=box.name,
+            is_taught=box.is_taught,
             states=tuple(each.name for each in box.states),
         )
         for box in await load_state_boxes(transaction, tenant)
-    ]  # fmt: skip
+    ]
     found += [
         CameraAbility(camera=camera, label=PACKAGE, since_us=min(each.since_us for each in areas))
         for camera, areas in (await load_parcel_areas(transaction, tenant)).items()

@@ -54,9 +54,12 @@ async def _keep_state_news(scope: MatchScope, matches: Sequence[Match]) -> list[
 async def _join_resumed(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
     starts = [each.event.start_us for each in matches]
     rows = await scope.transaction.fetch(
-        _SQL["state_periods"], scope.tenant, list({each.event.camera for each in matches}),
-        min(starts) - 3 * MAX_PERIOD_US, max(starts),
-    )  # fmt: skip
+        _SQL["state_periods"],
+        scope.tenant,
+        list({each.event.camera for each in matches}),
+        min(starts) - 3 * MAX_PERIOD_US,
+        max(starts),
+    )
     by_box = defaultdict[tuple[str, str], list[Row]](list)
     for row in rows:
         if not is_state_history(row["id"]):

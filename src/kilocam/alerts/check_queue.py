@@ -71,10 +71,18 @@ class CheckQueue:
         """Store what a model says of the event's picture, unless the claim has been lost."""
         pause_s = _PAUSES_S[check.attempts - 1] if check.attempts <= len(_PAUSES_S) else None
         await self._run(
-            "settle", tenant, check.search, check.event, check.attempts, check.description, fits,
-            list(event.box), [check.best_us, event.best_us], pause_s,
+            "settle",
+            tenant,
+            check.search,
+            check.event,
+            check.attempts,
+            check.description,
+            fits,
+            list(event.box),
+            [check.best_us, event.best_us],
+            pause_s,
             0 if pause_s is None else _UNCLEAR_S,
-        )  # fmt: skip
+        )
 
     async def _run(self, query: str, tenant: str, *values: object) -> list[Row]:
         async with event_transaction(self._database, tenant) as transaction:

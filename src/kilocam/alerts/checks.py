@@ -150,9 +150,12 @@ async def _keep_in_time(scope: MatchScope, matches: Sequence[Match]) -> list[Mat
         condition, event = match.condition, match.event
         zone = condition.zone_or(scope.zone)
         stay = StayCondition(
-            zones=condition.zones, min_seconds=condition.min_seconds, timezone=zone,
-            hours=None if condition.rules else condition.times, since_us=match.watch.since_us,
-        )  # fmt: skip
+            zones=condition.zones,
+            min_seconds=condition.min_seconds,
+            timezone=zone,
+            hours=None if condition.rules else condition.times,
+            since_us=match.watch.since_us,
+        )
         active_us = event.end_us if event.is_fault else match.at_us
         at_us = stay.last_fit_us(event.id, (event.start_us, event.end_us), visits, active_us)
         if at_us is None or (condition.rules and not condition.times.include(match.at_us, zone)):

@@ -224,9 +224,11 @@ class Condition(BaseModel):
     def attribute_filter(self) -> AttributeFilter:
         """Its sounds, states and faces."""
         return AttributeFilter(
-            sounds=expand_sounds(each.lower() for each in self.sounds), states=self.states,
-            state_boxes=(self.state_box,) if self.state_box else (), faces=self.faces,
-        )  # fmt: skip
+            sounds=expand_sounds(each.lower() for each in self.sounds),
+            states=self.states,
+            state_boxes=(self.state_box,) if self.state_box else (),
+            faces=self.faces,
+        )
 
     @property
     def times(self) -> ActiveTimes:

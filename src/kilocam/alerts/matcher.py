@@ -68,9 +68,14 @@ class Matcher:
         self._failed = Cache[Watch, bool](10_000)
 
     async def match(
-        self, tenant: str, watches: Watches[Watch] | Iterable[Watch], events: Sequence[Event], *,
-        from_us: int = 0, at_first_sight: bool = False,
-    ) -> list[Match]:  # fmt: skip
+        self,
+        tenant: str,
+        watches: Watches[Watch] | Iterable[Watch],
+        events: Sequence[Event],
+        *,
+        from_us: int = 0,
+        at_first_sight: bool = False,
+    ) -> list[Match]:
         """The matches, in the order of the events; raises `EventsUnavailable`.
 
         Their time is the newest one of the event, which is when an object has just entered a zone.
@@ -81,14 +86,19 @@ class Matcher:
             return []
         async with event_transaction(self._database, tenant) as transaction:
             return await self.match_in(
-                transaction, tenant, watches, events, from_us=from_us,
-                at_first_sight=at_first_sight,
-            )  # fmt: skip
+                transaction, tenant, watches, events, from_us=from_us, at_first_sight=at_first_sight
+            )
 
     async def match_in(
-        self, transaction: Transaction, tenant: str, watches: Watches[Watch],
-        events: Sequence[Event], *, from_us: int = 0, at_first_sight: bool = False,
-    ) -> list[Match]:  # fmt: skip
+        self,
+        transaction: Transaction,
+        tenant: str,
+        watches: Watches[Watch],
+        events: Sequence[Event],
+        *,
+        from_us: int = 0,
+        at_first_sight: bool = False,
+    ) -> list[Match]:
         """The same in a transaction of the caller."""
         groups = {}
         if watches.has_groups:
@@ -111,9 +121,13 @@ class Matcher:
         imported = await load_event_ranges(transaction, tenant, events)
         matches = [each for each in matches if each.event.id not in imported]
         scope = MatchScope(
-            transaction=transaction, tenant=tenant, zone=await self._zone(transaction, tenant),
-            plates=self._plates, from_us=from_us, is_past=at_first_sight,
-        )  # fmt: skip
+            transaction=transaction,
+            tenant=tenant,
+            zone=await self._zone(transaction, tenant),
+            plates=self._plates,
+            from_us=from_us,
+            is_past=at_first_sight,
+        )
         places = {each.id: at for at, each in enumerate(events)}
         matches = await self._check_apart_on_failure(scope, matches)
         matches.sort(key=lambda each: (places.get(each.event.id, 0), each.watch.name))

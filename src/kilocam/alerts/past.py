@@ -35,9 +35,15 @@ class PastMatcher:
     hits: RuleHitStore
 
     async def pages(
-        self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int,
-        *, drawn_us: int = 0,
-    ) -> AsyncIterator[PastPage]:  # fmt: skip
+        self,
+        tenant: str,
+        condition: Condition,
+        cameras: Sequence[str],
+        from_us: int,
+        to_us: int,
+        *,
+        drawn_us: int = 0,
+    ) -> AsyncIterator[PastPage]:
         """The matches in [from, to) at some cameras or at any, newest first.
 
         Events before `drawn_us` lack the condition's zones, so their tracks decide.
@@ -53,8 +59,10 @@ class PastMatcher:
                 labels=() if condition.is_plate_or_text else condition.wanted_classes,
                 attributes=condition.attribute_filter(),
                 zones=condition.zones if drawn_us < start_us else (),
-                text=words, from_us=start_us, to_us=end_us,
-            )  # fmt: skip
+                text=words,
+                from_us=start_us,
+                to_us=end_us,
+            )
             async for page in self._pages(tenant, watch, wanted, range(start_us, end_us), drawn_us):
                 yield page
 

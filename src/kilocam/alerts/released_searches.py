@@ -49,17 +49,25 @@ def from_released(old: ReleasedSearch) -> SavedSearch:
     """The same search with a condition; raises `InvalidEventRequest` for a foreign pattern."""
     # Not validated: earlier releases had other limits.
     condition = Condition.model_construct(
-        cameras=old.cameras, classes=old.labels, zones=old.zones,
+        cameras=old.cameras,
+        classes=old.labels,
+        zones=old.zones,
         any_event=not (old.labels or old.words or old.patterns),
         words=(old.words,) if " or " in old.words else tuple(old.words.split()),
-        phrases=tuple(map(_text_of_pattern, old.patterns)), plate=next(iter(old.plate_keys), ""),
-        hours=old.hours or ALL_HOURS, timezone=old.timezone, min_seconds=old.min_seconds,
+        phrases=tuple(map(_text_of_pattern, old.patterns)),
+        plate=next(iter(old.plate_keys), ""),
+        hours=old.hours or ALL_HOURS,
+        timezone=old.timezone,
+        min_seconds=old.min_seconds,
         description=old.description,
-    )  # fmt: skip
+    )
     return SavedSearch(
-        name=old.name, query=old.query, condition=condition, created_us=old.created_us,
+        name=old.name,
+        query=old.query,
+        condition=condition,
+        created_us=old.created_us,
         note=old.note,
-    )  # fmt: skip
+    )
 
 
 def _text_of_pattern(pattern: str) -> str:
@@ -89,14 +97,21 @@ def released_part(search: SavedSearch) -> ReleasedSearch:
     given, key = search.condition, plate_key(search.condition.plate)
     keys = (key, *sorted(near_keys(key))) if key else ()
     return ReleasedSearch(
-        name=search.name, query=search.query, cameras=given.cameras, zones=given.zones,
-        labels=released_labels(given), words=" ".join(released_words(given)),
+        name=search.name,
+        query=search.query,
+        cameras=given.cameras,
+        zones=given.zones,
+        labels=released_labels(given),
+        words=" ".join(released_words(given)),
         patterns=tuple(each.pattern for each in map(phrase_of, given.phrases) if each),
         plate_keys=(ANY_PLATE,) if given.plate == ANY_PLATE else keys,
-        hours=None if given.hours == ALL_HOURS else given.hours, timezone=given.timezone,
-        min_seconds=given.min_seconds, description=given.description,
-        created_us=search.created_us, note=search.note,
-    )  # fmt: skip
+        hours=None if given.hours == ALL_HOURS else given.hours,
+        timezone=given.timezone,
+        min_seconds=given.min_seconds,
+        description=given.description,
+        created_us=search.created_us,
+        note=search.note,
+    )
 
 
 def released_labels(condition: Condition) -> tuple[str, ...]:

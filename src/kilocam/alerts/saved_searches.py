@@ -46,9 +46,13 @@ class SavedSearchStore:
     """
 
     def __init__(
-        self, database: TenantDatabase, event_queries: EventQueries, clock: Clock | None = None,
-        *, matcher: Matcher | None = None,
-    ) -> None:  # fmt: skip
+        self,
+        database: TenantDatabase,
+        event_queries: EventQueries,
+        clock: Clock | None = None,
+        *,
+        matcher: Matcher | None = None,
+    ) -> None:
         self.matcher = matcher or Matcher(database)
         self._origin: Origin = "local"
         self._database = database
@@ -198,9 +202,8 @@ class SavedSearchStore:
         async with event_transaction(self._database, tenant) as transaction:
             await use_custom_plans(transaction)
             rows = await transaction.fetch(
-                _SQL["alerts_between"], tenant, from_us, to_us, list(cameras), limit,
-                self._origin,
-            )  # fmt: skip
+                _SQL["alerts_between"], tenant, from_us, to_us, list(cameras), limit, self._origin
+            )
             return await self._load_alerts(transaction, tenant, rows)
 
     async def catch_up(self, tenant: str) -> None:
@@ -246,14 +249,17 @@ class SavedSearchStore:
         events = {each.id: each for each in await fetch_events(transaction, tenant, starts)}
         return tuple(
             Alert(
-                number=row["number"], search=watch.search.name, at_us=row["at_us"],
+                number=row["number"],
+                search=watch.search.name,
+                at_us=row["at_us"],
                 event=mark_plate(events[row["event"]], watch.condition),
-                not_checked=row["not_checked"], detail=row["detail"],
+                not_checked=row["not_checked"],
+                detail=row["detail"],
                 checked_box=row["checked_box"] and tuple(row["checked_box"]),
             )
             for row in rows
             if row["event"] in events and (watch := searches.get(row["search"]))
-        )  # fmt: skip
+        )
 
 
 async def _store_matches(transaction: Transaction, tenant: str, matches: Sequence[Match]) -> None:

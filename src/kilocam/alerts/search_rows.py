@@ -49,10 +49,19 @@ def search_columns(search: SavedSearch) -> list[object]:
     old = to_released(search) or replace(released_part(search), patterns=(_NO_TEXT,), plate_keys=())
     condition = search.condition.model_dump(mode="json", exclude_defaults=True)
     return [
-        search.query, list(old.cameras), list(old.labels), old.words, list(old.patterns),
-        list(old.zones), list(old.plate_keys), old.hours and old.hours.model_dump(mode="json"),
-        old.timezone, old.min_seconds, old.description, {"version": CONDITION_VERSION, **condition},
-    ]  # fmt: skip
+        search.query,
+        list(old.cameras),
+        list(old.labels),
+        old.words,
+        list(old.patterns),
+        list(old.zones),
+        list(old.plate_keys),
+        old.hours and old.hours.model_dump(mode="json"),
+        old.timezone,
+        old.min_seconds,
+        old.description,
+        {"version": CONDITION_VERSION, **condition},
+    ]
 
 
 def parse_search(row: Json) -> SearchWatch:
@@ -66,6 +75,11 @@ def parse_search(row: Json) -> SearchWatch:
         name=name, query=row["query"], condition=condition, created_us=row["created_us"]
     )
     return SearchWatch(
-        name=row["name"], title=name, condition=condition, since_us=search.created_us,
-        since_change=row["since"], origin=row["origin"], search=search,
-    )  # fmt: skip
+        name=row["name"],
+        title=name,
+        condition=condition,
+        since_us=search.created_us,
+        since_change=row["since"],
+        origin=row["origin"],
+        search=search,
+    )

@@ -31,9 +31,12 @@ async def _keep_with_neighbours(scope: MatchScope, matches: Sequence[Match]) -> 
     kept = []
     for match in matches:
         times = find_times_together(
-            match.condition, match.event, neighbours[match.event.camera], visits,
+            match.condition,
+            match.event,
+            neighbours[match.event.camera],
+            visits,
             is_counted=partial(passes_filters, match.watch),
-        )  # fmt: skip
+        )
         # The moment nearest to the match; a hit keeps its own.
         moments = [min(max(match.at_us, each.start_us), each.end_us - 1) for each in times]
         at_us = min(moments, key=lambda each: abs(each - match.at_us), default=None)
@@ -57,9 +60,13 @@ async def _load_neighbours(scope: MatchScope, matches: Sequence[Match]) -> dict[
 
 
 def find_times_together(
-    condition: Condition, own: Event, neighbours: Iterable[Event], visits: ZoneVisits, *,
+    condition: Condition,
+    own: Event,
+    neighbours: Iterable[Event],
+    visits: ZoneVisits,
+    *,
     is_counted: Callable[[Event], bool],
-) -> list[Span]:  # fmt: skip
+) -> list[Span]:
     """The times, each of `min_seconds` at least, in which an object had the wanted neighbours."""
     others = [
         each

@@ -73,6 +73,10 @@ class AlertReference:
 def reference_from_row(row: Row) -> AlertReference:
     """Create a reference from its database row."""
     return AlertReference(
-        number=row["number"], search=row["search"], at_us=row["at_us"], event_hash=row["event"],
-        camera=row["region_camera"], region_number=row["region_number"],
-    )  # fmt: skip
+        number=row["number"],
+        search=row["search"],
+        at_us=row["at_us"],
+        event_hash=row["event"],
+        camera=row["region_camera"],
+        region_number=row["region_number"],
+    )

@@ -73,9 +73,13 @@ def _compare(
     started_ns = time.process_time_ns()
     at_us, session = task.window.start_us, task.footage[-1][0].session
     found = compare_streams(
-        read, pictures, task.key, at_us - MAX_OFFSET_US, known.alignment.area,
+        read,
+        pictures,
+        task.key,
+        at_us - MAX_OFFSET_US,
+        known.alignment.area,
         moves=_moves(task) or known.session == session,
-    )  # fmt: skip
+    )
     known = known.after(found, session, at_us)
     cost_us = (time.process_time_ns() - started_ns) // 1000
     aspect = found.sub.aspect if found.sub else 0.0

@@ -192,9 +192,14 @@ def set_private_cookie(
 ) -> None:
     """Set a cookie that scripts cannot read, and that a page with TLS never sends without it."""
     response.set_cookie(
-        name, value, expires=formatdate(until_us / 1e6, usegmt=True), path=path, httponly=True,
-        samesite="lax", secure=request.url.scheme == "https",
-    )  # fmt: skip
+        name,
+        value,
+        expires=formatdate(until_us / 1e6, usegmt=True),
+        path=path,
+        httponly=True,
+        samesite="lax",
+        secure=request.url.scheme == "https",
+    )
 
 
 def _bearer(request: HTTPConnection) -> str:

@@ -178,9 +178,14 @@ class Caller:
         """Add an entry to the audit log; for `repeats` see `AuditLog.add`."""
         if self.audit_log is not None:
             entry = AuditEntry(
-                tenant=self.tenant, actor=self.actor, actor_name=self.principal.name,
-                address=self.address, action=action, camera=camera, detail=detail[:1000],
-            )  # fmt: skip
+                tenant=self.tenant,
+                actor=self.actor,
+                actor_name=self.principal.name,
+                address=self.address,
+                action=action,
+                camera=camera,
+                detail=detail[:1000],
+            )
             self.audit_log.add(entry, repeats=repeats)
 
 

@@ -97,14 +97,20 @@ def _central_actor(record: OperationRecord) -> _CentralActor:
 def operation_status(record: OperationRecord) -> OperationStatus:
     """An operation as clients see it."""
     return OperationStatus(
-        id=record.id, kind=_SHOWN_KINDS.get(record.kind, record.kind), exact_kind=record.kind,
-        title=record.title, state=record.state,
-        progress=round(record.progress, 4), cameras=list(record.cameras),
+        id=record.id,
+        kind=_SHOWN_KINDS.get(record.kind, record.kind),
+        exact_kind=record.kind,
+        title=record.title,
+        state=record.state,
+        progress=round(record.progress, 4),
+        cameras=list(record.cameras),
         cancellable=record.is_open and not (record.is_final or record.ending),
-        actor=record.actor.get("name", ""), result=dict(record.result),
+        actor=record.actor.get("name", ""),
+        result=dict(record.result),
         problem=_problem(record).body() if record.error else None,
-        created=format_time(record.created_us), updated=format_time(record.updated_us),
-    )  # fmt: skip
+        created=format_time(record.created_us),
+        updated=format_time(record.updated_us),
+    )
 
 
 def may_see(caller: Caller, record: OperationRecord) -> bool:
@@ -167,9 +173,12 @@ class LongCalls:
         actor = run.record.actor
         if principal := await self._principal(run.record):
             caller = Caller(
-                tenant=run.tenant, principal=principal, address=actor["address"],
-                audit_log=self.audit_log, is_forwarded="central" in actor,
-            )  # fmt: skip
+                tenant=run.tenant,
+                principal=principal,
+                address=actor["address"],
+                audit_log=self.audit_log,
+                is_forwarded="central" in actor,
+            )
             if _is_permitted(caller, run.record):
                 return caller
         detail = f"{actor['subject']} began this operation, and no longer has the permission for it"
@@ -201,9 +210,12 @@ class LongCalls:
                 return earlier
         new, principal = await prepare(caller, given), caller.principal
         actor = {
-            "tenant": principal.tenant, "subject": principal.subject, "role": principal.role,
-            "name": principal.name, "address": caller.address,
-        }  # fmt: skip
+            "tenant": principal.tenant,
+            "subject": principal.subject,
+            "role": principal.role,
+            "name": principal.name,
+            "address": caller.address,
+        }
         if caller.is_forwarded:
             masks = {key.camera: e for key, e in added_masks().items() if key.camera in new.cameras}
             central = _CentralActor(operated=principal.operated, masks=masks)

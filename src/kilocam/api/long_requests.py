@@ -18,10 +18,12 @@ from kilocam.api.catalogue import Caller
 IdempotencyKey = Annotated[
     str | None,
     Field(
-        alias="Idempotency-Key", min_length=1, max_length=200,
+        alias="Idempotency-Key",
+        min_length=1,
+        max_length=200,
         description="A second request with the same key returns the same operation.",
     ),
-]  # fmt: skip
+]
 _RESPOND_ASYNC = re.compile(r"(^|,)\s*respond-async\s*($|[,;=])", re.IGNORECASE)
 
 

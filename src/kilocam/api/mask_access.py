@@ -98,8 +98,9 @@ class MaskAccess:
             self._default = REDACT_ALL
             _log.error(
                 "%s cannot be read: viewers see no pictures until the database answers: %s",
-                file, error,
-            )  # fmt: skip
+                file,
+                error,
+            )
         self._write_lock = asyncio.Lock()
         self._is_outdated = asyncio.Event()
         self.share: Callable[[CameraKey], Awaitable[None]] | None = None

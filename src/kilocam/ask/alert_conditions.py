@@ -105,10 +105,14 @@ def are_words_meant(query: SearchQuery, plan: QuestionPlan | None, error: Except
 def condition_of_words(query: SearchQuery, text: str) -> AlertReading:
     """Return the condition of a search for words: "parcel at gate"."""
     plan = QuestionPlan(
-        intent=Intent.ALERT, labels=query.labels, cameras=query.cameras, zones=query.zones,
-        words=query.words, remainder=tuple(search_words(query, text).split()),
+        intent=Intent.ALERT,
+        labels=query.labels,
+        cameras=query.cameras,
+        zones=query.zones,
+        words=query.words,
+        remainder=tuple(search_words(query, text).split()),
         phrases=tuple(" ".join(each.runs) for each in query.phrases),
-    )  # fmt: skip
+    )
     note = _describe_limits(plan)
     is_text = (
         plan.phrases
@@ -120,8 +124,9 @@ def condition_of_words(query: SearchQuery, text: str) -> AlertReading:
     elif not (note or is_text or _plate(plan) or {*plan.words} <= EVENT_WORDS):
         note = translate(
             "I cannot recognise {words} in pictures. Only a sign, speech, a sound or a caption "
-            "with these words gives an alert.", words=quote_all(plan.words),
-        )  # fmt: skip
+            "with these words gives an alert.",
+            words=quote_all(plan.words),
+        )
     return AlertReading(_make_condition(plan, "", ()), plan, note)
 
 
@@ -135,19 +140,28 @@ def _make_condition(plan: QuestionPlan, timezone: str, regions: Collection[str])
     has_groups = plan.groups and set(plan.groups).isdisjoint(regions)
     has_subject = plan.labels or plan.colours or words or phrases or plan.plate_words
     hours, schedule = split_times(plan.hours)
-    return Condition.model_validate({
-        **dict(further),
-        "cameras": [e for e in plan.cameras if not has_groups or e in plan.places],
-        "groups": plan.groups if has_groups else (), "zones": plan.zones,
-        "classes": () if further.names else group_labels(plan.candidate_labels),  # face or plate
-        "any_event": not has_subject and further == NO_CONDITION,
-        "colours": () if needs_all else plan.colours,
-        "words": (*words, *plan.colours) if needs_all else words, "phrases": phrases,
-        "plate": plate or further.plate, **_listed_plates(plan), "hours": hours or ALL_HOURS,
-        "schedule": schedule or further.schedule,
-        "timezone": timezone if plan.hours or further.absence else "",
-        "min_seconds": plan.min_seconds, "description": plan.description,
-    })  # fmt: skip
+    return Condition.model_validate(
+        {
+            **dict(further),
+            "cameras": [e for e in plan.cameras if not has_groups or e in plan.places],
+            "groups": plan.groups if has_groups else (),
+            "zones": plan.zones,
+            "classes": ()
+            if further.names
+            else group_labels(plan.candidate_labels),  # face or plate
+            "any_event": not has_subject and further == NO_CONDITION,
+            "colours": () if needs_all else plan.colours,
+            "words": (*words, *plan.colours) if needs_all else words,
+            "phrases": phrases,
+            "plate": plate or further.plate,
+            **_listed_plates(plan),
+            "hours": hours or ALL_HOURS,
+            "schedule": schedule or further.schedule,
+            "timezone": timezone if plan.hours or further.absence else "",
+            "min_seconds": plan.min_seconds,
+            "description": plan.description,
+        }
+    )
 
 
 def _listed_plates(plan: QuestionPlan) -> dict[str, object]:
@@ -171,7 +185,7 @@ def _without_description(plan: QuestionPlan) -> tuple[QuestionPlan, str]:
         'Only a vision model can check for {description}. Add one with "{command}".',
         description=quote_description(plan.description),
         command=f"kilocam models add {VISION_MODEL}",
-    )  # fmt: skip
+    )
     words = split_words(plan.description)
     nouns = [at for at, word in enumerate(words) if word not in lexicon.LINKS | COLOURS]
     last = max(find_subjects(words), default=len(words))
@@ -195,12 +209,13 @@ def _describe_limits(plan: QuestionPlan) -> str:
     parts = (
         plan.guesses_hours
         and translate("I took these times, for every week: {hours}. Check them.", hours=hours),
-        signals and not _names_sound(plan)
+        signals
+        and not _names_sound(plan)
         and translate("Only cameras that report {words} give this alert.", words=signal),
         plan.unseen and translate("One picture cannot show {words}.", words=unseen),
         plan.away and translate("It fires at home and away. Choose the mode in the alert."),
         left_out and translate("I left out {words}.", words=quote_words(left_out, "and")),
-    )  # fmt: skip
+    )
     return join_parts(*(each for each in parts if isinstance(each, str)))
 
 

@@ -141,14 +141,16 @@ async def find_coverage(
         outcomes = dict(windows.get(camera, {}))
         found.append(
             replace(
-                coverage, looked=outcomes.pop("looked", 0), skipped=outcomes,
+                coverage,
+                looked=outcomes.pop("looked", 0),
+                skipped=outcomes,
                 problem="; ".join(filter(None, problems)),
                 unanalysed_us=sum(
                     measure_recorded_us(each.start_us, each.end_us, coverage.gaps)
                     for each in merge_spans(unanalysed)
                 ),
             )
-        )  # fmt: skip
+        )
     return tuple(found)
 
 
@@ -179,9 +181,11 @@ async def _find_camera_coverage(
             translate("only footage from {time} on was checked", time=format_clock(checked_us))
         )
     return replace(
-        coverage, recorded=footage.share, gaps=_split_gap_before_camera(gaps, added_us),
+        coverage,
+        recorded=footage.share,
+        gaps=_split_gap_before_camera(gaps, added_us),
         problem="; ".join(filter(None, problems)),
-    )  # fmt: skip
+    )
 
 
 def _describe_away(away: Sequence[Gap]) -> str:

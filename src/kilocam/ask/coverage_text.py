@@ -247,8 +247,9 @@ def _describe_analysis(each: CameraCoverage) -> str:
         "nothing moved",
         "of {count} short pieces of footage in those hours {analysed} analysed, {quiet} skipped as "
         "nothing moved",
-        analysed=each.looked, quiet=each.skipped.get("quiet", 0),
-    )  # fmt: skip
+        analysed=each.looked,
+        quiet=each.skipped.get("quiet", 0),
+    )
     reasons = [
         translate("{count} left to the camera's detector", count=many)
         if reason == "camera"

@@ -87,9 +87,12 @@ def divide_reply(reply: Reply) -> Reply:
     details = "".join(rest).strip()
     space = "\n" if reply.sections else " "
     return replace(
-        reply, headline=headline, doubt=doubt, verdict=_find_verdict(reply, headline, marks),
+        reply,
+        headline=headline,
+        doubt=doubt,
+        verdict=_find_verdict(reply, headline, marks),
         answer=space.join(filter(None, [join_parts(headline, doubt), details])),
-    )  # fmt: skip
+    )
 
 
 def _take(sentences: list[str], text: str) -> str:
@@ -133,8 +136,10 @@ def _find_verdict(reply: Reply, headline: str, marks: _Marks) -> Verdict:
     if reply.refused:
         return "cannot tell"
     starts: dict[str, Verdict] = {
-        translate("Yes."): "yes", translate("No."): "no", translate("Probably not."): "no",
+        translate("Yes."): "yes",
+        translate("No."): "no",
+        translate("Probably not."): "no",
         **marks.verdicts,
-    }  # fmt: skip
+    }
     found = (verdict for start, verdict in starts.items() if headline.startswith(start))
     return reply.verdict or next(found, "cannot tell")

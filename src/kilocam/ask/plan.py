@@ -323,9 +323,14 @@ class RelatedEvent:
     def of(cls, plan: QuestionPlan, order: Literal["after", "before"], within_s: int) -> Self:
         """Keep only those parts of a plan that the other event can have."""
         other = QuestionPlan(
-            intent=Intent.FIND, labels=plan.labels, cameras=plan.cameras, places=plan.places,
-            zones=plan.zones, colours=plan.colours, remainder=plan.colours,
-        )  # fmt: skip
+            intent=Intent.FIND,
+            labels=plan.labels,
+            cameras=plan.cameras,
+            places=plan.places,
+            zones=plan.zones,
+            colours=plan.colours,
+            remainder=plan.colours,
+        )
         return cls(other=other, order=order, within_s=within_s)
 
 

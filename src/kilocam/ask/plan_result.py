@@ -69,8 +69,9 @@ class PlanResult:
         if self.is_unrecorded:
             return translate(
                 "Nothing was recorded{where}{when}, so I can't tell.",
-                where=f" {self.where}".rstrip(), when=f" {self.when}".rstrip(),
-            )  # fmt: skip
+                where=f" {self.where}".rstrip(),
+                when=f" {self.when}".rstrip(),
+            )
         if self.from_us is not None and is_mostly_unseen(self.coverage):
             return translate("Most of that time was not recorded or not analysed, so I can't tell.")
         return ""

@@ -115,9 +115,11 @@ async def _answer_action(finder: EventFinder, plan: QuestionPlan, limit_s: float
     event = await finder.data.event(last.citations[0].event_id)
     reply = await describe_action(finder, event, limit_s, facts=last.answer)
     return replace(
-        last, answer=reply.answer, missing_model=reply.missing_model,
+        last,
+        answer=reply.answer,
+        missing_model=reply.missing_model,
         by=last.by if reply.by == BUILT_IN else reply.by,
-    )  # fmt: skip
+    )
 
 
 async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -> Reply:
@@ -271,9 +273,14 @@ async def _answer_coverage(finder: EventFinder, plan: QuestionPlan) -> Reply:
     assert from_us is not None
     cameras = finder.imported.expected_times(plan.cameras or finder.names, from_us, to_us)
     found = await find_coverage(
-        finder.data, list(cameras), from_us, to_us, finder.now_us, added_us=finder.added_us,
+        finder.data,
+        list(cameras),
+        from_us,
+        to_us,
+        finder.now_us,
+        added_us=finder.added_us,
         times=cameras,
-    )  # fmt: skip
+    )
     span = format_range_with_zone(from_us, min(to_us, finder.now_us))
     parts = [translate("From {range}:", range=span)]
     if incomplete := [each for each in found if each.gaps or each.problem]:

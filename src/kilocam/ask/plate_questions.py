@@ -136,9 +136,12 @@ def _plan(text: str, mention: PlateMention, parse: Parse) -> QuestionPlan:
 
 def _with_plates(plan: QuestionPlan, mention: PlateMention, typed: str) -> QuestionPlan:
     return replace(
-        plan, plates=mention.wanted, plate_description=mention.description, plate_words=typed,
+        plan,
+        plates=mention.wanted,
+        plate_description=mention.description,
+        plate_words=typed,
         versus=plan.versus and _with_plates(plan.versus, mention, typed),
-    )  # fmt: skip
+    )
 
 
 def _switched_off_error() -> UnsupportedQuestion:

@@ -35,9 +35,18 @@ from kilocam.events.search.vocabulary import COLOURS
 
 _Word = Annotated[str, Field(max_length=500)]
 _Option = Literal[
-    "now", "present", "newest", "newest_first", "one", "fewest", "away", "unusual", "asks_who",
-    "is_name", "is_foreign",
-]  # fmt: skip
+    "now",
+    "present",
+    "newest",
+    "newest_first",
+    "one",
+    "fewest",
+    "away",
+    "unusual",
+    "asks_who",
+    "is_name",
+    "is_foreign",
+]
 """Fields of `QuestionPlan` that are true or false."""
 _OPTIONS = (
     "`now`: only what is there now. `present`: also tell what is still there. `newest`: only the "
@@ -175,13 +184,23 @@ def from_public(plan: Plan, *, cameras: Sequence[str | NamedCamera], now_us: int
     options: dict[str, Any] = dict.fromkeys(plan.options, True)  # Any: they are keyword arguments
     is_about_one = plan.intent in (Intent.EVENT, Intent.SIMILAR)
     common = QuestionPlan(
-        intent=plan.intent, zones=plan.zones, hours=plan.schedule or plan.hours,
+        intent=plan.intent,
+        zones=plan.zones,
+        hours=plan.schedule or plan.hours,
         min_seconds=plan.min_seconds,
-        unit=plan.unit, route=plan.route, plate_words=plan.plates, remainder=tuple(words),
-        event=str(plan.event or (is_about_one and plan.cited) or ""), cited=str(plan.cited or ""),
-        further=plan.further or NO_CONDITION, per=plan.per, ever=plan.ever, action=plan.action,
-        changes=plan.changes, **options,
-    )  # fmt: skip
+        unit=plan.unit,
+        route=plan.route,
+        plate_words=plan.plates,
+        remainder=tuple(words),
+        event=str(plan.event or (is_about_one and plan.cited) or ""),
+        cited=str(plan.cited or ""),
+        further=plan.further or NO_CONDITION,
+        per=plan.per,
+        ever=plan.ever,
+        action=plan.action,
+        changes=plan.changes,
+        **options,
+    )
     named = as_named(cameras)
     result = _read_part(common, plan, named, now_us)
     if plan.versus and plan.intent is Intent.COMPARE:
@@ -196,9 +215,13 @@ def from_public(plan: Plan, *, cameras: Sequence[str | NamedCamera], now_us: int
 def _public_related(related: RelatedEvent) -> RelatedPart:
     other = related.other
     return RelatedPart(
-        order=related.order, within_s=related.within_s, classes=other.class_names,
-        cameras=other.cameras, zones=other.zones, colours=other.colours,
-    )  # fmt: skip
+        order=related.order,
+        within_s=related.within_s,
+        classes=other.class_names,
+        cameras=other.cameras,
+        zones=other.zones,
+        colours=other.colours,
+    )
 
 
 def _read_related(part: RelatedPart, cameras: Sequence[NamedCamera], now_us: int) -> RelatedEvent:
@@ -232,9 +255,11 @@ def _read_part(
     plan = replace(
         with_cameras(plan, tuple(dict.fromkeys(part.cameras)), part.groups, cameras),
         labels=tuple(dict.fromkeys(label for name in part.classes for label in _read_class(name))),
-        from_us=from_us, to_us=to_us, now=is_now,
+        from_us=from_us,
+        to_us=to_us,
+        now=is_now,
         present=plan.present and (from_us is None or bool(plan.event) or plan.is_about_parcels),
-    )  # fmt: skip
+    )
     return apply_remainder(plan, plan.remainder)
 
 

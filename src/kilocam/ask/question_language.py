@@ -87,9 +87,13 @@ class TranslatedQuestion:
 
 
 def translate_question(
-    text: str, cameras: Sequence[NamedCamera], default: str, names: Sequence[str] = (), *,
+    text: str,
+    cameras: Sequence[NamedCamera],
+    default: str,
+    names: Sequence[str] = (),
+    *,
     detects: bool = True,
-) -> TranslatedQuestion:  # fmt: skip
+) -> TranslatedQuestion:
     """Translate a question into plain English.
 
     Args:
@@ -166,9 +170,11 @@ def _telling_words(words: Words, names: Mapping[str, str]) -> list[QuestionWord]
 
 
 def _detect_language(
-    words: Words, dictionaries: Mapping[str, QuestionDictionary], english: frozenset[str],
+    words: Words,
+    dictionaries: Mapping[str, QuestionDictionary],
+    english: frozenset[str],
     default: str,
-) -> str:  # fmt: skip
+) -> str:
     """Return the code of the language; empty for one that Kilocam lacks."""
     scores: dict[str, tuple[int, bool, int]] = {}
     strange = {each.source for each in words} - english

@@ -70,9 +70,14 @@ def parse_question(
         is_similar = re.search(r"\b(?:similar|like|alike|resembl\w*|same)\b", asked)
         return QuestionPlan(intent=Intent.SIMILAR if is_similar else Intent.EVENT, event=found[0])
     context = QuestionContext(
-        cameras=as_named(cameras), zone_names=zone_names, now_us=now_us, zone=zone,
-        previous=previous, rules=rules, setup=setup,
-    )  # fmt: skip
+        cameras=as_named(cameras),
+        zone_names=zone_names,
+        now_us=now_us,
+        zone=zone,
+        previous=previous,
+        rules=rules,
+        setup=setup,
+    )
     asked = remove_politeness(asked)
     asked = name_film(asked, context.cameras, has_cited=bool(previous and previous.cited))
     plan = read_alert(asked, context, is_alert=is_alert)

@@ -74,9 +74,13 @@ class QuestionReader:
         self._zone_names = zone_names
         self._model, self._model_s = model, model_s
         context = QuestionContext(
-            cameras=finder.cameras, zone_names=zone_names, now_us=finder.now_us, zone=finder.zone,
-            previous=None, setup=finder.setup,
-        )  # fmt: skip
+            cameras=finder.cameras,
+            zone_names=zone_names,
+            now_us=finder.now_us,
+            zone=finder.zone,
+            previous=None,
+            setup=finder.setup,
+        )
         self._parser = SentenceParser(finder.data, context, is_alert=question.is_alert)
         before = question.plan or question.previous
         is_continued = before is not None and before.language in language_codes()

@@ -76,9 +76,12 @@ class AskService:
         self._limit_s, self._model_s, self._audio_retry_s = limit_s, model_s, hearing_s
 
     async def ask(
-        self, question: Question, open_data: OpenData, report_step: ReportStep,
+        self,
+        question: Question,
+        open_data: OpenData,
+        report_step: ReportStep,
         without_plates: Collection[str] = (),
-    ) -> Reply:  # fmt: skip
+    ) -> Reply:
         """Return the answer, or the reason why there is none; `report_step` gets each step.
 
         The reads fill `without_plates` with the regions that have switched plates off.
@@ -151,9 +154,14 @@ class AskService:
         now_us, zone = self._clock.wall_us(), question.zone or self.zone
         question = replace(question, language=question.language or self._language)
         finder = EventFinder(
-            data, await data.cameras(), report, now_us=now_us, zone=zone,
-            audio_retry_s=self._audio_retry_s, setup=await data.recognition_setup(),
-        )  # fmt: skip
+            data,
+            await data.cameras(),
+            report,
+            now_us=now_us,
+            zone=zone,
+            audio_retry_s=self._audio_retry_s,
+            setup=await data.recognition_setup(),
+        )
         zones = await data.zone_names()
         reader = await asyncio.to_thread(
             QuestionReader, question, finder, zones, self._model, self._model_s

@@ -47,11 +47,13 @@ def use_timezone(zone: tzinfo, now_us: int | None = None) -> Iterator[None]:
 def use_camera_names(cameras: Sequence[NamedCamera]) -> Iterator[None]:
     """Show these cameras by name, in this task and in tasks that it starts."""
     counts = Counter((each.name or each.id).casefold() for each in cameras)
-    before = _names.set({
-        each.id: each.name if counts[each.name.casefold()] == 1 else f"{each.name} ({each.id})"
-        for each in cameras
-        if each.name
-    })  # fmt: skip
+    before = _names.set(
+        {
+            each.id: each.name if counts[each.name.casefold()] == 1 else f"{each.name} ({each.id})"
+            for each in cameras
+            if each.name
+        }
+    )
     try:
         yield
     finally:

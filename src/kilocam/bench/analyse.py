@@ -65,9 +65,13 @@ def scenes(cache: Path, *, width: int, height: int, fps: int, bitrate_kbps: int)
         width=width, height=height, fps=Fraction(fps), bitrate_kbps=bitrate_kbps
     )
     still = StillSpec(
-        background=demo.outdoor[0], sigma=_SIGMA, width=width, height=height, fps=fps,
+        background=demo.outdoor[0],
+        sigma=_SIGMA,
+        width=width,
+        height=height,
+        fps=fps,
         bitrate_kbps=bitrate_kbps,
-    )  # fmt: skip
+    )
     quiet = still_media(still, cache=demo.folder).video
     street = open_media(demo.outdoor[0], encoding=encoding, cache=demo.folder).video
     if quiet is None or street is None:

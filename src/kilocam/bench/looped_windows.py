@@ -138,21 +138,43 @@ def _with_activity(video: FileTrack, session: CameraSession) -> Iterator[Piece]:
         complexity, sampled, onset = meter.take() if meter.sampled else NO_COMPLEXITY
         wall_us = _T0 + sample.pts * 1_000_000 // video.clock_rate
         yield Piece(
-            tenant=session.tenant, camera=session.camera, session=session.session,
-            wall_us=wall_us, duration_us=66_000,
+            tenant=session.tenant,
+            camera=session.camera,
+            session=session.session,
+            wall_us=wall_us,
+            duration_us=66_000,
             media_ts=sample.pts * _CLOCK_RATE // video.clock_rate,
-            key_offset=0 if sample.key else -1, key_us=wall_us if sample.key else 0,
-            flags=PieceFlag.KEY if sample.key else PieceFlag.NONE, packets=1, frames=1,
-            complexity=complexity, sampled=sampled, payload=b"", onset=onset,
-        )  # fmt: skip
+            key_offset=0 if sample.key else -1,
+            key_us=wall_us if sample.key else 0,
+            flags=PieceFlag.KEY if sample.key else PieceFlag.NONE,
+            packets=1,
+            frames=1,
+            complexity=complexity,
+            sampled=sampled,
+            payload=b"",
+            onset=onset,
+        )
 
 
 def _session(camera: str, codec: str) -> CameraSession:
     track = Track(
-        index=0, media="video", codec=codec, payload_type=96, clock_rate=_CLOCK_RATE, channels=0,
-        rtp_channel=0, rtcp_channel=1, fmtp="",
-    )  # fmt: skip
+        index=0,
+        media="video",
+        codec=codec,
+        payload_type=96,
+        clock_rate=_CLOCK_RATE,
+        channels=0,
+        rtp_channel=0,
+        rtcp_channel=1,
+        fmtp="",
+    )
     return CameraSession(
-        tenant="bench", camera=camera, session=1, epoch=1, started_us=_T0, source="", sdp=b"",
+        tenant="bench",
+        camera=camera,
+        session=1,
+        epoch=1,
+        started_us=_T0,
+        source="",
+        sdp=b"",
         tracks=(track,),
-    )  # fmt: skip
+    )

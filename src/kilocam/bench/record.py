@@ -151,8 +151,18 @@ def _round(footage: Path, cameras: int, seconds: float, pids: tuple[int, int, li
 @contextmanager
 def run_cameras(cameras: int, ledger: Path) -> Iterator[tuple[int, str]]:
     """Run the simulator; yields its process ID and the address before a camera's number."""
-    argv = [sys.executable, "-m", "kilocam", "simulate", "--cameras", str(cameras), "--port", "0",
-            "--ledger", str(ledger)]  # fmt: skip
+    argv = [
+        sys.executable,
+        "-m",
+        "kilocam",
+        "simulate",
+        "--cameras",
+        str(cameras),
+        "--port",
+        "0",
+        "--ledger",
+        str(ledger),
+    ]
     with process(argv, stdout=subprocess.PIPE) as running:
         line = running.stdout.readline() if running.stdout else b""
         if not line:
@@ -178,9 +188,23 @@ def run_ffmpegs(ffmpeg: str, folder: Path, url: str, count: int) -> Iterator[lis
     with ExitStack() as stack:
         pids = []
         for n in range(count):
-            argv = [ffmpeg, "-nostdin", "-loglevel", "error", "-rtsp_transport", "tcp",
-                    "-i", f"{url}/{n}", "-c", "copy", "-f", "segment", "-segment_time", "10",
-                    str(folder / f"ffmpeg-{n}-%03d.mp4")]  # fmt: skip
+            argv = [
+                ffmpeg,
+                "-nostdin",
+                "-loglevel",
+                "error",
+                "-rtsp_transport",
+                "tcp",
+                "-i",
+                f"{url}/{n}",
+                "-c",
+                "copy",
+                "-f",
+                "segment",
+                "-segment_time",
+                "10",
+                str(folder / f"ffmpeg-{n}-%03d.mp4"),
+            ]
             pids.append(stack.enter_context(process(argv, stderr=subprocess.DEVNULL)).pid)
         yield pids
 

@@ -127,8 +127,10 @@ class Bus:
                 if refusal and refusal != reported:
                     _log.warning(
                         "the bus %s keeps messages on one server only (%s): run three servers "
-                        "with JetStream and enough space in its cluster", server, refusal,
-                    )  # fmt: skip
+                        "with JetStream and enough space in its cluster",
+                        server,
+                        refusal,
+                    )
                 reported = refusal
                 task_failure("replicating the queue").update(
                     refusal and f"{refusal}: run three servers with JetStream and enough space"

@@ -22,8 +22,13 @@ async def discover_cameras(network: str) -> list[dict[str, str]]:
     cameras = []
     for each in devices:
         brand = identify_brand(onvif=f"{each.manufacturer} {each.name} {each.model}")
-        cameras.append({
-            "host": each.host, "onvif_url": each.onvif_url, "name": each.name,
-            "brand": brand.name if brand else each.manufacturer, "model": each.model,
-        })  # fmt: skip
+        cameras.append(
+            {
+                "host": each.host,
+                "onvif_url": each.onvif_url,
+                "name": each.name,
+                "brand": brand.name if brand else each.manufacturer,
+                "model": each.model,
+            }
+        )
     return cameras

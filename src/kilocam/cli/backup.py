@@ -171,9 +171,15 @@ def _write(
         footage_bytes=copied,
     )
     needed = FORMAT if dumps else _FORMAT_WITHOUT_SHARDS if dump else _FORMAT_WITHOUT_DUMP
-    about = {"format": needed, "kilocam": __version__, "shards": dumps,
-             "made": made.made, "database": made.database, "dump": dump,
-             "footage_bytes": copied}  # fmt: skip
+    about = {
+        "format": needed,
+        "kilocam": __version__,
+        "shards": dumps,
+        "made": made.made,
+        "database": made.database,
+        "dump": dump,
+        "footage_bytes": copied,
+    }
     os.sync()  # backup.json must not be on disk before the other files
     write_atomic(folder / _ABOUT, json.dumps(about, indent=1) + "\n")
     return made

@@ -34,7 +34,8 @@ def _result(problem: Mapping[str, str]) -> CheckResult:
     words = describe_problem(problem["kind"], problem["cause"])
     parts = words.title, problem["camera"] or problem["subject"], problem["detail"]
     return CheckResult(
-        name=problem["kind"].replace("_", " "), ok=False,
+        name=problem["kind"].replace("_", " "),
+        ok=False,
         text=one_line(": ".join(filter(None, parts))),
         remedy=f"{words.advice} It has lasted since {problem['since']}.".strip(),
-    )  # fmt: skip
+    )

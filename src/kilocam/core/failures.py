@@ -108,10 +108,14 @@ class LastingFailure:
             if (earlier := _episodes.get(self._key)) and not earlier.is_over:
                 first_us, since_us = earlier.first_us, earlier.report.since_us
             report = FailureReport(
-                kind=kind, area=self._area, subject=_shorten(subject, _MAX_SUBJECT_BYTES),
-                tenant=tenant, camera=camera, detail=_shorten(detail, _MAX_DETAIL_BYTES),
+                kind=kind,
+                area=self._area,
+                subject=_shorten(subject, _MAX_SUBJECT_BYTES),
+                tenant=tenant,
+                camera=camera,
+                detail=_shorten(detail, _MAX_DETAIL_BYTES),
                 since_us=since_us,
-            )  # fmt: skip
+            )
             end_us, is_lasting = now_us + valid_s * SECOND_US, now_us - first_us >= self._after_us
             _episodes[self._key] = _Episode(report, self._clock, first_us, end_us, is_lasting)
 

@@ -32,8 +32,9 @@ def _find(variable: str | None, localtime: Path) -> str:
     if not name:
         _log.warning(
             "the time zone of this machine is unknown (%s), so questions and digests use UTC: "
-            "set site.timezone, such as Europe/Berlin", source,
-        )  # fmt: skip
+            "set site.timezone, such as Europe/Berlin",
+            source,
+        )
     return name or _UTC
 
 

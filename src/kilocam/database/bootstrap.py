@@ -273,8 +273,12 @@ async def _find_extensions(connection: "asyncpg.Connection[Any]") -> None:
         except pg.InsufficientPrivilegeError as error:
             _log.warning(
                 "extension %s lies in schema %s, where searches do not find it (%s): have the "
-                "database's administrator run `%s`", name, schema, error, remedy
-            )  # fmt: skip
+                "database's administrator run `%s`",
+                name,
+                schema,
+                error,
+                remedy,
+            )
 
 
 def _quoted(name: str) -> str:

@@ -167,8 +167,10 @@ class ControlDatabase(DatabaseLogin):
             ):
                 _log.warning(
                     "the home database was restored to before tenant %r moved to shard %r: "
-                    "the newer copy there stays in use", row["tenant"], shard,
-                )  # fmt: skip
+                    "the newer copy there stays in use",
+                    row["tenant"],
+                    shard,
+                )
             placements = await _load_placements(home)
         for tenant, placed in placements.items():
             if placed.shard != shard and 0 < epochs.get(tenant, 1) < placed.epoch:

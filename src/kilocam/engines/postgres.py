@@ -322,8 +322,12 @@ class EmbeddedPostgres:
         found = (self.cluster / "PG_VERSION").read_text().strip()
         version = subprocess.run(
             [str(self._binaries / "postgres"), "--version"],
-            capture_output=True, text=True, timeout=30, check=True, env=ENV,
-        )  # fmt: skip
+            capture_output=True,
+            text=True,
+            timeout=30,
+            check=True,
+            env=ENV,
+        )
         installed = version.stdout.split()[-1].partition(".")[0]
         if found != installed:
             raise ConfigError(

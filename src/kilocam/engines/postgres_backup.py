@@ -30,10 +30,16 @@ def back_up_database(engine: EmbeddedPostgres, into: Path) -> None:
         KilocamError: the server does not answer, or the disk is full.
     """
     copied = engine.run_client(
-        "pg_basebackup", "--pgdata", str(into), "--format=tar", "--wal-method=stream",
+        "pg_basebackup",
+        "--pgdata",
+        str(into),
+        "--format=tar",
+        "--wal-method=stream",
         # The fastest level: higher ones would take longer than copying.
-        "--compress=client-gzip:1", "--checkpoint=fast", "--no-password",
-    )  # fmt: skip
+        "--compress=client-gzip:1",
+        "--checkpoint=fast",
+        "--no-password",
+    )
     if copied.returncode != 0:
         errors = copied.stderr.strip().splitlines() or [f"exit status {copied.returncode}"]
         raise KilocamError(f"the database could not be copied to {into}: {errors[-1]}")

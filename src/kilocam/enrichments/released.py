@@ -31,17 +31,34 @@ class Reading(_RunningService):
     """An `OcrService` that runs by itself."""
 
     def __init__(  # noqa: PLR0917 - released
-        self, footage: Any, readers: Any, sink: Any, clock: Any, options: Any = None,
-        is_on: Any = always_on, stored_texts: Any = None, counts: Any = None, problem: str = "",
-    ) -> None:  # fmt: skip
+        self,
+        footage: Any,
+        readers: Any,
+        sink: Any,
+        clock: Any,
+        options: Any = None,
+        is_on: Any = always_on,
+        stored_texts: Any = None,
+        counts: Any = None,
+        problem: str = "",
+    ) -> None:
         service = OcrService(
-            footage, clock, readers, sink, options or OcrOptions(), stored_texts,
+            footage,
+            clock,
+            readers,
+            sink,
+            options or OcrOptions(),
+            stored_texts,
             counts=Counter() if counts is None else counts,
-        )  # fmt: skip
+        )
         ocr = Enrichment(
-            name="ocr", title="OCR", service=service, switch=is_on,
-            share=lambda shares: shares.ocr, overload_share=0.01,
-        )  # fmt: skip
+            name="ocr",
+            title="OCR",
+            service=service,
+            switch=is_on,
+            share=lambda shares: shares.ocr,
+            overload_share=0.01,
+        )
         super().__init__(ocr, problem)
 
 
@@ -49,13 +66,23 @@ class Describing(_RunningService):
     """A `CaptionService` that runs by itself."""
 
     def __init__(  # noqa: PLR0917 - released
-        self, footage: Any, cutters: Any, teller: Any, sink: Any, clock: Any, options: Any,
-        counts: Any = None, problem: str = "",
-    ) -> None:  # fmt: skip
+        self,
+        footage: Any,
+        cutters: Any,
+        teller: Any,
+        sink: Any,
+        clock: Any,
+        options: Any,
+        counts: Any = None,
+        problem: str = "",
+    ) -> None:
         counts = Counter() if counts is None else counts
         service = CaptionService(footage, clock, cutters, teller, sink, options, counts=counts)
         captions = Enrichment(
-            name="captions", title="captions", service=service,
-            share=lambda _: 0.05, overload_share=0.01,
-        )  # fmt: skip
+            name="captions",
+            title="captions",
+            service=service,
+            share=lambda _: 0.05,
+            overload_share=0.01,
+        )
         super().__init__(captions, problem)

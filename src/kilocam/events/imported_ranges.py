@@ -80,9 +80,13 @@ class ImportedRanges:
         """
         async with event_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(
-                _SQL["days"], tenant, list(wanted.cameras) or None, wanted.from_us or 0, before_us,
+                _SQL["days"],
+                tenant,
+                list(wanted.cameras) or None,
+                wanted.from_us or 0,
+                before_us,
                 _MAX_SEARCHED_DAYS,
-            )  # fmt: skip
+            )
         return [replace(wanted, from_us=row["start_us"], to_us=row["end_us"]) for row in rows]
 
     async def imported_since(self, tenant: str, since_us: int) -> list[ImportedRange]:

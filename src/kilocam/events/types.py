@@ -167,9 +167,12 @@ class AttributeFilter:
     def by_attribute(self) -> dict[str, list[str]]:
         """The wanted values in lower case; also the parameter of the fragment `has_attributes`."""
         wanted = {
-            "sound": self.sounds, "state_box": self.state_boxes, "state": self.states,
-            "face": self.faces, "person_id": self.person_ids,
-        }  # fmt: skip
+            "sound": self.sounds,
+            "state_box": self.state_boxes,
+            "state": self.states,
+            "face": self.faces,
+            "person_id": self.person_ids,
+        }
         return {name: [e.lower() for e in values] for name, values in wanted.items() if values}
 
     def accepts(self, event: EventAttributes) -> bool:

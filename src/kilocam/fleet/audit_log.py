@@ -128,7 +128,13 @@ class AuditLog:
             cameras = await load_camera_names(transaction, tenant) if text else ()
             named = [each.id for each in cameras if each.is_found_by(text)]
             rows = await transaction.fetch(
-                _SQL["audit_entries"], tenant, *before, text, check_limit(limit) + 1, named,
-                list(actions), *span,
-            )  # fmt: skip
+                _SQL["audit_entries"],
+                tenant,
+                *before,
+                text,
+                check_limit(limit) + 1,
+                named,
+                list(actions),
+                *span,
+            )
         return make_page([AuditEntry(**row) for row in rows], limit, lambda e: f"{e.at_us}_{e.id}")

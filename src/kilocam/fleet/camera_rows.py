@@ -140,9 +140,10 @@ class CameraRows:
             with suppress(DecryptionFailed):
                 before |= {name: self._decrypted(row, name) for name in ("url", "detect_url")}
         after = {
-            "url": wanted.url, "detect_url": wanted.detect_url,
+            "url": wanted.url,
+            "detect_url": wanted.detect_url,
             "onvif_url": wanted.options.onvif_url,
-        }  # fmt: skip
+        }
         return {
             name
             for name, url in after.items()

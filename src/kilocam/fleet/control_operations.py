@@ -75,8 +75,9 @@ class FleetControl:
             del wanted[tenant]
             _log.error(
                 "tenant %s was erased, so its cameras in the settings file are not recorded: "
-                "remove them, or name another tenant", tenant,
-            )  # fmt: skip
+                "remove them, or name another tenant",
+                tenant,
+            )
         with map_fleet_errors():
             found = await self._control.fetch_tenants(_SQL["tenants_with_declared_cameras"])
         postponed = set(found.away)

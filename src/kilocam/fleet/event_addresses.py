@@ -43,9 +43,13 @@ class EventAddressStore:
         secret = f"{key.tenant}.{secrets.token_urlsafe(_SECRET_BYTES)}"
         digest = hash_secret(secret)
         address = EventAddress(
-            id=digest[:_ID_LENGTH], name=name, camera=key.camera, label=label, created_us=now_us(),
+            id=digest[:_ID_LENGTH],
+            name=name,
+            camera=key.camera,
+            label=label,
+            created_us=now_us(),
             secret_hash=digest,
-        )  # fmt: skip
+        )
         await self.documents.put(key.tenant, address, replace=False)
         return address, secret
 

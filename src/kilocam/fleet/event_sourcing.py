@@ -60,9 +60,14 @@ async def append_event(
         ) from error
     assert row is not None
     event = FleetEvent(
-        **row, tenant=tenant, aggregate=aggregate, version=version, kind=kind, data=data,
+        **row,
+        tenant=tenant,
+        aggregate=aggregate,
+        version=version,
+        kind=kind,
+        data=data,
         actor=actor,
-    )  # fmt: skip
+    )
     await update_projections(transaction, event)
     if kind == CAMERA_REMOVED:  # the next camera with its id needs the notice on faces again
         camera = aggregate.partition("/")[2]
@@ -77,20 +82,35 @@ async def update_projections(transaction: Transaction, event: FleetEvent) -> Non
     match event.kind:
         case "camera_added" | "camera_changed":
             await transaction.execute(
-                _SQL["put_camera"], event.tenant, object_id, data["url"], data["detect_url"],
-                data["sealed_url"], data["sealed_detect_url"], data["transport"], data["keep_us"],
-                data["enabled"], data["declared"], event.version, event.at_us,
+                _SQL["put_camera"],
+                event.tenant,
+                object_id,
+                data["url"],
+                data["detect_url"],
+                data["sealed_url"],
+                data["sealed_detect_url"],
+                data["transport"],
+                data["keep_us"],
+                data["enabled"],
+                data["declared"],
+                event.version,
+                event.at_us,
                 data.get("weight", 1.0),  # events from before migration 0003 have none
                 data.get("options", {}),  # nor these before 0006
-            )  # fmt: skip
+            )
         case "camera_removed":
             await transaction.execute(_SQL["drop_camera"], event.tenant, object_id)
         case "rule_put":
             camera, _, name = object_id.partition("/")
             await transaction.execute(
-                _SQL["put_rule"], event.tenant, camera, name, data["definition"], event.version,
+                _SQL["put_rule"],
+                event.tenant,
+                camera,
+                name,
+                data["definition"],
+                event.version,
                 event.at_us,
-            )  # fmt: skip
+            )
         case "rule_removed":
             camera, _, name = object_id.partition("/")
             await transaction.execute(_SQL["drop_rule"], event.tenant, camera, name)
@@ -100,9 +120,15 @@ async def update_projections(transaction: Transaction, event: FleetEvent) -> Non
             )
         case "token_created":
             await transaction.execute(
-                _SQL["put_token"], event.tenant, object_id, data["role"], data["name"],
-                data["hash"], event.at_us, data["expires_us"],
-            )  # fmt: skip
+                _SQL["put_token"],
+                event.tenant,
+                object_id,
+                data["role"],
+                data["name"],
+                data["hash"],
+                event.at_us,
+                data["expires_us"],
+            )
         case "token_revoked":
             await transaction.execute(_SQL["revoke_token"], event.tenant, object_id, event.at_us)
         case unknown:

@@ -139,9 +139,14 @@ class Fleet:
             if await transaction.fetchval(_SQL["last_version"], SYSTEM, aggregate):
                 raise FleetConflict(f"tenant {tenant!r} exists already")
             event = await append_event(
-                transaction, tenant=SYSTEM, aggregate=aggregate, version=1, kind=TENANT_ADDED,
-                data={"name": name}, actor=actor,
-            )  # fmt: skip
+                transaction,
+                tenant=SYSTEM,
+                aggregate=aggregate,
+                version=1,
+                kind=TENANT_ADDED,
+                data={"name": name},
+                actor=actor,
+            )
         return Tenant(id=tenant, name=name, created_us=event.at_us)
 
     async def tenants(self, *, cursor: str | None = None, limit: int = 100) -> ListPage[Tenant]:
@@ -200,9 +205,14 @@ class Fleet:
             if await transaction.fetchrow(_SQL["camera"], tenant, camera.id):
                 raise FleetConflict(f"camera {camera.id!r} exists already in tenant {tenant!r}")
             await append_event(
-                transaction, tenant=tenant, aggregate=aggregate, version=version,
-                kind=CAMERA_ADDED, data=data, actor=actor,
-            )  # fmt: skip
+                transaction,
+                tenant=tenant,
+                aggregate=aggregate,
+                version=version,
+                kind=CAMERA_ADDED,
+                data=data,
+                actor=actor,
+            )
             return camera_from_row(await self._row(transaction, tenant, camera.id))
 
     async def ensure_camera(
@@ -358,9 +368,14 @@ class Fleet:
             data = self._camera_rows.event_data(tenant, wanted, declared=False)
         async with tenant_transaction(self._database, tenant) as transaction:
             await append_event(
-                transaction, tenant=tenant, aggregate=aggregate, version=last + 1,
-                kind=CAMERA_CHANGED if row else CAMERA_ADDED, data=data, actor=actor,
-            )  # fmt: skip
+                transaction,
+                tenant=tenant,
+                aggregate=aggregate,
+                version=last + 1,
+                kind=CAMERA_CHANGED if row else CAMERA_ADDED,
+                data=data,
+                actor=actor,
+            )
             return camera_from_row(await self._row(transaction, tenant, camera))
 
     async def set_declared_cameras(
@@ -409,9 +424,14 @@ class Fleet:
         aggregate = f"camera/{camera.id}"
         version = 1 + await transaction.fetchval(_SQL["last_version"], tenant, aggregate)
         await append_event(
-            transaction, tenant=tenant, aggregate=aggregate, version=version, kind=CAMERA_ADDED,
-            data=self._camera_rows.event_data(tenant, camera, declared=True), actor=actor,
-        )  # fmt: skip
+            transaction,
+            tenant=tenant,
+            aggregate=aggregate,
+            version=version,
+            kind=CAMERA_ADDED,
+            data=self._camera_rows.event_data(tenant, camera, declared=True),
+            actor=actor,
+        )
 
     async def _store(
         self,

@@ -163,8 +163,12 @@ class SiteDirectory:
             events = terms[name].events
             gone = frozenset(removed.get(name, ()) if events == "stay" else ())
             return LinkedSite(
-                tenant=tenant, name=name, allow=terms[name].allow if name in active else "none",
-                events=events, cameras=gone.union(cameras.get(name, ())), removed=gone,
-            )  # fmt: skip
+                tenant=tenant,
+                name=name,
+                allow=terms[name].allow if name in active else "none",
+                events=events,
+                cameras=gone.union(cameras.get(name, ())),
+                removed=gone,
+            )
 
         return tuple(map(site, sorted(cameras.keys() | active)))

@@ -255,9 +255,14 @@ class CameraRuleStore:
                 )
             if not any(s.name == name and s.definition == definition for s in stored):
                 await _append(
-                    transaction, tenant=tenant, camera=camera, name=name, kind=RULE_PUT,
-                    data={"definition": definition}, actor=actor,
-                )  # fmt: skip
+                    transaction,
+                    tenant=tenant,
+                    camera=camera,
+                    name=name,
+                    kind=RULE_PUT,
+                    data={"definition": definition},
+                    actor=actor,
+                )
             return _find_rule(await _stored_rules(transaction, tenant, camera), camera, name)
 
     async def remove(self, tenant: str, camera: str, name: str, *, actor: str) -> None:
@@ -281,9 +286,14 @@ class CameraRuleStore:
                 _SQL["drop_document"], tenant, RuleTitle.KIND, f"{camera}/{name}"
             )
             await _append(
-                transaction, tenant=tenant, camera=camera, name=name, kind=RULE_REMOVED, data={},
+                transaction,
+                tenant=tenant,
+                camera=camera,
+                name=name,
+                kind=RULE_REMOVED,
+                data={},
                 actor=actor,
-            )  # fmt: skip
+            )
 
     async def set_declared_areas(
         self, tenant: str, areas: Mapping[str, Sequence[Mapping[str, Any]]], *, actor: str
@@ -303,10 +313,14 @@ class CameraRuleStore:
             for camera, name in sorted({*stored, *wanted}):
                 if (definition := wanted.get((camera, name))) != stored.get((camera, name)):
                     await _append(
-                        transaction, tenant=tenant, camera=camera, name=name, actor=actor,
+                        transaction,
+                        tenant=tenant,
+                        camera=camera,
+                        name=name,
+                        actor=actor,
                         kind=RULE_PUT if definition else RULE_REMOVED,
                         data={"definition": definition} if definition else {},
-                    )  # fmt: skip
+                    )
 
     @asynccontextmanager
     async def _locked_camera(self, tenant: str, camera: str) -> AsyncIterator[Transaction]:
@@ -385,6 +399,11 @@ async def _append(
     aggregate = f"rule/{camera}/{name}"
     version = 1 + await transaction.fetchval(_SQL["last_version"], tenant, aggregate)
     await append_event(
-        transaction, tenant=tenant, aggregate=aggregate, version=version, kind=kind, data=data,
+        transaction,
+        tenant=tenant,
+        aggregate=aggregate,
+        version=version,
+        kind=kind,
+        data=data,
         actor=actor,
-    )  # fmt: skip
+    )

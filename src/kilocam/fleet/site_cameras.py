@@ -259,9 +259,16 @@ class SiteCameras:
         return FootageRequest(**row)
 
     async def update_request(
-        self, tenant: str, site: str, id_: str, come: int, size: int, *,
-        ended: bool = False, problem: str = "",
-    ) -> None:  # fmt: skip
+        self,
+        tenant: str,
+        site: str,
+        id_: str,
+        come: int,
+        size: int,
+        *,
+        ended: bool = False,
+        problem: str = "",
+    ) -> None:
         """Update the progress of a request; one that has ended stays unchanged."""
         async with tenant_transaction(self._database, tenant) as transaction:
             await transaction.execute(

@@ -102,13 +102,23 @@ class TokenStore:
         data = {"role": role, "name": name, "hash": hash_secret(secret), "expires_us": expires_us}
         async with tenant_transaction(self._database, tenant) as transaction:
             event = await append_event(
-                transaction, tenant=tenant, aggregate=f"token/{token_id}", version=1,
-                kind=TOKEN_CREATED, data=data, actor=actor,
-            )  # fmt: skip
+                transaction,
+                tenant=tenant,
+                aggregate=f"token/{token_id}",
+                version=1,
+                kind=TOKEN_CREATED,
+                data=data,
+                actor=actor,
+            )
         token = Token(
-            tenant=tenant, id=token_id, role=role, name=name, created_us=event.at_us,
-            expires_us=expires_us, revoked_us=None,
-        )  # fmt: skip
+            tenant=tenant,
+            id=token_id,
+            role=role,
+            name=name,
+            created_us=event.at_us,
+            expires_us=expires_us,
+            revoked_us=None,
+        )
         return NewToken(token=token, secret=token_text(tenant, token_id, secret))
 
     async def describe(self, tenant: str, token: str) -> Token | None:
@@ -142,9 +152,14 @@ class TokenStore:
                 if row["revoked_us"] is not None:
                     raise FleetConflict(f"token {token!r} is revoked already")
                 await append_event(
-                    transaction, tenant=tenant, aggregate=f"token/{token}", version=2,
-                    kind=TOKEN_REVOKED, data={}, actor=actor,
-                )  # fmt: skip
+                    transaction,
+                    tenant=tenant,
+                    aggregate=f"token/{token}",
+                    version=2,
+                    kind=TOKEN_REVOKED,
+                    data={},
+                    actor=actor,
+                )
         finally:  # also if the result of the commit is unknown, or it was revoked before
             self.drop_from_cache(tenant, token)
 

@@ -102,9 +102,13 @@ class ImportClient:
         report, groups = ImportReport(), _by_host(sorted(starts, key=starts.__getitem__))
         for number, some in enumerate(groups):
             request = HostRequest(
-                action="store", tenant=key.tenant, camera=key.camera, operation=operation,
-                starts={each: starts[each] for each in some}, report=report,
-            )  # fmt: skip
+                action="store",
+                tenant=key.tenant,
+                camera=key.camera,
+                operation=operation,
+                starts={each: starts[each] for each in some},
+                report=report,
+            )
             while (answer := await self._ask(some[0], request)).report is None:
                 progress((number + (answer.progress or 0)) / len(groups))
             report = answer.report
@@ -124,9 +128,12 @@ class ImportClient:
         found = []
         for some in _by_host(spans):
             request = HostRequest(
-                action="stored", tenant=key.tenant, camera=key.camera, operation=operation,
+                action="stored",
+                tenant=key.tenant,
+                camera=key.camera,
+                operation=operation,
                 spans=[spans[each] for each in some],
-            )  # fmt: skip
+            )
             while (report := (await self._ask(some[0], request)).report) is None:
                 pass  # the host waits before it answers
             found += report.imported

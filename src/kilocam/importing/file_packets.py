@@ -32,13 +32,20 @@ class FilePacketizer:
     @property
     def sdp(self) -> bytes:
         """The description of the tracks."""
-        return build_sdp([
-            SdpMedia(
-                media=t.media, payload_type=t.payload_type, codec=t.codec, clock_rate=t.clock_rate,
-                channels=t.channels, fmtp=t.fmtp, control=t.media,
-            )
-            for t in self.tracks
-        ])  # fmt: skip
+        return build_sdp(
+            [
+                SdpMedia(
+                    media=t.media,
+                    payload_type=t.payload_type,
+                    codec=t.codec,
+                    clock_rate=t.clock_rate,
+                    channels=t.channels,
+                    fmtp=t.fmtp,
+                    control=t.media,
+                )
+                for t in self.tracks
+            ]
+        )
 
     def add_picture(self, picture: FilePicture, out: bytearray) -> None:
         """Append the framed packets of a picture."""
@@ -55,16 +62,27 @@ class FilePacketizer:
         for payload in payloads:
             sequence += 1
             out += _HEADERS(
-                b"$", track.rtp_channel, _RTP_HEADER_BYTES + len(payload), _VERSION,
-                track.payload_type | _MARKER * (sequence == last), sequence & 0xFFFF,
-                pts & 0xFFFFFFFF, track.index + 1,
-            )  # fmt: skip
+                b"$",
+                track.rtp_channel,
+                _RTP_HEADER_BYTES + len(payload),
+                _VERSION,
+                track.payload_type | _MARKER * (sequence == last),
+                sequence & 0xFFFF,
+                pts & 0xFFFFFFFF,
+                track.index + 1,
+            )
             out += payload
 
 
 def _track(index: int, codec: str, clock_rate: int, channels: int, fmtp: str) -> Track:
     return Track(
-        index=index, media="audio" if index else "video", codec=codec, clock_rate=clock_rate,
-        payload_type=_FIRST_TYPE + index, channels=channels, rtp_channel=2 * index,
-        rtcp_channel=2 * index + 1, fmtp=fmtp,
-    )  # fmt: skip
+        index=index,
+        media="audio" if index else "video",
+        codec=codec,
+        clock_rate=clock_rate,
+        payload_type=_FIRST_TYPE + index,
+        channels=channels,
+        rtp_channel=2 * index,
+        rtcp_channel=2 * index + 1,
+        fmtp=fmtp,
+    )

@@ -55,10 +55,16 @@ class FilePieces:
         with open_video_file(self._path, self._name, self._fps) as reader:
             packetizer = FilePacketizer(reader)
             session = CameraSession(
-                tenant=self._key.tenant, camera=self._key.camera, session=self._start_us,
-                epoch=IMPORT_EPOCH, started_us=self._start_us, source="file", sdp=packetizer.sdp,
-                tracks=packetizer.tracks, rotation=reader.rotation,
-            )  # fmt: skip
+                tenant=self._key.tenant,
+                camera=self._key.camera,
+                session=self._start_us,
+                epoch=IMPORT_EPOCH,
+                started_us=self._start_us,
+                source="file",
+                sdp=packetizer.sdp,
+                tracks=packetizer.tracks,
+                rotation=reader.rotation,
+            )
             cutter = _PieceCutter(session, packetizer)
             for frame in reader.frames():
                 if isinstance(frame, FileSound):
@@ -126,12 +132,21 @@ class _PieceCutter:
         session, wall_us = self._session, self._wall_us(self._first)
         is_key = PieceFlag.KEY in self._flags
         return Piece(
-            tenant=session.tenant, camera=session.camera, session=session.session, wall_us=wall_us,
+            tenant=session.tenant,
+            camera=session.camera,
+            session=session.session,
+            wall_us=wall_us,
             duration_us=min(max(0, self._wall_us(end) - wall_us), _MAX_PIECE_US),
-            media_ts=self._first, key_offset=0 if is_key else -1, key_us=wall_us if is_key else 0,
-            flags=self._flags, packets=sum(part.packets for part in parts), frames=frame_count,
-            complexity=float(mean * sampled), sampled=sampled, payload=payload,
-        )  # fmt: skip
+            media_ts=self._first,
+            key_offset=0 if is_key else -1,
+            key_us=wall_us if is_key else 0,
+            flags=self._flags,
+            packets=sum(part.packets for part in parts),
+            frames=frame_count,
+            complexity=float(mean * sampled),
+            sampled=sampled,
+            payload=payload,
+        )
 
     def _wall_us(self, pts: int) -> int:
         return self._session.started_us + pts * 1_000_000 // VIDEO_CLOCK

@@ -57,9 +57,12 @@ async def _fetch_first(
             return None
         raise
     return SnapshotConnection(
-        connection=client, source=address.shown, rest=picture, transport="",
+        connection=client,
+        source=address.shown,
+        rest=picture,
+        transport="",
         fingerprint=client.fingerprint,
-    )  # fmt: skip
+    )
 
 
 def quirks_of(connected: AnyConnection) -> tuple[str, ...]:
@@ -83,10 +86,20 @@ def start_session(
     """Create the reader of a connection; `RtspSession` describes the arguments."""
     if isinstance(connected, SnapshotConnection):
         return SnapshotSession(
-            session=session, connected=connected, sink=sink, arrival_clock=arrival_clock,
-            now_us=now_us, on_end=on_end,
-        )  # fmt: skip
+            session=session,
+            connected=connected,
+            sink=sink,
+            arrival_clock=arrival_clock,
+            now_us=now_us,
+            on_end=on_end,
+        )
     return RtspSession(
-        session=session, connected=connected, sink=sink, arrival_clock=arrival_clock,
-        now_us=now_us, last_freeze=last_freeze, on_end=on_end, session_count=session_count,
-    )  # fmt: skip
+        session=session,
+        connected=connected,
+        sink=sink,
+        arrival_clock=arrival_clock,
+        now_us=now_us,
+        last_freeze=last_freeze,
+        on_end=on_end,
+        session_count=session_count,
+    )

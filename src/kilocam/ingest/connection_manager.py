@@ -188,17 +188,44 @@ class ConnectionManager:
         graph = camera.running.graph if camera.running else ""
         if stream is None:
             return CameraStatus(
-                spec.tenant, spec.camera, camera.state, camera.since_us, camera.cause,
-                camera.reason, camera.last_packet_us, camera.packets, camera.bytes, camera.frames,
-                (), camera.pipeline, graph, None, "", camera.lost_packets,
-            )  # fmt: skip
-        return tuple.__new__(CameraStatus, (
-            spec.tenant, spec.camera, camera.state, camera.since_us, camera.cause,
-            camera.reason or stream.notice, stream.last_packet_us, camera.packets + stream.packets,
-            camera.bytes + stream.bytes, camera.frames + stream.frames, stream.session.quirks,
-            camera.pipeline, graph, stream.clock_offset_s, stream.transport,
-            camera.lost_packets + stream.lost_packets,
-        ))  # fmt: skip
+                spec.tenant,
+                spec.camera,
+                camera.state,
+                camera.since_us,
+                camera.cause,
+                camera.reason,
+                camera.last_packet_us,
+                camera.packets,
+                camera.bytes,
+                camera.frames,
+                (),
+                camera.pipeline,
+                graph,
+                None,
+                "",
+                camera.lost_packets,
+            )
+        return tuple.__new__(
+            CameraStatus,
+            (
+                spec.tenant,
+                spec.camera,
+                camera.state,
+                camera.since_us,
+                camera.cause,
+                camera.reason or stream.notice,
+                stream.last_packet_us,
+                camera.packets + stream.packets,
+                camera.bytes + stream.bytes,
+                camera.frames + stream.frames,
+                stream.session.quirks,
+                camera.pipeline,
+                graph,
+                stream.clock_offset_s,
+                stream.transport,
+                camera.lost_packets + stream.lost_packets,
+            ),
+        )
 
     def _add(self, spec: CameraSpec) -> None:
         now = self._clock.wall_us()

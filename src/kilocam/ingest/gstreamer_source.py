@@ -43,9 +43,10 @@ from kilocam.rtsp.access_unit_reader import is_known_codec
 _TIMEOUT_FACTOR = 2
 """A multiple of the handshake timeout: some cameras first wait for their next key frame."""
 _CAUSES = {"not-found": GapCause.NOT_FOUND, "not-authorized": GapCause.UNAUTHORIZED}
-_QUEUE = GStreamerElement(factory="queue", properties={
-    "max-size-buffers": "0", "max-size-time": "0", "max-size-bytes": "8000000",
-})  # fmt: skip
+_QUEUE = GStreamerElement(
+    factory="queue",
+    properties={"max-size-buffers": "0", "max-size-time": "0", "max-size-bytes": "8000000"},
+)
 """Takes packets when they arrive.
 
 Packets that wait in the kernel get late timestamps, and are lost in the end.
@@ -61,13 +62,18 @@ _HTTP = (
     _DECODE,
 )  # fmt: skip
 _DEPAYLOADERS = {"MP2T": "rtpmp2tdepay", "H264": "rtph264depay", "H265": "rtph265depay"}
-_USB_MODES = "; ".join((
-    "video/x-h264",
-    *(f"{kind}, width=[1,1920], height=[1,1080], framerate=[10/1,{max_fps}/1]"
-      for kind in ("image/jpeg", "video/x-raw") for max_fps in (15, 1000)),
-    "image/jpeg",
-    "video/x-raw",
-))  # fmt: skip
+_USB_MODES = "; ".join(
+    (
+        "video/x-h264",
+        *(
+            f"{kind}, width=[1,1920], height=[1,1080], framerate=[10/1,{max_fps}/1]"
+            for kind in ("image/jpeg", "video/x-raw")
+            for max_fps in (15, 1000)
+        ),
+        "image/jpeg",
+        "video/x-raw",
+    )
+)
 """Modes of a USB camera, the best first. GStreamer would take the largest one, however slow."""
 _SOURCES: Mapping[str, tuple[GStreamerElement, ...]] = {
     "gst+rtsp": _URI_SOURCE,

@@ -24,8 +24,14 @@ class ClockState:
     """The numbers of a `MediaClock`."""
 
     __slots__ = (
-        "_is_started", "_last_us", "_low", "_low_until", "_offset", "_started_us", "_target",
-    )  # fmt: skip
+        "_is_started",
+        "_last_us",
+        "_low",
+        "_low_until",
+        "_offset",
+        "_started_us",
+        "_target",
+    )
 
 
 class MediaClock(ClockState):

@@ -291,9 +291,17 @@ class PieceScanner(ScannerState):
     ) -> tuple[int, int]:
         """Scan one piece from `pos` and add it to `pieces`; return its end and why it ended."""
         scan = _Scan(
-            self._expected, self._last_ts, self._last_type, self._slice_search, self._au_bytes,
-            self._flags, data, pos, pos, pos,
-        )  # fmt: skip
+            self._expected,
+            self._last_ts,
+            self._last_type,
+            self._slice_search,
+            self._au_bytes,
+            self._flags,
+            data,
+            pos,
+            pos,
+            pos,
+        )
         stop = self._scan_packets(scan, size)
         if scan.loss_at == scan.pos:  # the loss is at the start of the next piece
             scan.flags = scan.flags_before_loss
@@ -444,10 +452,21 @@ class PieceScanner(ScannerState):
                     scan.key_offset, key, scan.flags = -1, 0, scan.flags & ~_KEY
             self._extended = newest
         activity = meter.take() if meter is not None and meter.sampled else NO_COMPLEXITY
-        return tuple.__new__(ScannedPiece, (
-            scan.data[scan.start : scan.pos], scan.first_ts >= 0, first, newest, scan.key_offset,
-            key, _FLAG_VALUES[scan.flags], scan.packets, scan.frames, *activity,
-        ))  # fmt: skip
+        return tuple.__new__(
+            ScannedPiece,
+            (
+                scan.data[scan.start : scan.pos],
+                scan.first_ts >= 0,
+                first,
+                newest,
+                scan.key_offset,
+                key,
+                _FLAG_VALUES[scan.flags],
+                scan.packets,
+                scan.frames,
+                *activity,
+            ),
+        )
 
     def _read_report(self, data: bytes, pos: int, end: int) -> bool:
         """Keep an RTCP packet of the reference track; returns whether the track has ended."""

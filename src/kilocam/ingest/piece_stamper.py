@@ -47,9 +47,18 @@ class PieceStamper(StamperState):
     """
 
     __slots__ = (
-        "_arrival_clock", "_camera", "_last_freeze", "_media_clock", "_number", "_pause",
-        "_sink", "_stamp_usual", "_started_us", "_tenant", "stalls",
-    )  # fmt: skip
+        "_arrival_clock",
+        "_camera",
+        "_last_freeze",
+        "_media_clock",
+        "_number",
+        "_pause",
+        "_sink",
+        "_stamp_usual",
+        "_started_us",
+        "_tenant",
+        "stalls",
+    )
 
     def __init__(
         self,
@@ -153,8 +162,20 @@ class PieceStamper(StamperState):
 
     def _emit(self, scanned: ScannedPiece, flags: PieceFlag, now_us: int) -> None:
         # Unpacked at once, and created without `Piece.__new__`: this runs for each piece.
-        (payload, media, first_ts, last_ts, key_offset, key_ts,
-         _, packets, frames, complexity, sampled, onset) = scanned  # fmt: skip
+        (
+            payload,
+            media,
+            first_ts,
+            last_ts,
+            key_offset,
+            key_ts,
+            _,
+            packets,
+            frames,
+            complexity,
+            sampled,
+            onset,
+        ) = scanned
         duration_us = key_us = 0
         if media:
             rate, wall_of = self._rate, self._media_clock.wall_us
@@ -205,10 +226,21 @@ class PieceStamper(StamperState):
         # Before a discontinuity the clock may have been set.
         start_us = self.end_us if flags & _DISCONTINUITY else self._wall_us
         piece = Piece(
-            tenant=self._tenant, camera=self._camera, session=self._number, wall_us=start_us,
-            duration_us=until_us - start_us, media_ts=self._media_ts, key_offset=-1, key_us=0,
-            flags=PieceFlag.NONE, packets=0, frames=0, complexity=0.0, sampled=0, payload=b"",
-        )  # fmt: skip
+            tenant=self._tenant,
+            camera=self._camera,
+            session=self._number,
+            wall_us=start_us,
+            duration_us=until_us - start_us,
+            media_ts=self._media_ts,
+            key_offset=-1,
+            key_us=0,
+            flags=PieceFlag.NONE,
+            packets=0,
+            frames=0,
+            complexity=0.0,
+            sampled=0,
+            payload=b"",
+        )
         self._sink.append(piece)
 
     def _write_gap(self, until_us: int, now_us: int) -> None:
@@ -233,9 +265,11 @@ class PieceStamper(StamperState):
         self._was_clock_set = True
         if by_us >= MIN_GAP_US:
             gap = Gap(
-                start_us=self.end_us, end_us=self.end_us + by_us, cause=GapCause.UNKNOWN,
+                start_us=self.end_us,
+                end_us=self.end_us + by_us,
+                cause=GapCause.UNKNOWN,
                 detail=f"the recorder's clock was set forward by {by_us // 1_000_000} s",
-            )  # fmt: skip
+            )
             self._sink.gap(self._tenant, self._camera, gap)
         self.end_us += by_us
         self._pause = self._pause[0] + by_us, self._pause[1], self._pause[2]

@@ -76,9 +76,13 @@ class SessionState:
     """The large numbers that each poll of an `RtspSession` uses."""
 
     __slots__ = (
-        "_live_until_us", "_next_offset_us", "_next_tasks_us", "_receive_buffer_bytes", "bytes",
+        "_live_until_us",
+        "_next_offset_us",
+        "_next_tasks_us",
+        "_receive_buffer_bytes",
+        "bytes",
         "read_bytes",
-    )  # fmt: skip
+    )
 
 
 class RtspSession(SessionState):

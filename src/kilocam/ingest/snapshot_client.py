@@ -49,13 +49,20 @@ class SnapshotClient:
         login = address.url.credentials
         self._login = login and Authenticator(login, cnonce=secrets.token_hex(8))
         origin = HttpOrigin(
-            host=address.url.host, port=address.port, authority=address.authority,
-            is_encrypted=address.is_encrypted, fingerprint=address.url.fingerprint, pins=pins,
-        )  # fmt: skip
+            host=address.url.host,
+            port=address.port,
+            authority=address.authority,
+            is_encrypted=address.is_encrypted,
+            fingerprint=address.url.fingerprint,
+            pins=pins,
+        )
         self._http = CameraHttpClient(
-            origin, dialler, max_bytes=MAX_JPEG_BYTES, is_whole=_is_whole_jpeg,
+            origin,
+            dialler,
+            max_bytes=MAX_JPEG_BYTES,
+            is_whole=_is_whole_jpeg,
             check_head=self._refuse_stream,
-        )  # fmt: skip
+        )
 
     @property
     def fingerprint(self) -> str:

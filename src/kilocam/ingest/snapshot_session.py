@@ -29,9 +29,16 @@ _MAX_LATE_US = 1_000_000
 _POLL_US, _MAX_POLL_US = 10_000, 90_000
 _SSRC = 1
 _TRACK = Track(
-    index=0, media="video", codec="jpeg", payload_type=26, clock_rate=90_000, channels=1,
-    rtp_channel=0, rtcp_channel=1, fmtp="",
-)  # fmt: skip
+    index=0,
+    media="video",
+    codec="jpeg",
+    payload_type=26,
+    clock_rate=90_000,
+    channels=1,
+    rtp_channel=0,
+    rtcp_channel=1,
+    fmtp="",
+)
 _SDP = build_sdp(
     [SdpMedia(media="video", payload_type=26, codec="jpeg", clock_rate=90_000, control="track0")]
 )
@@ -171,11 +178,21 @@ class SnapshotSession:
         is_key, packets = self._key_us == at_us, self._packets(picture, media_ts)
         session = self.session
         piece = Piece(
-            tenant=session.tenant, camera=session.camera, session=session.session,
-            wall_us=wall_us, duration_us=duration_us, media_ts=media_ts,
-            key_offset=0 if is_key else -1, key_us=wall_us if is_key else 0, flags=flags,
-            packets=len(packets), frames=1, complexity=0.0, sampled=0, payload=b"".join(packets),
-        )  # fmt: skip
+            tenant=session.tenant,
+            camera=session.camera,
+            session=session.session,
+            wall_us=wall_us,
+            duration_us=duration_us,
+            media_ts=media_ts,
+            key_offset=0 if is_key else -1,
+            key_us=wall_us if is_key else 0,
+            flags=flags,
+            packets=len(packets),
+            frames=1,
+            complexity=0.0,
+            sampled=0,
+            payload=b"".join(packets),
+        )
         self.packets += piece.packets
         self.read_bytes = len(piece.payload)
         self.bytes += self.read_bytes
@@ -197,9 +214,13 @@ class SnapshotSession:
         payloads, timestamp = packetize_jpeg_file(picture), media_ts & 0xFFFFFFFF
         packets = (
             RtpPacket(
-                _TRACK.payload_type, number == len(payloads), (self.packets + number) & 0xFFFF,
-                timestamp, _SSRC, payload,
+                _TRACK.payload_type,
+                number == len(payloads),
+                (self.packets + number) & 0xFFFF,
+                timestamp,
+                _SSRC,
+                payload,
             )
             for number, payload in enumerate(payloads, 1)
-        )  # fmt: skip
+        )
         return [frame(_TRACK.rtp_channel, build_rtp(packet)) for packet in packets]

@@ -167,10 +167,12 @@ class _Worker:
             if (policy := self._rules.policy()) and (rule := policy.current_rule(key)):
                 keep_us = rule.keep_us
         return LateFootageWriter(
-            installation.footage, keep_us=keep_us, kind=IMPORT_FILES,
+            installation.footage,
+            keep_us=keep_us,
+            kind=IMPORT_FILES,
             cipher=installation.record_cipher,
             marks=DiskIdentities(installation.data.storage_marks),
-        )  # fmt: skip
+        )
 
 
 def _read_input(lines: "queue.Queue[bytes]") -> None:

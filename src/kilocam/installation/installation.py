@@ -189,9 +189,12 @@ class Installation:
         named.update((each.name, each) for each in home.shard)
         return tuple(
             Shard(
-                name=name, url=each.url or self.database_url, read_url=each.read_url,
-                is_open=each.open, max_bytes=each.max_bytes,
+                name=name,
+                url=each.url or self.database_url,
+                read_url=each.read_url,
+                is_open=each.open,
+                max_bytes=each.max_bytes,
                 migrations=last_migrations(MIGRATION_PACKAGES),
             )
             for name, each in named.items()
-        )  # fmt: skip
+        )

@@ -68,8 +68,10 @@ async def store_time_regularly(file: Path) -> None:
             shift_us, error_us = 0, now_us() - started_us - (uptime_us() - started_up_us)
             _log.warning(
                 "the clock was set; add %d s to the times of footage and events from %s to this "
-                "step", round(error_us / SECOND_US), format_time(started_us),
-            )  # fmt: skip
+                "step",
+                round(error_us / SECOND_US),
+                format_time(started_us),
+            )
         await asyncio.to_thread(store_time, file)
 
     retry = RetryDelay(_log, "storing the time", first_s=_STORE_EVERY_S, longest_s=_STORE_EVERY_S)

@@ -71,9 +71,11 @@ class TenantHome:
         with use_language(self._installation.settings.site.language):
             has_problems, problems = published.describe(now_us())
         return HomeState(
-            cameras=cameras, is_away=presence.mode == "away", has_problems=has_problems,
+            cameras=cameras,
+            is_away=presence.mode == "away",
+            has_problems=has_problems,
             problems=problems,
-        )  # fmt: skip
+        )
 
     async def _load_cameras(self) -> dict[str, HomeCamera]:
         tenant, rules, documents = self._tenant, self._fleet.rules, self._fleet.documents
@@ -177,10 +179,16 @@ class TenantHome:
     def _audit(self, action: str, detail: str) -> None:
         """MQTT does not tell who sent a message, so the entry names output and broker."""
         name, broker = self._stream.name, urlsplit(self._stream.url).hostname or ""
-        self._audit_log.add(AuditEntry(
-            tenant=self._tenant, actor=f"output/{name}", actor_name=f"{name} (MQTT)",
-            address=broker, action=action, detail=detail,
-        ))  # fmt: skip
+        self._audit_log.add(
+            AuditEntry(
+                tenant=self._tenant,
+                actor=f"output/{name}",
+                actor_name=f"{name} (MQTT)",
+                address=broker,
+                action=action,
+                detail=detail,
+            )
+        )
 
     def _jpeg(self, key: CameraKey, at_us: int, masks: Redactions) -> bytes:
         from kilocam.playback import masked_view

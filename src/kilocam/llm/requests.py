@@ -61,9 +61,10 @@ def build_text_request(
     """A prompt and its text. A schema keeps a model from explaining its sentence."""
     messages = [
         {"role": role, "content": json.dumps({_KEY: each})}
-        if has_schema and role == "assistant" else {"role": role, "content": each}
+        if has_schema and role == "assistant"
+        else {"role": role, "content": each}
         for role, each in (*prompt.messages(), ("user", text))
-    ]  # fmt: skip
+    ]
     request = _request(model, prompt.max_tokens, *messages)
     return request | {"response_format": _SENTENCE_FORMAT} if has_schema else request
 

@@ -73,8 +73,9 @@ def merge_declarations(view: MachinesView, cipher: AddressCipher) -> DeclaredCam
         except (DecryptionFailed, ValueError, zlib.error):
             _log.warning(
                 "the cameras in the settings file of machine %s are not applied: give it the same "
-                "key file and the same version of Kilocam as the others", name,
-            )  # fmt: skip
+                "key file and the same version of Kilocam as the others",
+                name,
+            )
             unreadable.update(declaration.cameras)
             continue
         dropped.update(declaration.dropped)
@@ -85,8 +86,11 @@ def merge_declarations(view: MachinesView, cipher: AddressCipher) -> DeclaredCam
             else:
                 _log.warning(
                     "camera %s differs in the settings files of machines %s and %s, and the first "
-                    "one counts: declare it once, or alike", key, machines[key][0], name,
-                )  # fmt: skip
+                    "one counts: declare it once, or alike",
+                    key,
+                    machines[key][0],
+                    name,
+                )
     return DeclaredCameras(
         cameras=cameras,
         only_on={key: tuple(sorted(machines[key])) for key in cameras if _is_local(cameras[key])},

@@ -24,10 +24,15 @@ PLAN_NAME = "current"
 _KINDS: dict[str, type[SharedValue]] = {
     kind.KIND: kind
     for kind in (
-        MachineReport, NameClaim, RecordedCameras, Declaration, CameraList, MachineOrder,
+        MachineReport,
+        NameClaim,
+        RecordedCameras,
+        Declaration,
+        CameraList,
+        MachineOrder,
         PlacementPlan,
     )
-}  # fmt: skip
+}
 
 _V = TypeVar("_V", bound=SharedValue)
 _log = logging.getLogger(__name__)
@@ -119,8 +124,9 @@ class MachineRegistry:
                 self._unreadable.add(key)
                 _log.warning(
                     "value %s of the machines' bucket is ignored, because this version cannot read "
-                    "it: run the same version of Kilocam on all machines", key,
-                )  # fmt: skip
+                    "it: run the same version of Kilocam on all machines",
+                    key,
+                )
             return None
 
 

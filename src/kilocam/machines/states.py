@@ -69,22 +69,39 @@ def describe_machines(view: MachinesView, own_keys: str) -> MachineStates:
             left = report.uncopied
             is_copying = left is not None and left.is_being_copied and left.size > 0
             state = "draining" if cameras or is_copying else "drained"
-        problems = _away_problems(name, report) if is_away else dict([
-            *_setup_problems(view, name, plan.keys, newest, offsets.get(name, 0)),
-            *_recording_problems(view, name, owned[name]),
-        ])  # fmt: skip
-        machines.append(MachineState(
-            name=name, state=state, is_drained=is_drained, roles=report.roles,
-            labels=report.labels, address=report.address, version=report.version,
-            recorders=report.recorders, cameras=cameras,
-            recording=min(cameras, len(view.recorded_by(name))),  # it follows a plan a moment later
-            clock_offset_us=offsets.get(name, 0), problems=problems,
-            away_since_us=view.stamps[name].at_us if is_away else None,
-            uncopied=report.uncopied if report.recorders else UncopiedFootage(),
-            failures=() if is_away else report.failures,
-            not_ready=() if is_away or report.is_stopping else report.not_ready,
-            cpu_share=0.0 if is_away else report.cpu_share,
-        ))  # fmt: skip
+        problems = (
+            _away_problems(name, report)
+            if is_away
+            else dict(
+                [
+                    *_setup_problems(view, name, plan.keys, newest, offsets.get(name, 0)),
+                    *_recording_problems(view, name, owned[name]),
+                ]
+            )
+        )
+        machines.append(
+            MachineState(
+                name=name,
+                state=state,
+                is_drained=is_drained,
+                roles=report.roles,
+                labels=report.labels,
+                address=report.address,
+                version=report.version,
+                recorders=report.recorders,
+                cameras=cameras,
+                recording=min(
+                    cameras, len(view.recorded_by(name))
+                ),  # it follows a plan a moment later
+                clock_offset_us=offsets.get(name, 0),
+                problems=problems,
+                away_since_us=view.stamps[name].at_us if is_away else None,
+                uncopied=report.uncopied if report.recorders else UncopiedFootage(),
+                failures=() if is_away else report.failures,
+                not_ready=() if is_away or report.is_stopping else report.not_ready,
+                cpu_share=0.0 if is_away else report.cpu_share,
+            )
+        )
     return MachineStates(
         machines=tuple(machines),
         problems=dict(_common_problems(view, plan)),
@@ -108,80 +125,117 @@ def _setup_problems(
 ) -> Iterator[tuple[str, str]]:
     report = view.reports[name]
     if report.keys != keys:
-        yield "keys", (
-            f"machine {name} has another key file than the other machines, so it gets no cameras: "
-            "copy keys.json from one of them, and restart it"
-        )  # fmt: skip
+        yield (
+            "keys",
+            (
+                f"machine {name} has another key file than the other machines, so it gets no "
+                "cameras: copy keys.json from one of them, and restart it"
+            ),
+        )
     if report.protocol != PROTOCOL:
-        yield "version", (
-            f"machine {name} runs Kilocam {report.version}, which cannot work with this version, "
-            "so it gets no cameras: run the same version on all machines"
-        )  # fmt: skip
+        yield (
+            "version",
+            (
+                f"machine {name} runs Kilocam {report.version}, which cannot work with this "
+                "version, so it gets no cameras: run the same version on all machines"
+            ),
+        )
     elif _numbers(report.version) < _numbers(newest):
-        yield "version", (
-            f"machine {name} runs Kilocam {report.version}, others run {newest}: upgrade it"
-        )  # fmt: skip
+        yield (
+            "version",
+            (f"machine {name} runs Kilocam {report.version}, others run {newest}: upgrade it"),
+        )
     encrypting = sorted(other for other, each in view.reports.items() if each.encrypts)
     if encrypting and report.encrypts is False and (report.recorders or "api" in report.roles):
-        yield "encryption", (
-            f"machine {name} stores footage and clips without encryption, but {encrypting[0]} "
-            "encrypts them: set storage.encrypt on all machines"
-        )  # fmt: skip
+        yield (
+            "encryption",
+            (
+                f"machine {name} stores footage and clips without encryption, but {encrypting[0]} "
+                "encrypts them: set storage.encrypt on all machines"
+            ),
+        )
     if rival := view.rival(name):
-        yield "name", (
-            f"two machines have the name {name}, on {report.host} and on {rival.host}; the second "
-            "one gets no cameras: start it with another --name"
-        )  # fmt: skip
+        yield (
+            "name",
+            (
+                f"two machines have the name {name}, on {report.host} and on {rival.host}; the "
+                "second one gets no cameras: start it with another --name"
+            ),
+        )
     if abs(offset_us) > MAX_OFFSET_US:
         side = "ahead of" if offset_us > 0 else "behind"
         corrected = "; the times of its footage are corrected" if report.recorders else ""
-        yield "clock", (
-            f"the clock of machine {name} is {abs(offset_us) / 1e6:.0f} s {side} the others"
-            f"{corrected}: set it with NTP"
-        )  # fmt: skip
+        yield (
+            "clock",
+            (
+                f"the clock of machine {name} is {abs(offset_us) / 1e6:.0f} s {side} the others"
+                f"{corrected}: set it with NTP"
+            ),
+        )
 
 
 def _recording_problems(view: MachinesView, name: str, owned: int) -> Iterator[tuple[str, str]]:
     report = view.reports[name]
     if report.failure:
-        yield "failure", (
-            f"machine {name} cannot record ({report.failure}), so others take its cameras: see "
-            "its log"
-        )  # fmt: skip
+        yield (
+            "failure",
+            (
+                f"machine {name} cannot record ({report.failure}), so others take its cameras: see "
+                "its log"
+            ),
+        )
     elif report.gets_no_packets:
-        yield "packets", (
-            f"machine {name} gets no packets from any camera, so others try them too: check its "
-            "network and the cameras"
-        )  # fmt: skip
+        yield (
+            "packets",
+            (
+                f"machine {name} gets no packets from any camera, so others try them too: check "
+                "its network and the cameras"
+            ),
+        )
     if unreachable := [other for other in report.unreachable if not view.is_away(other)]:
         servers = ", ".join(f"{other} at {view.reports[other].address}" for other in unreachable)
-        yield "network", (
-            f"machine {name} cannot read the footage of {servers}: check the network and the "
-            "firewall between them, and machine.listen"
-        )  # fmt: skip
+        yield (
+            "network",
+            (
+                f"machine {name} cannot read the footage of {servers}: check the network and the "
+                "firewall between them, and machine.listen"
+            ),
+        )
     if owned and view.plan is not None and name in view.plan.drained:
-        yield "drain", (
-            f"machine {name} keeps {owned} cameras, because no other machine may record them: "
-            "start one, with the same labels"
-        )  # fmt: skip
+        yield (
+            "drain",
+            (
+                f"machine {name} keeps {owned} cameras, because no other machine may record them: "
+                "start one, with the same labels"
+            ),
+        )
 
 
 def _common_problems(view: MachinesView, plan: PlacementPlan) -> Iterator[tuple[str, str]]:
     if not any("control" in report.roles for report in view.running().values()):
-        yield "control", (
-            "no machine with the role control runs, so no camera can move: start one; recording "
-            "continues"
-        )  # fmt: skip
+        yield (
+            "control",
+            (
+                "no machine with the role control runs, so no camera can move: start one; "
+                "recording continues"
+            ),
+        )
     if unsent := _unsent_outputs(view):
-        yield "outputs", (
-            f"no machine sends these outputs: {', '.join(unsent)}; start one with the role streams "
-            "and their [[stream]] in its settings"
-        )  # fmt: skip
+        yield (
+            "outputs",
+            (
+                f"no machine sends these outputs: {', '.join(unsent)}; start one with the role "
+                "streams and their [[stream]] in its settings"
+            ),
+        )
     if plan.unplaced:
-        yield "unplaced", (
-            f"{len(plan.unplaced)} cameras, such as {plan.unplaced[0]}, have no machine that may "
-            "record them: start a machine with the role recorder and their labels"
-        )  # fmt: skip
+        yield (
+            "unplaced",
+            (
+                f"{len(plan.unplaced)} cameras, such as {plan.unplaced[0]}, have no machine that "
+                "may record them: start a machine with the role recorder and their labels"
+            ),
+        )
 
 
 def _unsent_outputs(view: MachinesView) -> list[str]:

@@ -79,8 +79,15 @@ class H265Encoding(VideoEncoding):
     def options(self, fps: Fraction) -> dict[str, str]:
         """Options for the encoder, most of them in x265's own syntax."""
         interval = self._key_interval(fps)
-        settings = {"keyint": interval, "min-keyint": interval, "scenecut": 0, "open-gop": 0,
-                "bframes": self.b_frames, "pools": 2, "frame-threads": 1}  # fmt: skip
+        settings = {
+            "keyint": interval,
+            "min-keyint": interval,
+            "scenecut": 0,
+            "open-gop": 0,
+            "bframes": self.b_frames,
+            "pools": 2,
+            "frame-threads": 1,
+        }
         if self.bitrate_kbps is not None:
             peak = self.bitrate_kbps if self.strict_cbr else 2 * self.bitrate_kbps
             settings |= {"bitrate": self.bitrate_kbps, "vbv-maxrate": peak, "vbv-bufsize": peak}

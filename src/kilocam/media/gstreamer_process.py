@@ -108,12 +108,20 @@ class GStreamerPipelines:
         self._last += 1
         run = server.runs[self._last] = RunningPipeline(self._last, server.process)
         elements = [(each.factory, dict(each.properties)) for each in pipeline.elements]
-        _send(server.process, {
-            "start": self._last, "address": pipeline.address, "notes": str(self._notes),
-            "elements": elements, "rule": pipeline.rule and {
-                **pipeline.rule.as_json(), "refusal": str(AddressClosed(pipeline.rule.tenant)),
+        _send(
+            server.process,
+            {
+                "start": self._last,
+                "address": pipeline.address,
+                "notes": str(self._notes),
+                "elements": elements,
+                "rule": pipeline.rule
+                and {
+                    **pipeline.rule.as_json(),
+                    "refusal": str(AddressClosed(pipeline.rule.tenant)),
+                },
             },
-        })  # fmt: skip
+        )
         try:
             async with progress_timeout(ProgressDeadline(lambda: run.pids, _START_S)):
                 await run.served.wait()

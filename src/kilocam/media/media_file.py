@@ -50,8 +50,12 @@ _USUAL_CODECS = {
 }  # fmt: skip
 """Our codec names by FFmpeg's names."""
 _CODECS = _USUAL_CODECS | {
-    "mjpeg": "jpeg", "mpeg4": "mp4v-es", "adpcm_g722": "g722", "g723_1": "g723", "pcm_s16be": "l16",
-}  # fmt: skip
+    "mjpeg": "jpeg",
+    "mpeg4": "mp4v-es",
+    "adpcm_g722": "g722",
+    "g723_1": "g723",
+    "pcm_s16be": "l16",
+}
 _SAMPLE_BYTES = {"pcmu": 1, "pcma": 1, "g722": 1, "l16": 2}
 """Bytes for each tick and channel of codecs that can be cut anywhere."""
 _G722_CLOCK = 8000

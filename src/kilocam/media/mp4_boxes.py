@@ -47,11 +47,15 @@ def file_type(major: bytes, *compatible: bytes) -> bytes:
 def movie_header(duration: int, next_track: int) -> bytes:
     """`mvhd`; `duration` in ticks of the movie."""
     return full_box(
-        b"mvhd", 1, 0,
+        b"mvhd",
+        1,
+        0,
         struct.pack(">QQIQ", 0, 0, MOVIE_TIMESCALE, duration),
-        struct.pack(">IHHQ", 0x10000, 0x100, 0, 0), _matrix(0, 0, 0), bytes(24),
+        struct.pack(">IHHQ", 0x10000, 0x100, 0, 0),
+        _matrix(0, 0, 0),
+        bytes(24),
         struct.pack(">I", next_track),
-    )  # fmt: skip
+    )
 
 
 def track_box(
@@ -69,12 +73,11 @@ def track_box(
     media = box(
         b"mdia",
         full_box(
-            b"mdhd", 1, 0,
-            struct.pack(">QQIQHH", 0, 0, track.timescale, duration, _UNDETERMINED, 0),
+            b"mdhd", 1, 0, struct.pack(">QQIQHH", 0, 0, track.timescale, duration, _UNDETERMINED, 0)
         ),
         _handler(track),
         box(b"minf", _media_header(track), _DATA_INFORMATION, sample_table),
-    )  # fmt: skip
+    )
     return box(b"trak", _track_header(track, shown), edit, media)
 
 
@@ -100,18 +103,24 @@ def _track_header(track: MediaTrack, shown: int) -> bytes:
     width, height = upright_size(size, rotation)  # the size before the matrix is applied
     volume = 0 if track.video else 0x100
     return full_box(
-        b"tkhd", 1, 3,
+        b"tkhd",
+        1,
+        3,
         struct.pack(">QQIIQ", 0, 0, track.id, 0, shown),
-        struct.pack(">QHHHH", 0, 0, 0, volume, 0), _matrix(rotation, width, height),
+        struct.pack(">QHHHH", 0, 0, 0, volume, 0),
+        _matrix(rotation, width, height),
         struct.pack(">II", width << 16, height << 16),
-    )  # fmt: skip
+    )
 
 
 def _matrix(rotation: int, width: int, height: int) -> bytes:
     """Turns a picture clockwise, and moves it back into view (ISO 14496-12 section 6.2.2)."""
     cos, sin, x, y = {
-        0: (1, 0, 0, 0), 90: (0, 1, height, 0), 180: (-1, 0, width, height), 270: (0, -1, 0, width),
-    }[rotation]  # fmt: skip
+        0: (1, 0, 0, 0),
+        90: (0, 1, height, 0),
+        180: (-1, 0, width, height),
+        270: (0, -1, 0, width),
+    }[rotation]
     values = (cos, sin, 0, -sin, cos, 0, x, y, 0x4000)
     return struct.pack(">9I", *(value << 16 & 0xFFFFFFFF for value in values))
 

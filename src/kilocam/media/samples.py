@@ -62,13 +62,15 @@ class H265Format(PictureFormat):
     def codec(self) -> str:
         """RFC 6381 name: `hvc1.1.6.L93.B0` (ISO 14496-15 annex E.3)."""
         profile, compatible, constraints, level = struct.unpack_from(">xBI6sB", self.config)
-        return ".".join((
-            "hvc1",
-            f"{('', 'A', 'B', 'C')[profile >> 6]}{profile & 31}",
-            f"{int(f'{compatible:032b}'[::-1], 2):X}",
-            f"{'H' if profile & 0x20 else 'L'}{level}",
-            *(f"{byte:02X}" for byte in constraints.rstrip(b"\0")),
-        ))  # fmt: skip
+        return ".".join(
+            (
+                "hvc1",
+                f"{('', 'A', 'B', 'C')[profile >> 6]}{profile & 31}",
+                f"{int(f'{compatible:032b}'[::-1], 2):X}",
+                f"{'H' if profile & 0x20 else 'L'}{level}",
+                *(f"{byte:02X}" for byte in constraints.rstrip(b"\0")),
+            )
+        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

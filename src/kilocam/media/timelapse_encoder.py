@@ -59,6 +59,10 @@ class TimelapseEncoder:
             assert packet.pts is not None
             data = join_avcc(split_annex_b(bytes(packet)))
             yield Sample(
-                track=1, pts=packet.pts, dts=packet.pts, duration=1, key=packet.is_keyframe,
+                track=1,
+                pts=packet.pts,
+                dts=packet.pts,
+                duration=1,
+                key=packet.is_keyframe,
                 data=data,
-            )  # fmt: skip
+            )

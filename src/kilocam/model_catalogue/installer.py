@@ -220,9 +220,13 @@ class ModelInstaller:
         self._report(step)
         with subprocess.Popen(
             [sys.executable, "-P", "-m", preparation.__name__, *arguments],
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
-            pass_fds=[lock], text=True, errors="replace",
-        ) as child:  # fmt: skip
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            pass_fds=[lock],
+            text=True,
+            errors="replace",
+        ) as child:
             deadline = ProgressDeadline.of_start(child.pid, MAX_PREPARATION_S)
             try:
                 while (output := _output_if_ended(child)) is None:

@@ -36,11 +36,18 @@ def entry_status(entry: CatalogueEntry, directory: Path) -> CatalogueStatus:
         problem = install_problem(entry.name, directory)
         state = "failed" if problem else "available"
     return CatalogueStatus(
-        name=entry.name, purpose=entry.purpose, licence=entry.licence, source=source,
-        version=version, download_bytes=entry.download_bytes,
-        installed_bytes=entry.installed_bytes, state=state, step=progress.step,
-        done_bytes=progress.done_bytes, problem=problem,
-    )  # fmt: skip
+        name=entry.name,
+        purpose=entry.purpose,
+        licence=entry.licence,
+        source=source,
+        version=version,
+        download_bytes=entry.download_bytes,
+        installed_bytes=entry.installed_bytes,
+        state=state,
+        step=progress.step,
+        done_bytes=progress.done_bytes,
+        problem=problem,
+    )
 
 
 def is_writable(directory: Path) -> bool:

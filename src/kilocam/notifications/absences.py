@@ -73,9 +73,11 @@ class AbsenceWatcher:
     """`cameras_of` gives the cameras at which an event could fit a rule of a user."""
 
     def __init__(
-        self, service: NotificationService, evidence: AbsenceEvidence,
+        self,
+        service: NotificationService,
+        evidence: AbsenceEvidence,
         cameras_of: Callable[[Principal, NotificationRule], Awaitable[Sequence[str]]],
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._service = service
         self._evidence = evidence
         self._cameras_of = cameras_of
@@ -182,9 +184,10 @@ class AbsenceWatcher:
             blind or cameras, key=lambda e: (e in muted, e)
         )  # the first must not drop it
         detail = {
-            "absence": "blind" if blind else "nothing", "since": format_time(quiet.start_us),
+            "absence": "blind" if blind else "nothing",
+            "since": format_time(quiet.start_us),
             "other_cameras": str(len(named) - 1),
-        }  # fmt: skip
+        }
         key = f"absence/{cameras[0] if rule.per_camera else ''}/{quiet.start_us}"
         occurrence = Occurrence(
             kind="event", camera=named[0], at_us=quiet.end_us, match_key=key, detail=detail

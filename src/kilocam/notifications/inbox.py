@@ -87,13 +87,27 @@ class Inbox:
                 quiet_us = max(rule.quiet_s * 1_000_000, _FLOOD_QUIET_US if is_flood else 0)
                 label = each.event.label if each.event else ""
                 title = "" if rule.names else rule.name
-                values.append((
-                    tenant, rule.owner, rule.id, title, each.kind, each.camera,
-                    "" if region else label, each.event.id if each.event else "", each.at_us,
-                    each.not_checked, region, {**each.detail}, quiet_us, MAX_GROUP_US,
-                    rule.per_camera and not is_flood, rule.topics_of(each),
-                    None if each.match_key else rule.hash_topic(UNKNOWN),
-                ))  # fmt: skip
+                values.append(
+                    (
+                        tenant,
+                        rule.owner,
+                        rule.id,
+                        title,
+                        each.kind,
+                        each.camera,
+                        "" if region else label,
+                        each.event.id if each.event else "",
+                        each.at_us,
+                        each.not_checked,
+                        region,
+                        {**each.detail},
+                        quiet_us,
+                        MAX_GROUP_US,
+                        rule.per_camera and not is_flood,
+                        rule.topics_of(each),
+                        None if each.match_key else rule.hash_topic(UNKNOWN),
+                    )
+                )
             await transaction.execute_many(_SQL["add"], values)
 
     async def cancel(self, tenant: str, rule: str) -> None:

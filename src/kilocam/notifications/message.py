@@ -85,6 +85,9 @@ def compose_message(
         picture = f"/v1/cameras/{camera}/snapshot.jpg?at={format_time(at_us)}&width=640"
     body = f"{' · '.join(filter(None, parts))}\n{advice or story}".rstrip()
     return NotificationMessage(
-        title=notification.rule_name, body=body, link=link,
-        picture=picture, tag=f"{notification.id}-{at_us}",
-    )  # fmt: skip
+        title=notification.rule_name,
+        body=body,
+        link=link,
+        picture=picture,
+        tag=f"{notification.id}-{at_us}",
+    )

@@ -69,19 +69,28 @@ class Occurrence:
 def match_occurrence(match: Match) -> Occurrence:
     """An event that fits the condition of a rule."""
     return Occurrence(
-        kind="event", camera=match.event.camera, event=match.event, at_us=match.at_us,
-        match_key=match.key, detail=match.detail,
-    )  # fmt: skip
+        kind="event",
+        camera=match.event.camera,
+        event=match.event,
+        at_us=match.at_us,
+        match_key=match.key,
+        detail=match.detail,
+    )
 
 
 def alert_occurrence(alert: Alert) -> Occurrence:
     """The match of a saved search."""
     event = alert.event
     return Occurrence(
-        kind="search", camera=event.camera, event=event, search=alert.search,
-        at_us=event.start_us if event.is_fault else event.end_us, detail=alert.detail,
-        not_checked=alert.not_checked, checked_box=alert.checked_box,
-    )  # fmt: skip
+        kind="search",
+        camera=event.camera,
+        event=event,
+        search=alert.search,
+        at_us=event.start_us if event.is_fault else event.end_us,
+        detail=alert.detail,
+        not_checked=alert.not_checked,
+        checked_box=alert.checked_box,
+    )
 
 
 def fault_occurrences(events: Sequence[Event]) -> list[Occurrence]:

@@ -135,9 +135,13 @@ class NotificationSender:
                 queue.settle(replace(stored, problem=""), None)
 
     async def _attempt(
-        self, queue: DeliveryQueue, user: Principal, rule: NotificationRule, due: Notification,
+        self,
+        queue: DeliveryQueue,
+        user: Principal,
+        rule: NotificationRule,
+        due: Notification,
         devices: Sequence[PushDevice],
-    ) -> None:  # fmt: skip
+    ) -> None:
         try:
             sent = await self._send(user, rule, due, devices, queue.note_progress)
         except Exception as error:  # noqa: BLE001 - the edge of a task
@@ -163,9 +167,13 @@ class NotificationSender:
         return await self._send(user, rule, notification, await self.devices(user), lambda _: None)
 
     async def _send(
-        self, user: Principal, rule: NotificationRule, notification: Notification,
-        devices: Sequence[PushDevice], on_reached: Callable[[Notification], None],
-    ) -> Notification:  # fmt: skip
+        self,
+        user: Principal,
+        rule: NotificationRule,
+        notification: Notification,
+        devices: Sequence[PushDevice],
+        on_reached: Callable[[Notification], None],
+    ) -> Notification:
         details = self.users.cameras(user.tenant).get(notification.camera)
         camera_name = (details.name if details else "") or notification.camera
         zone = self.users.zone(user.tenant)
@@ -209,9 +217,12 @@ class NotificationSender:
         return not any(map(here.find, rule.names))
 
     def _receivers(
-        self, user: Principal, rule: NotificationRule, notification: Notification,
+        self,
+        user: Principal,
+        rule: NotificationRule,
+        notification: Notification,
         devices: Sequence[PushDevice],
-    ) -> dict[str, Receiver]:  # fmt: skip
+    ) -> dict[str, Receiver]:
         tenant = user.tenant
         found = {
             e.id: Receiver("the push service", e.endpoint, partial(self._to_device, tenant, e))
@@ -253,9 +264,13 @@ class NotificationSender:
         return problem
 
     async def _to_service(
-        self, user: Principal, about: Notification, url: str, name: str,
+        self,
+        user: Principal,
+        about: Notification,
+        url: str,
+        name: str,
         message: NotificationMessage,
-    ) -> str:  # fmt: skip
+    ) -> str:
         link = f"\n{self.public_url.rstrip('/')}{message.link}" if self.public_url else ""
         picture = b""
         if about.event:

@@ -167,9 +167,10 @@ class NotificationService:
                 checked, last_checked = await store.alerts(tenant, cursor.checked, limit=_BATCH)
                 await self.deliver_checked(tenant, checked)
             moved = RuleCursor(
-                events=str(events[-1].changed) if events else cursor.events, alerts=last_alert,
+                events=str(events[-1].changed) if events else cursor.events,
+                alerts=last_alert,
                 checked=last_checked,
-            )  # fmt: skip
+            )
             if moved != cursor:
                 await self.documents.put(tenant, moved)
             if len(events) + len(alerts) + len(checked) < _BATCH:

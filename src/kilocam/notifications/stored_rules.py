@@ -74,10 +74,13 @@ class StoredRules:
                 rules = await self._cache.load(transaction, tenant)
             wanted = [each for each in rules.all if each.condition.needs_picture_checks]
             if self._checked.get(tenant) != wanted:
-                await self._searches.of_rules.replace_all(tenant, [
-                    SavedSearch(name=e.name, query="", condition=e.condition.plain_condition())
-                    for e in wanted
-                ])  # fmt: skip
+                await self._searches.of_rules.replace_all(
+                    tenant,
+                    [
+                        SavedSearch(name=e.name, query="", condition=e.condition.plain_condition())
+                        for e in wanted
+                    ],
+                )
                 self._checked.put(tenant, wanted)
         return rules
 
@@ -89,9 +92,12 @@ class StoredRules:
         With a `condition` that no search can have, the rule has it itself, under that name.
         """
         rule = NotificationRule(
-            id=_alert_rule_id(user.subject, search), owner=user.subject, name=search,
-            trigger="search", search=search,
-        ).with_language(language)  # fmt: skip
+            id=_alert_rule_id(user.subject, search),
+            owner=user.subject,
+            name=search,
+            trigger="search",
+            search=search,
+        ).with_language(language)
         before = await self._documents.get_or(user.tenant, rule)
         if condition is not None:
             if before is not rule and any(getattr(before, n) != v for n, v in condition):
@@ -213,6 +219,9 @@ def _alert_rule_id(owner: str, search: str) -> str:
 def _parse_rule(stored: Json) -> RuleWatch:
     rule = NotificationRule.model_validate(known_fields(stored, NotificationRule.model_fields))
     return RuleWatch(
-        name=rule.id, title=rule.name, condition=rule, since_us=rule.active_from_us,
+        name=rule.id,
+        title=rule.name,
+        condition=rule,
+        since_us=rule.active_from_us,
         is_for_events=rule.trigger == "event" and not rule.description,
-    )  # fmt: skip
+    )

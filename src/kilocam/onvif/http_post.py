@@ -40,10 +40,13 @@ class HttpPoster:
         """
         is_plain = url.scheme == "http"
         origin = HttpOrigin(
-            host=url.hostname or "", port=url.port or (80 if is_plain else 443),
-            authority=url.netloc, is_encrypted=not is_plain, fingerprint=self._fingerprint,
+            host=url.hostname or "",
+            port=url.port or (80 if is_plain else 443),
+            authority=url.netloc,
+            is_encrypted=not is_plain,
+            fingerprint=self._fingerprint,
             pins=self._pins,
-        )  # fmt: skip
+        )
         client = CameraHttpClient(
             origin, self._dialler, max_bytes=MAX_ANSWER_BYTES, is_whole=_is_whole_message
         )

@@ -127,9 +127,12 @@ def parse_body(content: bytes) -> Element:
 def _parse(content: bytes, *, recover: bool) -> Any:
     """The root as an element of lxml; None after an error."""
     parser = etree.XMLParser(
-        recover=recover, resolve_entities=False, no_network=True, remove_comments=True,
+        recover=recover,
+        resolve_entities=False,
+        no_network=True,
+        remove_comments=True,
         remove_pis=True,
-    )  # fmt: skip
+    )
     try:
         root = etree.fromstring(content, parser)
     except (etree.XMLSyntaxError, ValueError):

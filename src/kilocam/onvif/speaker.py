@@ -48,9 +48,13 @@ class CameraSpeaker:
         track = self._track
         self._encoder = SpeechEncoder(track.codec, track.clock_rate, track.channels)
         self._packetiser = BackChannelPacketiser(
-            track.codec, track.payload_type, track.rtp_channel, ssrc=secrets.randbits(32),
-            sequence=secrets.randbits(16), timestamp=secrets.randbits(32),
-        )  # fmt: skip
+            track.codec,
+            track.payload_type,
+            track.rtp_channel,
+            ssrc=secrets.randbits(32),
+            sequence=secrets.randbits(16),
+            timestamp=secrets.randbits(32),
+        )
         self._due_us: float | None = None
         self._answers = b""
         self._is_ended = False

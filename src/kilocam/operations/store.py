@@ -127,10 +127,21 @@ async def insert_operation(
     """
     await transaction.execute(SQL["delete_old"], tenant)
     row = await transaction.fetchrow(
-        SQL["insert"], tenant, new.kind, dict(new.input), new.title, list(new.cameras), new.role,
-        new.delay_s, new.max_failures, dict(new.actor), new.key, new.fingerprint,
-        current_traceparent(), new.is_final,
-    )  # fmt: skip
+        SQL["insert"],
+        tenant,
+        new.kind,
+        dict(new.input),
+        new.title,
+        list(new.cameras),
+        new.role,
+        new.delay_s,
+        new.max_failures,
+        dict(new.actor),
+        new.key,
+        new.fingerprint,
+        current_traceparent(),
+        new.is_final,
+    )
     if row is None:
         [earlier] = await transaction.fetch(SQL["by_key"], tenant, new.key)
         return _same_request(earlier, new.fingerprint)

@@ -164,8 +164,11 @@ class OperationWorker:
                 problem = self._describe(error)
                 _log.warning(
                     "operation %s (%s) of tenant %s: %s",
-                    run.id, kind.name, run.tenant, problem["detail"],
-                )  # fmt: skip
+                    run.id,
+                    kind.name,
+                    run.tenant,
+                    problem["detail"],
+                )
             await run.fail(problem, is_permanent=problem["status"] < 500)
 
 

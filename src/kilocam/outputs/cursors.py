@@ -116,9 +116,14 @@ class OutputCursorStore:
                 )
             for each in refused:
                 await transaction.execute(
-                    _SQL["put_letter"], *self._key, each.place, each.event, each.camera, each.why,
+                    _SQL["put_letter"],
+                    *self._key,
+                    each.place,
+                    each.event,
+                    each.camera,
+                    each.why,
                     each.body,
-                )  # fmt: skip
+                )
             if refused:
                 await transaction.execute(_SQL["forget_letters"], *self._key)
 

@@ -214,8 +214,11 @@ class Delivery:
             self._in_a_row += 1
             _log.warning(
                 "output %s: event %s of camera %s is a dead letter: %s",
-                self.name, each.event, each.camera, each.why,
-            )  # fmt: skip
+                self.name,
+                each.event,
+                each.camera,
+                each.why,
+            )
         if accepted:
             self._in_a_row = 0
         self._size = min(self._size * 2, self._receiver.max_batch)

@@ -29,8 +29,10 @@ MAX_ANSWER_BYTES = 16_000_000
 _POLL_S = 0.1
 _PROBE_S = 10.0
 _HEADERS: list[tuple[str, str | bytes | None]] = [
-    ("schema", SCHEMA), ("version", str(VERSION)), ("content-type", "application/json"),
-]  # fmt: skip
+    ("schema", SCHEMA),
+    ("version", str(VERSION)),
+    ("content-type", "application/json"),
+]
 _PERMANENT_ERRORS = frozenset(
     (
         KafkaError.MSG_SIZE_TOO_LARGE,

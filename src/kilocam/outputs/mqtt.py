@@ -105,9 +105,13 @@ class MqttOutput:
         self._clock = clock
         self._is_second = is_second
         self._incomplete = LastingFailure(
-            "task_failing", "outputs", f"Home Assistant at output {stream.name}",
-            tenant=stream.tenant, after_s=0, clock=clock,
-        )  # fmt: skip
+            "task_failing",
+            "outputs",
+            f"Home Assistant at output {stream.name}",
+            tenant=stream.tenant,
+            after_s=0,
+            clock=clock,
+        )
         self._connection: MqttConnection | None = None
         self._incoming = IncomingLimit(clock)
         self._overrun = ""
@@ -221,13 +225,16 @@ class MqttOutput:
             connection = await self._connected()
             with suppress(ConnectionLost):
                 # Sent in this order; the acknowledgements are waited for together.
-                await asyncio.gather(*(
-                    connection.publish(
-                        f"kilocam/{each.tenant}/{each.camera}/event",
-                        json.dumps(dict(each.body)).encode(), retain=False,
+                await asyncio.gather(
+                    *(
+                        connection.publish(
+                            f"kilocam/{each.tenant}/{each.camera}/event",
+                            json.dumps(dict(each.body)).encode(),
+                            retain=False,
+                        )
+                        for each in items
                     )
-                    for each in items
-                ))  # fmt: skip
+                )
                 return
         is_alone = not self._retaining
         async with self._acknowledged():

@@ -29,28 +29,30 @@ EVERY_S = 60.0
 _MOMENT = pa.timestamp("us", tz="UTC")
 _STRINGS = pa.list_(pa.string())
 _TYPES: dict[type, pa.DataType] = {str: pa.string(), tuple: _STRINGS}
-COLUMNS = pa.schema([
-    pa.field("id", pa.string(), nullable=False),
-    pa.field("changed", pa.int64(), nullable=False),
-    pa.field("withdrawn", pa.bool_(), nullable=False),
-    pa.field("camera", pa.string(), nullable=False),
-    pa.field("class", pa.string(), nullable=False),
-    pa.field("start_time", _MOMENT, nullable=False),
-    pa.field("end_time", _MOMENT, nullable=False),
-    pa.field("best_time", _MOMENT, nullable=False),
-    pa.field("title", pa.string()),
-    pa.field("score", pa.float64()),
-    pa.field("box", pa.list_(pa.float64())),
-    *(pa.field(name, _TYPES[kind]) for name, kind in SHOWN_ATTRIBUTES.items()),
-    pa.field("name", pa.string()),
-    pa.field("zones", _STRINGS),
-    pa.field("text", _STRINGS),
-    pa.field("description", pa.string()),
-    pa.field("described_by", pa.string()),
-    pa.field("still", pa.bool_()),
-    pa.field("snapshot_url", pa.string()),
-    pa.field("clip_url", pa.string()),
-])  # fmt: skip
+COLUMNS = pa.schema(
+    [
+        pa.field("id", pa.string(), nullable=False),
+        pa.field("changed", pa.int64(), nullable=False),
+        pa.field("withdrawn", pa.bool_(), nullable=False),
+        pa.field("camera", pa.string(), nullable=False),
+        pa.field("class", pa.string(), nullable=False),
+        pa.field("start_time", _MOMENT, nullable=False),
+        pa.field("end_time", _MOMENT, nullable=False),
+        pa.field("best_time", _MOMENT, nullable=False),
+        pa.field("title", pa.string()),
+        pa.field("score", pa.float64()),
+        pa.field("box", pa.list_(pa.float64())),
+        *(pa.field(name, _TYPES[kind]) for name, kind in SHOWN_ATTRIBUTES.items()),
+        pa.field("name", pa.string()),
+        pa.field("zones", _STRINGS),
+        pa.field("text", _STRINGS),
+        pa.field("description", pa.string()),
+        pa.field("described_by", pa.string()),
+        pa.field("still", pa.bool_()),
+        pa.field("snapshot_url", pa.string()),
+        pa.field("clip_url", pa.string()),
+    ]
+)
 """The tenant is in the path, as usual for hive partitioning."""
 
 

@@ -62,7 +62,15 @@ def _message(letter: Row, *, has_plates: bool) -> OutgoingEvent:
     if body.get("plate") and not has_plates:
         body = {**body, "plate": "", "known_plates": [], "plate_match": ""}
     return OutgoingEvent(
-        tenant=letter["tenant"], id=letter["event"], camera=letter["camera"], body=body,
-        cursor=letter["place"], label="", start_us=0, end_us=0, best_us=0, changed=0,
+        tenant=letter["tenant"],
+        id=letter["event"],
+        camera=letter["camera"],
+        body=body,
+        cursor=letter["place"],
+        label="",
+        start_us=0,
+        end_us=0,
+        best_us=0,
+        changed=0,
         withdrawn=False,
-    )  # fmt: skip
+    )

@@ -43,10 +43,16 @@ class EventChangeSource:
     """
 
     def __init__(
-        self, events: EventQueries, tenant: str, classes: tuple[str, ...] = (), *,
-        plates: LoadPlates = _without_plates, people: LoadPeople = _without_people,
-        is_complete: bool = False, with_imported: bool = False,
-    ) -> None:  # fmt: skip
+        self,
+        events: EventQueries,
+        tenant: str,
+        classes: tuple[str, ...] = (),
+        *,
+        plates: LoadPlates = _without_plates,
+        people: LoadPeople = _without_people,
+        is_complete: bool = False,
+        with_imported: bool = False,
+    ) -> None:
         self._events = events
         self._is_complete = is_complete
         self._with_imported = with_imported
@@ -104,10 +110,15 @@ class EventChangeSource:
                 withdrawn.pop(each.id, None)
             elif each.id in former and each.id not in withdrawn:
                 withdrawn[each.id] = None
-                wanted.append(WithdrawnEvent(
-                    id=each.id, camera=each.camera, label=former[each.id], start_us=each.start_us,
-                    changed=each.changed,
-                ))  # fmt: skip
+                wanted.append(
+                    WithdrawnEvent(
+                        id=each.id,
+                        camera=each.camera,
+                        label=former[each.id],
+                        start_us=each.start_us,
+                        changed=each.changed,
+                    )
+                )
         return wanted
 
     def _is_wanted(self, event: Event | WithdrawnEvent) -> bool:
@@ -120,9 +131,14 @@ class AlertSource:
     """Alerts of one tenant's saved searches; an event comes once for each search."""
 
     def __init__(
-        self, searches: SavedSearchStore, tenant: str, classes: tuple[str, ...] = (), *,
-        plates: LoadPlates = _without_plates, people: LoadPeople = _without_people,
-    ) -> None:  # fmt: skip
+        self,
+        searches: SavedSearchStore,
+        tenant: str,
+        classes: tuple[str, ...] = (),
+        *,
+        plates: LoadPlates = _without_plates,
+        people: LoadPeople = _without_people,
+    ) -> None:
         self._searches = searches
         self._plates = plates
         self._people = people
@@ -165,14 +181,27 @@ def _outgoing(
 ) -> OutgoingEvent:
     changed = each.changed.transaction
     withdrawn = OutgoingEvent(
-        tenant=tenant, id=each.id, camera=each.camera, label=each.label,
-        start_us=each.start_us, end_us=each.start_us, best_us=each.start_us,
-        changed=changed, cursor=str(each.changed), withdrawn=True, imported=imported,
+        tenant=tenant,
+        id=each.id,
+        camera=each.camera,
+        label=each.label,
+        start_us=each.start_us,
+        end_us=each.start_us,
+        best_us=each.start_us,
+        changed=changed,
+        cursor=str(each.changed),
+        withdrawn=True,
+        imported=imported,
         body={
-            "tenant": tenant, "id": each.id, "camera": each.camera, "class": each.label,
-            "start": format_time(each.start_us), "changed": changed, "withdrawn": True,
+            "tenant": tenant,
+            "id": each.id,
+            "camera": each.camera,
+            "class": each.label,
+            "start": format_time(each.start_us),
+            "changed": changed,
+            "withdrawn": True,
         },
-    )  # fmt: skip
+    )
     if isinstance(each, WithdrawnEvent):
         return withdrawn
     shown = event_out(each).model_dump(by_alias=True)

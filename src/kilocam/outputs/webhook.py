@@ -110,9 +110,14 @@ class WebhookOutput:
             "Kilocam-Signature": f"t={moment},v1={signature(self._secret, moment, body)}",
         }
         await post_json(
-            self._client, self._url, body, headers,
-            answer_s=self._answer_s, open_address=self._open_address, now=self._clock.wall_us,
-        )  # fmt: skip
+            self._client,
+            self._url,
+            body,
+            headers,
+            answer_s=self._answer_s,
+            open_address=self._open_address,
+            now=self._clock.wall_us,
+        )
 
 
 def webhook_host(address: str) -> str:
@@ -127,9 +132,15 @@ def webhook_host(address: str) -> str:
 
 
 async def post_json(
-    client: httpx2.AsyncClient, address: str, body: bytes, headers: dict[str, str], *,
-    answer_s: float, open_address: OpenAddress | None, now: Callable[[], int] = now_us,
-) -> None:  # fmt: skip
+    client: httpx2.AsyncClient,
+    address: str,
+    body: bytes,
+    headers: dict[str, str],
+    *,
+    answer_s: float,
+    open_address: OpenAddress | None,
+    now: Callable[[], int] = now_us,
+) -> None:
     """Send one request; raises `OutputRefused` or `OutputUnavailable` unless the status is 2xx."""
     shown = f"webhook at {httpx2.URL(address).netloc.decode()}"
     headers = {"Content-Type": "application/json", **headers}

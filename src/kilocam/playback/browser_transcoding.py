@@ -151,9 +151,14 @@ class BrowserTranscoder:
         damaged = made.pts in self._damaged
         self._damaged.discard(made.pts)
         return AccessUnit(
-            track=self._video.index, kind=UnitKind.H264, ts=made.pts, units=made.units,
-            key=made.key, damaged=damaged, parameter_sets=made.parameter_sets,
-        )  # fmt: skip
+            track=self._video.index,
+            kind=UnitKind.H264,
+            ts=made.pts,
+            units=made.units,
+            key=made.key,
+            damaged=damaged,
+            parameter_sets=made.parameter_sets,
+        )
 
     def _audio_units(self, made: Iterable[tuple[int, bytes]]) -> Iterator[AccessUnit]:
         for ts, packet in made:

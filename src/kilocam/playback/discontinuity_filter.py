@@ -120,10 +120,15 @@ class DiscontinuityFilter:
                 return piece, False
         near = own or piece
         other = piece._replace(
-            flags=piece.flags & ~(_BREAK | PieceFlag.KEY), wall_us=near.wall_us,
-            duration_us=near.duration_us, media_ts=near.media_ts, key_offset=-1, key_us=0,
-            frames=0, payload=_without(track, piece.payload),
-        )  # fmt: skip
+            flags=piece.flags & ~(_BREAK | PieceFlag.KEY),
+            wall_us=near.wall_us,
+            duration_us=near.duration_us,
+            media_ts=near.media_ts,
+            key_offset=-1,
+            key_us=0,
+            frames=0,
+            payload=_without(track, piece.payload),
+        )
         return other, True
 
     def _before(self, session: CameraSession, track: Track, piece: Piece) -> list[_Packet]:

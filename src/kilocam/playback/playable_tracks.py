@@ -48,8 +48,10 @@ _H265_DEPTH = 4
 OTHER_CODECS = {"h265": "H.265", "mp4v-es": "MPEG-4", "jpeg": "JPEG"}
 """Playable video codecs besides H.264, with their names for the user."""
 _SDP_PARAMETER_SETS: dict[str, Callable[[str], tuple[bytes, ...]]] = {
-    "h264": sprop_parameter_sets, "h265": h265_parameter_sets, "mp4v-es": mpeg4_parameter_sets,
-}  # fmt: skip
+    "h264": sprop_parameter_sets,
+    "h265": h265_parameter_sets,
+    "mp4v-es": mpeg4_parameter_sets,
+}
 _SLOWEST_S = 0.2
 """Time between frames that is assumed if pictures are reordered: 5 frames a second."""
 

@@ -155,9 +155,14 @@ class SegmentMuxer:
         if sync is not None:
             cuts = sync.audio_ticks_at(samples[0].pts), sync.audio_ticks_at(end_ts)
             samples += _audio_samples(
-                session, earlier, units, sync, cuts, continues=last.key_us == name.end_us,
+                session,
+                earlier,
+                units,
+                sync,
+                cuts,
+                continues=last.key_us == name.end_us,
                 has_stills=has_stills,
-            )  # fmt: skip
+            )
         made = fragment(samples, sequence=name.start_us // 1_000_000 & 0xFFFFFFFF)
         if transcoded and len(made) <= _MAX_CACHE_BYTES:
             self._cache.put((key, name), made, size=len(made))

@@ -70,9 +70,13 @@ class SegmentName:
         if not start < end <= start + _MAX_SEGMENT_US:
             raise NoSuchSegment(f"segment {text!r} ends before it starts or is too long")
         return cls(
-            session=session, start_us=start, end_us=end, sound=match[4] != "v",
-            transcoded_audio=match[4] == "aac", view=match[5] or "",
-        )  # fmt: skip
+            session=session,
+            start_us=start,
+            end_us=end,
+            sound=match[4] != "v",
+            transcoded_audio=match[4] == "aac",
+            view=match[5] or "",
+        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -95,8 +99,11 @@ class Segment:
     def same_init(self, other: "Segment") -> bool:
         """Whether both segments have the same init segment."""
         return (self.video, self.sound, self.video_rate, self.sound_rate) == (
-            other.video, other.sound, other.video_rate, other.sound_rate,
-        )  # fmt: skip
+            other.video,
+            other.sound,
+            other.video_rate,
+            other.sound_rate,
+        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

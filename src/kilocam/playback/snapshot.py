@@ -79,9 +79,11 @@ def _decode(
     try:
         # A key frame alone passes no block edges on to other pictures.
         picture = decode_until(
-            _samples(units, entry), (entry,), wanted.unit.ts,
+            _samples(units, entry),
+            (entry,),
+            wanted.unit.ts,
             deblocking=deblocking or not wanted.unit.key,
-        )  # fmt: skip
+        )
     except DecodeError:
         raise _no_picture(key, at_us) from None
     picture = picture.seen(view, library.transcoders.find)

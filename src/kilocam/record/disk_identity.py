@@ -101,8 +101,10 @@ class DiskIdentities:
     def _known(self) -> Mapping[str, Mapping[str, str]]:
         with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
             values = json.loads(self._file.read_text())
-            return {str(path): {"id": entry["id"], "mount": entry["mount"]}
-                    for path, entry in values.items()}  # fmt: skip
+            return {
+                str(path): {"id": entry["id"], "mount": entry["mount"]}
+                for path, entry in values.items()
+            }
         return {}
 
 

@@ -109,8 +109,23 @@ class HeaderTemplate:
 def pack_piece(template: HeaderTemplate, sequence: int, piece: Piece) -> bytes:
     """Pack the header of a piece; the unchanged payload follows it."""
     # Unpacked at once: this runs for each piece, and access by name is slow.
-    (_, _, _, wall_us, duration_us, media_ts, key_offset, key_us, flags, packets, frames,
-     complexity, sampled, payload, _) = piece  # fmt: skip
+    (
+        _,
+        _,
+        _,
+        wall_us,
+        duration_us,
+        media_ts,
+        key_offset,
+        key_us,
+        flags,
+        packets,
+        frames,
+        complexity,
+        sampled,
+        payload,
+        _,
+    ) = piece
     return _sealed(
         _PACK.pack(
             template.start[_PIECE],

@@ -43,9 +43,16 @@ class GopTracker:
     """Finds the windows of one camera. The same pieces always give the same windows."""
 
     __slots__ = (
-        "_begun", "_bits", "_bytes", "_codec", "_gop_us", "_keyed", "_sampled", "_session",
+        "_begun",
+        "_bits",
+        "_bytes",
+        "_codec",
+        "_gop_us",
+        "_keyed",
+        "_sampled",
+        "_session",
         "_start_us",
-    )  # fmt: skip
+    )
 
     def __init__(self) -> None:
         self._session: CameraSession | None = None

@@ -57,9 +57,14 @@ class CameraWriterState(BufferedCamera):
     """The state of one camera. Only the thread of the event loop changes it."""
 
     __slots__ = (
-        "begun_us", "callbacks", "disk_writer", "gop_tracker", "last_us", "restart_gap_written",
+        "begun_us",
+        "callbacks",
+        "disk_writer",
+        "gop_tracker",
+        "last_us",
+        "restart_gap_written",
         "session",
-    )  # fmt: skip
+    )
 
     def __init__(self, key: CameraKey, writer: DiskWriter, keep_us: int, epoch: int) -> None:
         super().__init__(key, keep_us, epoch)

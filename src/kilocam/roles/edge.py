@@ -176,13 +176,17 @@ class LocalSiteStatus:
                 found = {id_: each for id_, each in found.items() if self._switches.get(id_)}
         present: list[Mapping[str, object]] = [
             {
-                "id": camera, "state": each.state, "since_us": each.since_us,
-                "reason": each.reason, "bitrate_bps": each.bitrate_bps, "fps": round(each.fps, 2),
+                "id": camera,
+                "state": each.state,
+                "since_us": each.since_us,
+                "reason": each.reason,
+                "bitrate_bps": each.bitrate_bps,
+                "fps": round(each.fps, 2),
                 "last_packet_us": each.last_packet_us,
                 "hides": None if masks is None else masks.get(camera, []),
             }
             for camera, each in sorted(found.items())
-        ]  # fmt: skip
+        ]
         present += [
             {
                 "id": camera,
@@ -269,9 +273,13 @@ async def main(child: RoleProcess) -> None:
         deliveries: Sequence[Delivery] = ()
         if settings.events == "send":
             footage = CentralFootageOutput(
-                central, records, folder / "event", whole=_labels(settings),
-                pictures=settings.pictures, free=sync.may_upload,
-            )  # fmt: skip
+                central,
+                records,
+                folder / "event",
+                whole=_labels(settings),
+                pictures=settings.pictures,
+                free=sync.may_upload,
+            )
             events = CentralEventOutput(central, sync.masks_are_reported)
             deliveries = _deliveries(database, status.residency, central, events, footage)
             work = [each.run() for each in deliveries]
@@ -301,9 +309,12 @@ async def _report_states(states: StateReporter, sync: SiteSync) -> None:
 
 
 def _deliveries(
-    database: TenantDatabase, residency: Residency, central: CentralClient,
-    events: CentralEventOutput, footage: CentralFootageOutput,
-) -> Sequence[Delivery]:  # fmt: skip
+    database: TenantDatabase,
+    residency: Residency,
+    central: CentralClient,
+    events: CentralEventOutput,
+    footage: CentralFootageOutput,
+) -> Sequence[Delivery]:
     """The delivery of events, and that of their pictures and footage."""
     tenant, queries, clock = residency.tenant, EventQueries(database), SystemClock()
     rng = random.Random()  # noqa: S311 - jitter for retries
@@ -315,16 +326,27 @@ def _deliveries(
     )
     return (
         Delivery(
-            "centre", SendableEventSource(changed, residency),
-            OutputCursorStore(database, tenant, "centre.events"), events,
-            begins="all", clock=clock, rng=rng, sleep=central.wait,
+            "centre",
+            SendableEventSource(changed, residency),
+            OutputCursorStore(database, tenant, "centre.events"),
+            events,
+            begins="all",
+            clock=clock,
+            rng=rng,
+            sleep=central.wait,
         ),
         Delivery(
-            "centre.footage", SendableEventSource(finished, residency),
-            OutputCursorStore(database, tenant, "centre.footage"), footage,
-            begins="now", clock=clock, rng=rng, sleep=central.wait, hangs_s=None,
+            "centre.footage",
+            SendableEventSource(finished, residency),
+            OutputCursorStore(database, tenant, "centre.footage"),
+            footage,
+            begins="now",
+            clock=clock,
+            rng=rng,
+            sleep=central.wait,
+            hangs_s=None,
         ),
-    )  # fmt: skip
+    )
 
 
 def _machine(file: Path) -> str:
@@ -342,9 +364,12 @@ def _labels(settings: EdgeSettings) -> frozenset[str]:
 
 
 async def _report(
-    child: RoleProcess, central: CentralClient, sync: SiteSync, deliveries: Sequence[Delivery],
+    child: RoleProcess,
+    central: CentralClient,
+    sync: SiteSync,
+    deliveries: Sequence[Delivery],
     tunnel: TunnelDialler | None,
-) -> None:  # fmt: skip
+) -> None:
     """Report the state; the role stays ready while the central server is unreachable."""
     good = "the central server is up to date" if deliveries else "events stay here"
     if tunnel:
@@ -357,7 +382,10 @@ async def _report(
         if deliveries and (since_us := deliveries[0].behind_since_us) is not None:
             behind_s = max(0.0, (now_us() - since_us) / 1e6)
         child.report(
-            state, ready=True, behind_s=round(behind_s, 1), sent=central.sent,
+            state,
+            ready=True,
+            behind_s=round(behind_s, 1),
+            sent=central.sent,
             tunnels=tunnel.count if tunnel else 0,
-        )  # fmt: skip
+        )
         await asyncio.sleep(1.0)

@@ -47,9 +47,12 @@ async def _serve(child: RoleProcess, installation: Installation) -> None:
         return next((each.map for each in watcher.known if each.name == machine), None)
 
     server = MachineServer(
-        name, files, follow=CameraFollower(lambda _: recorders()).follow, map_of=map_of,
+        name,
+        files,
+        follow=CameraFollower(lambda _: recorders()).follow,
+        map_of=map_of,
         run_dir=data.run,
-    )  # fmt: skip
+    )
     server.upload = upload_receiver(installation).answer
     _show_metrics(child, server, watcher)
     async with AsyncExitStack() as stack:

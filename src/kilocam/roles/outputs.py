@@ -158,9 +158,12 @@ class OutputRunner:
 
                 guard = partial(self._open_address, tenant) if old.restricted else None
                 async with MqttOutput(
-                    stream, self._clock, open_address=guard, is_second=True,
-                    has_output=lambda _: True
-                ) as output:  # fmt: skip
+                    stream,
+                    self._clock,
+                    open_address=guard,
+                    is_second=True,
+                    has_output=lambda _: True,
+                ) as output:
                     await output.remove_leftovers()
             await self._fleet.documents.remove(tenant, AnnouncedOutput, old.id)
 
@@ -241,9 +244,13 @@ class OutputRunner:
                 searches, stream.tenant, stream.classes, plates=self._plates, people=self._people
             )
         return EventChangeSource(
-            self._events, stream.tenant, stream.classes, plates=self._plates, people=self._people,
+            self._events,
+            stream.tenant,
+            stream.classes,
+            plates=self._plates,
+            people=self._people,
             with_imported=stream.kind == "parquet",
-        )  # fmt: skip
+        )
 
     async def _open_address(self, tenant: str, host: str) -> str:
         try:
@@ -268,25 +275,33 @@ async def run_output(installation: Installation, stream: StreamSettings, output:
 def _register_metrics(child: RoleProcess, outputs: list[Delivery], clock: Clock) -> None:
     metrics = child.metrics("streams")
     metrics.watch_counters(
-        "delivered", "Messages that the receiver acknowledged.", ("stream",),
+        "delivered",
+        "Messages that the receiver acknowledged.",
+        ("stream",),
         lambda: [((each.name,), each.delivered) for each in outputs],
-    )  # fmt: skip
+    )
     metrics.watch_gauges(
-        "dead_letters", "Messages that the receiver refused, since the output exists.", ("stream",),
+        "dead_letters",
+        "Messages that the receiver refused, since the output exists.",
+        ("stream",),
         lambda: [((each.name,), each.letters) for each in outputs],
-    )  # fmt: skip
+    )
     metrics.watch_counters(
-        "failures", "Failed deliveries, by cause.", ("stream", "failed"),
+        "failures",
+        "Failed deliveries, by cause.",
+        ("stream", "failed"),
         lambda: [
             ((each.name, kind), many)
             for each in outputs
             for kind, many in sorted(each.failures.items())
         ],
-    )  # fmt: skip
+    )
     metrics.watch_gauges(
-        "behind_seconds", "How long messages have been waiting for the receiver; 0: none waits.",
-        ("stream",), lambda: [((each.name,), _behind_s(each, clock)) for each in outputs],
-    )  # fmt: skip
+        "behind_seconds",
+        "How long messages have been waiting for the receiver; 0: none waits.",
+        ("stream",),
+        lambda: [((each.name,), _behind_s(each, clock)) for each in outputs],
+    )
 
 
 def _behind_s(stream: Delivery, clock: Clock) -> float:

@@ -124,9 +124,11 @@ class ErasingPasses:
         self._installation = installation
         self._status = ErasureStatusFile(installation.data, "disks")
         self._eraser = DiskEraser(
-            installation.footage, RtpFrameCutter(), cipher=installation.record_cipher,
+            installation.footage,
+            RtpFrameCutter(),
+            cipher=installation.record_cipher,
             marks=DiskIdentities(installation.data.storage_marks),
-        )  # fmt: skip
+        )
         self._checked = CheckedFiles(installation.data.run, installation.footage)
         self._requested: set[Erasure] = set()
         """Erasures after whose end the recorders were asked to write their buffers."""

@@ -63,8 +63,10 @@ _KEY_STARTS = {
     "mp4v-es": is_mpeg4_key_start,
 }
 _VIDEO_DEPACKETIZERS: dict[str, Callable[[int, str], Depacketizer]] = {
-    "h264": H264Depacketizer, "jpeg": JpegDepacketizer, "mp4v-es": Mpeg4Depacketizer,
-}  # fmt: skip
+    "h264": H264Depacketizer,
+    "jpeg": JpegDepacketizer,
+    "mp4v-es": Mpeg4Depacketizer,
+}
 
 
 class TrackLike(Protocol):

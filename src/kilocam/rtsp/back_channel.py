@@ -82,9 +82,13 @@ class BackChannelPacketiser:
         for number, payload in enumerate(payloads, 1):
             marker = number == len(payloads) if is_aac else self._follows_silence
             packet = RtpPacket(
-                self._payload_type, marker, self._sequence & 0xFFFF,
-                self._timestamp & 0xFFFFFFFF, self._ssrc, payload,
-            )  # fmt: skip
+                self._payload_type,
+                marker,
+                self._sequence & 0xFFFF,
+                self._timestamp & 0xFFFFFFFF,
+                self._ssrc,
+                payload,
+            )
             packets.append(frame(self._channel, build_rtp(packet)))
             self._sequence += 1
         self._timestamp += sample_count

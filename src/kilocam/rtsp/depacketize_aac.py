@@ -41,9 +41,17 @@ class AacDepacketizer:
     """
 
     __slots__ = (
-        "_clock_rate", "_config", "_extra", "_fragment", "_is_config_sent", "_lengths", "_size",
-        "_step", "_track", "_ts",
-    )  # fmt: skip
+        "_clock_rate",
+        "_config",
+        "_extra",
+        "_fragment",
+        "_is_config_sent",
+        "_lengths",
+        "_size",
+        "_step",
+        "_track",
+        "_ts",
+    )
 
     def __init__(self, track: int, fmtp: str, clock_rate: int) -> None:
         parameters = format_parameters(fmtp)
@@ -58,9 +66,13 @@ class AacDepacketizer:
         )
         self._extra = tuple(
             _number(parameters, name, 0)
-            for name in ("ctsdeltalength", "dtsdeltalength", "randomaccessindication",
-                         "streamstateindication")
-        )  # fmt: skip
+            for name in (
+                "ctsdeltalength",
+                "dtsdeltalength",
+                "randomaccessindication",
+                "streamstateindication",
+            )
+        )
         self._config = aac_config(fmtp)
         self._step = 1024
         if self._config:

@@ -61,9 +61,17 @@ class JpegDepacketizer:
     """
 
     __slots__ = (
-        "_damaged", "_dimensions", "_extension", "_header", "_parts", "_segments", "_size",
-        "_tables", "_track", "_ts",
-    )  # fmt: skip
+        "_damaged",
+        "_dimensions",
+        "_extension",
+        "_header",
+        "_parts",
+        "_segments",
+        "_size",
+        "_tables",
+        "_track",
+        "_ts",
+    )
 
     def __init__(self, track: int, fmtp: str = "") -> None:
         self._track = track
@@ -166,9 +174,14 @@ class JpegDepacketizer:
         if not frame_header:
             return []
         unit = AccessUnit(
-            track=self._track, kind=UnitKind.JPEG, ts=self._ts, units=(picture,), key=True,
-            damaged=damaged, parameter_sets=(frame_header,),
-        )  # fmt: skip
+            track=self._track,
+            kind=UnitKind.JPEG,
+            ts=self._ts,
+            units=(picture,),
+            key=True,
+            damaged=damaged,
+            parameter_sets=(frame_header,),
+        )
         return [unit]
 
 

@@ -32,9 +32,15 @@ class LatmDepacketizer:
     """
 
     __slots__ = (
-        "_clock_rate", "_config", "_element", "_in_band", "_is_complete", "_sent_config", "_track",
+        "_clock_rate",
+        "_config",
+        "_element",
+        "_in_band",
+        "_is_complete",
+        "_sent_config",
+        "_track",
         "_ts",
-    )  # fmt: skip
+    )
 
     def __init__(self, track: int, fmtp: str, clock_rate: int) -> None:
         self._track = track

@@ -111,9 +111,13 @@ class Mpeg4Depacketizer:
         if config := mpeg4_config(data[:_MAX_HEADER_BYTES]):
             self._sets = (config,)
         unit = AccessUnit(
-            track=self._track, kind=UnitKind.MPEG4, ts=self._ts, units=(data,), key=key,
+            track=self._track,
+            kind=UnitKind.MPEG4,
+            ts=self._ts,
+            units=(data,),
+            key=key,
             damaged=self._damaged or (self._is_after_loss and not key),
             parameter_sets=self._sets if key else (),
-        )  # fmt: skip
+        )
         self._is_after_loss = False
         return unit

@@ -33,9 +33,15 @@ class TrackPacketFilter:
     """
 
     __slots__ = (
-        "_begins", "_clock_rate", "_matched", "_others", "_rival", "_sdp_type", "payload_type",
+        "_begins",
+        "_clock_rate",
+        "_matched",
+        "_others",
+        "_rival",
+        "_sdp_type",
+        "payload_type",
         "ssrc",
-    )  # fmt: skip
+    )
 
     def __init__(
         self,

@@ -45,11 +45,13 @@ class StateReporter:
         """Send if that is due; raises `KilocamError`."""
         boxes = [
             {
-                "camera": box.camera, "name": box.name, "state": box.present(now_us()).state,
+                "camera": box.camera,
+                "name": box.name,
+                "state": box.present(now_us()).state,
                 "states": [each.name for each in box.states],
             }
             for box in await self._store.boxes(self._tenant)
-        ]  # fmt: skip
+        ]
         if (news := boxes and (boxes, now_us() // MINUTE_US)) != self._sent:
             with suppress(UnknownCall):  # an older server follows the events
                 await self._central.post("/v1/site/states", {"boxes": boxes})

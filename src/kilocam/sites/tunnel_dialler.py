@@ -146,10 +146,12 @@ class TunnelDialler:
 
     async def _carry(self, server: bytes, socket: ClientConnection) -> None:
         tunnel = Tunnel(
-            socket.send, lambda: socket.recv(decode=False), limiter=self._limiter,
+            socket.send,
+            lambda: socket.recv(decode=False),
+            limiter=self._limiter,
             on_stream=lambda stream: self._tasks.create_task(self._join(stream)),
             on_ping=partial(self._note_servers, server),
-        )  # fmt: skip
+        )
         try:
             await socket.send(server)
             await tunnel.run()
@@ -192,12 +194,17 @@ async def _connect(settings: EdgeSettings, route: CentralRoute) -> tuple[ClientC
         socket = await _DirectConnect(
             address._replace(scheme="wss" if is_secure else "ws").geturl(),
             additional_headers={"Authorization": f"Bearer {settings.token}"},
-            subprotocols=[Subprotocol(PROTOCOL)], ssl=context if is_secure else None,
-            proxy=settings.proxy or None, compression=None,
-            open_timeout=HELLO_S, close_timeout=1, ping_interval=None,
-            max_size=2 * MAX_FRAME_BYTES, user_agent_header="kilocam",
+            subprotocols=[Subprotocol(PROTOCOL)],
+            ssl=context if is_secure else None,
+            proxy=settings.proxy or None,
+            compression=None,
+            open_timeout=HELLO_S,
+            close_timeout=1,
+            ping_interval=None,
+            max_size=2 * MAX_FRAME_BYTES,
+            user_agent_header="kilocam",
             **to_proxy,
-        )  # fmt: skip
+        )
         return socket, await _read_hello(socket)
     except InvalidStatus as error:
         status = error.response.status_code

@@ -205,9 +205,15 @@ class CentralFootageOutput(_CentralOutput):
     max_batch = 1
 
     def __init__(
-        self, central: CentralClient, records: ReadRecords, file: Path, *,
-        whole: frozenset[str], pictures: bool, free: asyncio.Event,
-    ) -> None:  # fmt: skip
+        self,
+        central: CentralClient,
+        records: ReadRecords,
+        file: Path,
+        *,
+        whole: frozenset[str],
+        pictures: bool,
+        free: asyncio.Event,
+    ) -> None:
         self._central = central
         self._records = records
         self._file = file
@@ -301,9 +307,12 @@ class _FootageRequest:
     def progress(self) -> dict[str, object]:
         """The progress, as the central server expects it."""
         return {
-            "id": self.id, "come": self.upload.have, "size": self.upload.size,
-            "ended": self.ended, "problem": self.problem,
-        }  # fmt: skip
+            "id": self.id,
+            "come": self.upload.have,
+            "size": self.upload.size,
+            "ended": self.ended,
+            "problem": self.problem,
+        }
 
 
 def _retry_delay(operation: str, *, is_reported: bool = True) -> RetryDelay:

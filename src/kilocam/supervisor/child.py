@@ -103,10 +103,15 @@ class SupervisedChild:
         if len(self._ends) < _CRASH_COUNT or time.monotonic() - self._ends[0][0] > _CRASH_SPAN_S:
             return ()
         detail = f"it ended {_CRASH_COUNT} times within {_CRASH_SPAN_S / 60:g} minutes; last: "
-        return (FailureReport(
-            kind="process_restarting", area="machines", subject=self.spec.name,
-            detail=detail + without_secrets(self._reason)[:300], since_us=self._ends[0][1],
-        ),)  # fmt: skip
+        return (
+            FailureReport(
+                kind="process_restarting",
+                area="machines",
+                subject=self.spec.name,
+                detail=detail + without_secrets(self._reason)[:300],
+                since_us=self._ends[0][1],
+            ),
+        )
 
     def begin(self, tasks: asyncio.TaskGroup) -> None:
         """Start the child, and restart it whenever it ends, until `stop`; it may begin again."""

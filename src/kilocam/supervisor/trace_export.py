@@ -72,8 +72,9 @@ class _ReportingExporter(SpanExporter):
         if has_failed and not self._has_failed:
             _log.warning(
                 "collector %s does not take traces, so they are dropped: check tracing.endpoint "
-                "and tracing.headers", self._url,
-            )  # fmt: skip
+                "and tracing.headers",
+                self._url,
+            )
         elif self._has_failed and not has_failed:
             _log.info("collector %s takes traces again", self._url)
         self._has_failed, failure = has_failed, task_failure("sending traces")
@@ -172,11 +173,13 @@ class OtlpTraces:
         token = _ROOT_IDS.set(ids)
         try:
             span = self._tracer.start_span(
-                "record window", Context(), SpanKind.PRODUCER,
+                "record window",
+                Context(),
+                SpanKind.PRODUCER,
                 {**_window_attributes(window), **attributes},
                 # The time of footage may be ahead of this machine's clock.
                 start_time=min(window.start_us, now_us()) * 1000,
-            )  # fmt: skip
+            )
         finally:
             _ROOT_IDS.reset(token)
         span.end()

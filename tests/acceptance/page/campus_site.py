@@ -80,9 +80,11 @@ def _film(camera: str, fps: int, shrink: int = 1) -> MediaFile:
     last = _FIRST_PICTURE + FILM_S * 10
     pictures = islice(decode_pictures(footage.outdoor[0]), _FIRST_PICTURE, last, 10 // fps)
     encoding = VideoEncoding(
-        width=_WIDTH // shrink, height=_HEIGHT // shrink, fps=Fraction(fps),
+        width=_WIDTH // shrink,
+        height=_HEIGHT // shrink,
+        fps=Fraction(fps),
         bitrate_kbps=250 * fps // shrink**3,
-    )  # fmt: skip
+    )
     cut = (each[top : top + _HEIGHT, left : left + _WIDTH].copy() for each in pictures)
     key = f"part {left} {top}"
     return encode_media("campus", cut, encoding=encoding, cache=footage.folder, cache_key=key)
@@ -92,10 +94,16 @@ def _footage(camera: str, visits: Sequence[Visit]) -> FootageSpec:
     starts = sorted({each.at_us for each in visits if each.camera == camera})
     after_s = [(each - starts[0]) / 1e6 for each in starts]
     return FootageSpec(
-        key=CameraKey("default", camera), start_us=starts[0], seconds=after_s[-1] + FILM_S,
-        film=_film(camera, 2), fps=2, loop_s=FILM_S, width=_WIDTH, height=_HEIGHT,
+        key=CameraKey("default", camera),
+        start_us=starts[0],
+        seconds=after_s[-1] + FILM_S,
+        film=_film(camera, 2),
+        fps=2,
+        loop_s=FILM_S,
+        width=_WIDTH,
+        height=_HEIGHT,
         outages=tuple(Outage(from_s=a + FILM_S, to_s=b) for a, b in pairwise(after_s)),
-    )  # fmt: skip
+    )
 
 
 def _settings() -> str:
@@ -130,10 +138,19 @@ def campus_site(visits: Sequence[Visit], camera_count: int = 3) -> Iterator[Camp
         store_footage(data / "footage", *(_footage(camera, visits) for camera in VIEWS))
         config.write_text(_settings())
         kilocam = KilocamProcess(
-            ["up", "--config", str(config), "--data", str(data), "--http", "127.0.0.1:0",
-             "--roles", "recorder,control,api"],
+            [
+                "up",
+                "--config",
+                str(config),
+                "--data",
+                str(data),
+                "--http",
+                "127.0.0.1:0",
+                "--roles",
+                "recorder,control,api",
+            ],
             folder / "up.log",
-        )  # fmt: skip
+        )
         try:
             url = kilocam.wait_line(r"^ready (\S+)")
             with Client(url, (data / "admin-token").read_text().strip()) as client:
@@ -153,10 +170,18 @@ def store_events(site: RunningServer, visits: Sequence[Visit], most: int = 10_00
             window = Window(
                 tenant="default", camera=visit.camera, start_us=at_us, end_us=at_us + 2_000_000
             )
-            await writer.write(WindowResult(
-                window=window, version="test", partition=visit.key.partition, looked_us=at_us,
-                position=StreamPosition(7, at_us), objects=people, changed=None, stages={},
-            ))  # fmt: skip
+            await writer.write(
+                WindowResult(
+                    window=window,
+                    version="test",
+                    partition=visit.key.partition,
+                    looked_us=at_us,
+                    position=StreamPosition(7, at_us),
+                    objects=people,
+                    changed=None,
+                    stages={},
+                )
+            )
             count += len(people)
         return count
 

@@ -20,10 +20,14 @@ def pretend_cameras(
     """`wall-0` is named "Camera 0". Each 30 are a group, the first "Site 0"."""
     recording = {"state": "recording", "since": SINCE, "reason": ""}
     cameras = [
-        {"id": f"wall-{n}", "name": f"Camera {n}", "groups": [f"Site {n // 30}"],
-         "status": recording | (states or {}).get(n, {})}
+        {
+            "id": f"wall-{n}",
+            "name": f"Camera {n}",
+            "groups": [f"Site {n // 30}"],
+            "status": recording | (states or {}).get(n, {}),
+        }
         for n in range(count)
-    ]  # fmt: skip
+    ]
     url = f"{system.url}/v1/cameras/cam-0/still.jpg"
     eventually(page, lambda: page.request.get(url).ok)
     picture = page.request.get(url).body()

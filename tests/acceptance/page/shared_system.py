@@ -134,10 +134,19 @@ def running_system() -> Iterator[RunningSystem]:
             + "".join(f'[[camera]]\nid = "{id_}"\nurl = "{url}"\n' for id_, url in urls.items())
         )
         kilocam = KilocamProcess(
-            ["up", "--config", str(config), "--data", str(data), "--http", "127.0.0.1:0",
-             "--roles", "recorder,control,api"],
+            [
+                "up",
+                "--config",
+                str(config),
+                "--data",
+                str(data),
+                "--http",
+                "127.0.0.1:0",
+                "--roles",
+                "recorder,control,api",
+            ],
             folder / "up.log",
-        )  # fmt: skip
+        )
         stack.callback(kilocam.stop)
         url = kilocam.wait_line(r"^ready (\S+)")
         _save_ledger(control)
@@ -185,9 +194,14 @@ def see(system: RunningSystem, label: str, at_us: int) -> None:
         window=Window(
             tenant=key.tenant, camera=key.camera, start_us=at_us, end_us=at_us + 2_000_000
         ),
-        version="test", partition=key.partition, position=StreamPosition(7, at_us), looked_us=at_us,
-        objects=(seen,), changed=None, stages={},
-    )  # fmt: skip
+        version="test",
+        partition=key.partition,
+        position=StreamPosition(7, at_us),
+        looked_us=at_us,
+        objects=(seen,),
+        changed=None,
+        stages={},
+    )
     system.write(lambda database, _: WindowWriter(database, "test").write(result))
 
 

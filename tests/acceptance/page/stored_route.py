@@ -36,14 +36,28 @@ async def _store_sighting(
     id_ = event_id(key, at_us, 0)
     window = Window(tenant=key.tenant, camera=key.camera, start_us=at_us, end_us=at_us + 2_000_000)
     person = Contribution(
-        event_id=id_, opens=True, label="person", still=False, colours=("red", "black"),
+        event_id=id_,
+        opens=True,
+        label="person",
+        still=False,
+        colours=("red", "black"),
         boxes=(TimedBox(at_us=at_us + 1_000_000, box=box, score=0.9),),
-    )  # fmt: skip
-    await WindowWriter(database, "test").write(WindowResult(
-        window=window, version="test", partition=key.partition, position=StreamPosition(7, at_us),
-        looked_us=at_us, objects=(person,), changed=None, stages={},
-    ))  # fmt: skip
-    await SimilarityIndex(database).save(ObjectEmbedding(
-        window=window, event_id=id_, label="person", at_us=at_us, model="test@1", vector=vector
-    ))  # fmt: skip
+    )
+    await WindowWriter(database, "test").write(
+        WindowResult(
+            window=window,
+            version="test",
+            partition=key.partition,
+            position=StreamPosition(7, at_us),
+            looked_us=at_us,
+            objects=(person,),
+            changed=None,
+            stages={},
+        )
+    )
+    await SimilarityIndex(database).save(
+        ObjectEmbedding(
+            window=window, event_id=id_, label="person", at_us=at_us, model="test@1", vector=vector
+        )
+    )
     return id_

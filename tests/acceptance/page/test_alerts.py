@@ -84,9 +84,11 @@ def test_sentence_fills_the_form_and_the_form_changes_the_sentence(join, system)
     sam.check("absence")
     sam.submit("Save", {"Name": "Delivery"})
     assert filled(alert_of(sam, system, "Delivery")) == {
-        "cameras": [CAMERA], "classes": ["car"], "with_classes": ["person"],
+        "cameras": [CAMERA],
+        "classes": ["car"],
+        "with_classes": ["person"],
         "absence": {"since": "00:00", "by": "09:30", "for_s": None},
-    }  # fmt: skip
+    }
     sam.click("More for Delivery", "Remove")
     expect(sam.page.get_by_test_id("notification-rule")).to_have_count(0)
 

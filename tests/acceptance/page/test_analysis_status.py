@@ -20,13 +20,16 @@ def audited_window(key: CameraKey, at_us: int, *, moving: bool) -> WindowResult:
         window=Window(
             tenant=key.tenant, camera=key.camera, start_us=at_us, end_us=at_us + 2_000_000
         ),
-        version="test", partition=key.partition, position=StreamPosition(7, at_us), looked_us=at_us,
+        version="test",
+        partition=key.partition,
+        position=StreamPosition(7, at_us),
+        looked_us=at_us,
         objects=(),
         stages={
             "audit": StageCount(seen=1, passed=int(moving)),
             "whole": StageCount(seen=3, passed=int(moving), cost_us=45_000),
         },
-    )  # fmt: skip
+    )
 
 
 def test_analysis_page_shows_every_stage(phone: Page, system: RunningSystem) -> None:
@@ -64,10 +67,12 @@ def test_analysis_page_explains_skipped_windows(
     page: Page, system: RunningSystem, looked: int, skipped: dict[str, int], alarm: str | None
 ) -> None:
     given = {
-        "offered": looked + sum(skipped.values()), "looked": looked, "skipped": skipped,
+        "offered": looked + sum(skipped.values()),
+        "looked": looked,
+        "skipped": skipped,
         "cascade": {"stages": [], "missed": {"audited": 0, "moving": 0, "low": 0, "high": 1}},
         "cameras": [],
-    }  # fmt: skip
+    }
     page.route("**/v1/analysis*", lambda route: route.fulfill(json=given))
     with page.expect_response("**/v1/analysis*"):
         page.goto(f"{system.url}/#/search?q=person")
@@ -79,8 +84,11 @@ def test_analysis_page_explains_skipped_windows(
     page.goto(f"{system.url}/#/system")
     panel = page.get_by_test_id("analysis")
     expect(panel).to_contain_text(f"{looked} of {given['offered']:,} short pieces of footage")
-    reasons = {"quiet": "as nothing seemed to move", "failed": "as their analysis failed",
-            "overload": "for lack of time"}  # fmt: skip
+    reasons = {
+        "quiet": "as nothing seemed to move",
+        "failed": "as their analysis failed",
+        "overload": "for lack of time",
+    }
     for reason, count in skipped.items():
         expect(panel).to_contain_text(f"{count:,} {reasons[reason]}")
     unchecked = "Spot checks of those in which nothing seemed to move: none was checked yet."

@@ -33,9 +33,11 @@ def simulated_camera():
         async with Simulator(fleet) as simulator, serve_devices(simulator) as [device]:
             head = add_ptz(device)
             head.obeys_timeout = False
-            started.set_result(SimpleNamespace(
-                url=simulator.url(0), device=device, head=head, stream=simulator.cameras[0]
-            ))  # fmt: skip
+            started.set_result(
+                SimpleNamespace(
+                    url=simulator.url(0), device=device, head=head, stream=simulator.cameras[0]
+                )
+            )
             await asyncio.wrap_future(stop)
 
     with ThreadPoolExecutor(1) as thread:
@@ -57,10 +59,17 @@ def site(chromium):
             f'[[camera]]\nid = "gate"\nurl = "{camera.url}"\nonvif_url = "{camera.device.url}"\n'
         )
         kilocam = KilocamProcess(
-            ["up", "--config", str(folder / "kilocam.toml"), "--data", str(folder / "data"),
-             "--http", "127.0.0.1:0"],
+            [
+                "up",
+                "--config",
+                str(folder / "kilocam.toml"),
+                "--data",
+                str(folder / "data"),
+                "--http",
+                "127.0.0.1:0",
+            ],
             folder / "up.log",
-        )  # fmt: skip
+        )
         stack.callback(kilocam.stop)
         camera.server = kilocam.wait_line(r"^ready (\S+)")
         camera.token = (folder / "data" / "admin-token").read_text().strip()

@@ -14,7 +14,11 @@ def one_day(**fields: object) -> dict[str, Any]:
     what = "2 bears at north-entrance at night, none at that time on the 7 days before"
     dark = {"start": "2026-12-18T02:00:00Z", "end": "2026-12-18T05:00:00Z"}
     return {
-        "day": "2026-12-18", "whole": True, "events": 1400, "compared": 7, "unusual_more": 3,
+        "day": "2026-12-18",
+        "whole": True,
+        "events": 1400,
+        "compared": 7,
+        "unusual_more": 3,
         "unusual": [
             {"what": "No cars at gate in the morning, usually about 40", "event": None},
             {"what": what, "event": one_event(title="bear")["items"][0]},
@@ -22,11 +26,18 @@ def one_day(**fields: object) -> dict[str, Any]:
         "classes": [{"class": "car", "events": 1398}, {"class": "bear", "events": 2}],
         "cameras": [],
         "coverage": {
-            "cameras": 60, "missing_cameras": 51,
-            "missing": [{"camera": "a-camera-with-a-long-name-" * 2, "dark": [dark] * 5,
-                         "looked": 1, "missed": 9}],
+            "cameras": 60,
+            "missing_cameras": 51,
+            "missing": [
+                {
+                    "camera": "a-camera-with-a-long-name-" * 2,
+                    "dark": [dark] * 5,
+                    "looked": 1,
+                    "missed": 9,
+                }
+            ],
         },
-    } | fields  # fmt: skip
+    } | fields
 
 
 def test_day_shows_unusual_events_counts_and_gaps(phone: Page, system: RunningSystem) -> None:

@@ -123,9 +123,13 @@ def test_incident_leads_from_review_to_the_timeline(
     start_us, _ = wait_recorded(browser, "jitter", 12)
     label = {"chromium": "cat", "firefox": "dog", "webkit": "horse"}[browser.engine]
     seed = EventSeed(
-        tenant="engines", cameras=["jitter"], labels=[label], count=1,
-        from_us=start_us + 4_000_000, to_us=start_us + 4_001_000,
-    )  # fmt: skip
+        tenant="engines",
+        cameras=["jitter"],
+        labels=[label],
+        count=1,
+        from_us=start_us + 4_000_000,
+        to_us=start_us + 4_001_000,
+    )
     seed_installation(system.data, seed)
     review = f"{system.url}/#/review?class={label}"
     browser.open(review)

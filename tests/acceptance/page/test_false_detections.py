@@ -106,8 +106,9 @@ def test_dismissed_poster_stays_silent_and_a_person_in_front_of_it_notifies(chro
         visit = f"/v1/events/{alarms[-1]['event_id']}"
         wait_until(
             lambda: len({round(e["box"][0], 1) for e in shop.call("GET", visit)["sights"]}) > 1,
-            PATIENCE_S, "the notified person walks",
-        )  # fmt: skip
+            PATIENCE_S,
+            "the notified person walks",
+        )
         correct_a_card_and_undo(shop)
         draw_an_ignored_area(shop)
     assert not faults, "\n".join(faults)

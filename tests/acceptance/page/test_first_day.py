@@ -47,10 +47,26 @@ def empty_kilocam(monkeypatch):
         up = start("up", "--data", folder / "data", "--http", "127.0.0.1:0")
         film = folder / "street.mp4"
         subprocess.run(
-            ["ffmpeg", "-v", "error", "-i", DemoFootage.find(cache_directory()).outdoor[0],
-             "-t", "30", "-vf", "scale=512:-2", "-g", "5", "-bf", "0", "-preset", "veryfast", film],
+            [
+                "ffmpeg",
+                "-v",
+                "error",
+                "-i",
+                DemoFootage.find(cache_directory()).outdoor[0],
+                "-t",
+                "30",
+                "-vf",
+                "scale=512:-2",
+                "-g",
+                "5",
+                "-bf",
+                "0",
+                "-preset",
+                "veryfast",
+                film,
+            ],
             check=True,
-        )  # fmt: skip
+        )
         cameras = start(
             "simulate", film, "--cameras=2", "--port=0", "--user=me", "--password=p@ss/word"
         )

@@ -43,9 +43,20 @@ def link():
 def film(tmp_path):
     path = tmp_path / "Yard_2021-03-04_10-00-00.mp4"
     ffmpeg(
-        "-i", DemoFootage.find(cache_directory()).outdoor[0], "-t", "12", "-map_metadata", "-1",
-        "-vf", "scale=512:-2", "-g", "10", "-preset", "veryfast", path,
-    )  # fmt: skip
+        "-i",
+        DemoFootage.find(cache_directory()).outdoor[0],
+        "-t",
+        "12",
+        "-map_metadata",
+        "-1",
+        "-vf",
+        "scale=512:-2",
+        "-g",
+        "10",
+        "-preset",
+        "veryfast",
+        path,
+    )
     return path
 
 

@@ -35,9 +35,10 @@ class Answers:
 def viewer(system: RunningSystem) -> str:
     """A token that may look, and no more."""
     made = httpx.post(
-        f"{system.url}/v1/tokens", json={"role": "viewer", "name": "model"},
+        f"{system.url}/v1/tokens",
+        json={"role": "viewer", "name": "model"},
         headers={"Authorization": f"Bearer {system.token}"},
-    )  # fmt: skip
+    )
     token: str = made.raise_for_status().json()["token"]
     return token
 
@@ -58,9 +59,11 @@ async def ask(system: RunningSystem, token: str) -> Answers:
             await client.call_tool("remove_camera", {"id": "cam-0"})
     assert isinstance(film, BlobResourceContents)
     return Answers(
-        cameras.structured_content or {}, found.structured_content or {},
-        footage.structured_content or {}, base64.b64decode(film.blob),
-    )  # fmt: skip
+        cameras.structured_content or {},
+        found.structured_content or {},
+        footage.structured_content or {},
+        base64.b64decode(film.blob),
+    )
 
 
 def test_mcp_client_lists_cameras_finds_an_event_and_opens_its_clip(system: RunningSystem) -> None:

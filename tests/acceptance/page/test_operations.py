@@ -16,9 +16,10 @@ def test_list_shows_how_operations_ended_and_leads_to_the_result(phone, system):
     for name, start_us in (("Before the camera", at_us - 86_400 * S), ("<b>Parcel</b>", at_us)):
         span = {"from": format_time(start_us), "to": format_time(start_us + 5 * S)}
         begun = phone.request.post(
-            f"{system.url}/v1/cases", data={"name": name, "cameras": ["hour"], **span},
+            f"{system.url}/v1/cases",
+            data={"name": name, "cameras": ["hour"], **span},
             headers={"Prefer": "respond-async"},
-        )  # fmt: skip
+        )
         assert begun.status == 202
     user.page.goto(f"{system.url}/#/saved")
     user.click("Account", "Operations")

@@ -19,10 +19,19 @@ Open = Callable[..., Page]
 
 def event(number: int, start: str) -> dict[str, Any]:
     return {
-        "id": str(number), "camera": "gate", "title": f"person {number} at gate", "start": start,
-        "end": start, "box": [0, 0, 1, 1], "text": [], "description": "", "described_by": "",
-        "snapshot_url": "/v1/cameras/gate/snapshot.jpg?at=0", "clip_url": "/clip", "score": 0.9,
-    }  # fmt: skip
+        "id": str(number),
+        "camera": "gate",
+        "title": f"person {number} at gate",
+        "start": start,
+        "end": start,
+        "box": [0, 0, 1, 1],
+        "text": [],
+        "description": "",
+        "described_by": "",
+        "snapshot_url": "/v1/cameras/gate/snapshot.jpg?at=0",
+        "clip_url": "/clip",
+        "score": 0.9,
+    }
 
 
 def similar(*events: dict[str, Any]) -> dict[str, Any]:
@@ -107,8 +116,16 @@ def test_times_name_their_zone_only_if_they_occur_twice(opened: Open) -> None:
 
 
 def test_line_counts_start_at_midnight_of_the_site(opened: Open) -> None:
-    line = {"name": "door", "title": "Door", "kind": "line", "classes": [],
-            "line": [[0, 0], [1, 1]], "hides": None, "polygon": None, "image": None}  # fmt: skip
+    line = {
+        "name": "door",
+        "title": "Door",
+        "kind": "line",
+        "classes": [],
+        "line": [[0, 0], [1, 1]],
+        "hides": None,
+        "polygon": None,
+        "image": None,
+    }
     rules = {"items": [line], "next_cursor": None}
     with_rules = {"cameras/gate/rules": rules}
     page = opened("America/New_York", "Asia/Kolkata", "", **with_rules)
@@ -126,11 +143,14 @@ def search(request: Request) -> dict[str, Any]:
     alone = [{"event_ids": [each["id"]], "best_event_id": each["id"]} for each in found]
     return {
         "items": [{**each, "event_id": each["id"], "kind": "event"} for each in found],
-        "more": None if asked.get("cursor") else "next", "incidents": alone,
-        "unmatched": ["jacket"], "note": "I can't recognise jackets. Here are people.",
-        "from": "2026-12-19T01:00:00Z", "to": "2026-12-19T04:00:00Z",
+        "more": None if asked.get("cursor") else "next",
+        "incidents": alone,
+        "unmatched": ["jacket"],
+        "note": "I can't recognise jackets. Here are people.",
+        "from": "2026-12-19T01:00:00Z",
+        "to": "2026-12-19T04:00:00Z",
         "facets": {"classes": [], "cameras": [], "events": 3, "whole": True},
-    }  # fmt: skip
+    }
 
 
 def test_search_shows_more_pages_and_its_link_resets_it(opened: Open) -> None:
@@ -305,8 +325,12 @@ def test_missing_model_is_offered_once_and_shows_its_progress(opened: Open) -> N
 
 def test_enter_keeps_the_results_of_the_search_below_the_answer(opened: Open) -> None:
     cited = {"events/1": event(1, "2026-12-19T01:07:58Z") | {"title": "Person bei gate"}}
-    reply = {"answer": "Three.", "citations": [{"event_id": "1"}], "plan": {"intent": "find"},
-             "answered_by": "built-in"}  # fmt: skip
+    reply = {
+        "answer": "Three.",
+        "citations": [{"event_id": "1"}],
+        "plan": {"intent": "find"},
+        "answered_by": "built-in",
+    }
     page = opened("UTC", "UTC", "#/search", search=search, **cited)
     body = f"event: answer\ndata: {json.dumps(reply)}\n\n"
     page.route("**/v1/ask", lambda route: route.fulfill(body=body))
@@ -323,11 +347,15 @@ def test_late_alert_is_marked_as_not_checked(opened: Open) -> None:
     late = {"id": 1, "not_checked": True, "at": at}
     message = late | {"rule_name": "Helmet", "camera": "gate", "label": "person", "event_id": ""}
     page = opened(
-        "UTC", "UTC", "#/notifications", session=ADMIN, notifications={"items": [message]},
+        "UTC",
+        "UTC",
+        "#/notifications",
+        session=ADMIN,
+        notifications={"items": [message]},
         searches={"items": [{"name": "Helmet", "condition": {"description": "no helmet"}}]},
         alerts={"items": [late | {"search": "Helmet", "event": event(1, at)}]},
         **{"notification-rules": {"items": []}},
-    )  # fmt: skip
+    )
     expect(page.get_by_test_id("saved-search")).to_contain_text("not checked")
     expect(page.get_by_test_id("notification")).to_contain_text("not checked")
 
@@ -340,16 +368,24 @@ def test_messages_of_hits_absences_and_problems_say_what_happened(opened: Open) 
         "Nothing of this kind happened since": {"detail": {"absence": "nothing", "since": at}},
         "Could not see": {"detail": {"absence": "blind", "since": at}},
         "Resolved: An output fails · kafka": {
-            "problem_kind": "output_failing", "is_over": True, "label": "kafka", "camera": "",
+            "problem_kind": "output_failing",
+            "is_over": True,
+            "label": "kafka",
+            "camera": "",
         },
-    }  # fmt: skip
+    }
     common = {"at": at, "camera": "gate", "label": "", "event_id": "", "count": 1}
     items = [common | each | {"id": number} for number, each in enumerate(messages.values())]
     rules = {"items": [{"name": "door", "title": "Shop door", "kind": "line"}]}
     page = opened(
-        "UTC", "UTC", "#/notifications", session=ADMIN, cameras=NAMED,
-        notifications={"items": items}, **{"cameras/gate/rules": rules},
-    )  # fmt: skip
+        "UTC",
+        "UTC",
+        "#/notifications",
+        session=ADMIN,
+        cameras=NAMED,
+        notifications={"items": items},
+        **{"cameras/gate/rules": rules},
+    )
     links = page.get_by_test_id("notification").get_by_role("link")
     expect(links).to_contain_text(list(messages))
     expect(links.last).to_have_attribute("href", "#/health")

@@ -88,8 +88,11 @@ def set_up_alerts(mia, system):
     mia.submit("Save", {"Name": "Left open"})
     mia.click("Change Left open", "Save")
     assert filled(alert_of(mia, system, "Left open")) == {
-        "classes": ["state"], "state_box": "Garage", "states": ["open"], "min_seconds": 600,
-    }  # fmt: skip
+        "classes": ["state"],
+        "state_box": "Garage",
+        "states": ["open"],
+        "min_seconds": 600,
+    }
     for part in ("Parcels", "Strangers and known people"):
         mia.click("New alert", "Add a condition", part, "Save")
     mia.click("New alert", "Add a condition", "Names")

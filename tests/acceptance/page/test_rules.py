@@ -173,9 +173,12 @@ def test_drawn_line_counts_crossings(view: Page, system: RunningSystem) -> None:
     )
     result = WindowResult(
         window=Window(tenant="default", camera=CAMERA, start_us=start, end_us=start + 2 * S),
-        version="page", partition=key.partition, position=StreamPosition(1, 1), looked_us=start,
+        version="page",
+        partition=key.partition,
+        position=StreamPosition(1, 1),
+        looked_us=start,
         objects=(walker,),
-    )  # fmt: skip
+    )
 
     async def write(database: TenantDatabase, _: Keyring) -> None:
         await WindowWriter(database, "page", rules_of=load_camera_rules).write(result)

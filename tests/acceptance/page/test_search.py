@@ -57,17 +57,23 @@ def cut(picture: bytes, box: tuple[float, float, float, float]) -> bytes:
 def test_similar_events_are_shown_with_a_way_back(page: Page, system: RunningSystem) -> None:
     key, start_us = system.hour.key, system.hour.truth.spec.start_us
     for label, second, vector in (
-        ("backpack", 64, (1.0, 0.0)), ("suitcase", 70, (0.6, 0.8)), ("handbag", 76, (0.8, 0.6))
-    ):  # fmt: skip
+        ("backpack", 64, (1.0, 0.0)),
+        ("suitcase", 70, (0.6, 0.8)),
+        ("handbag", 76, (0.8, 0.6)),
+    ):
         at_us = start_us + second * 1_000_000
         see(system, label, at_us)
         window = Window(
             tenant=key.tenant, camera=key.camera, start_us=at_us, end_us=at_us + 2_000_000
         )
         portrait = ObjectEmbedding(
-            window=window, event_id=event_id(key, at_us, 0), label=label, at_us=at_us,
-            model="test@1", vector=vector,
-        )  # fmt: skip
+            window=window,
+            event_id=event_id(key, at_us, 0),
+            label=label,
+            at_us=at_us,
+            model="test@1",
+            vector=vector,
+        )
         system.write(partial(_keep, portrait))
     see(system, "motorcycle", start_us + 1_240_000_000)  # in a gap: how it looks is not known
     page.goto(f"{system.url}/#/search?q=backpack")
@@ -95,8 +101,11 @@ def test_similar_events_are_shown_with_a_way_back(page: Page, system: RunningSys
 def test_dropped_picture_finds_its_event(phone: Page, system: RunningSystem) -> None:
     key, start_us = system.hour.key, system.hour.truth.spec.start_us
     embedder = UploadedImageEmbedder(load_model(EMBEDDING_MODEL, models_directory()))
-    boxes = {"kite": (0.25, 0.25, 0.25, 0.5), "frisbee": (0.0, 0.0, 0.3, 0.3),
-             "umbrella": (0.6, 0.5, 0.4, 0.5)}  # fmt: skip
+    boxes = {
+        "kite": (0.25, 0.25, 0.25, 0.5),
+        "frisbee": (0.0, 0.0, 0.3, 0.3),
+        "umbrella": (0.6, 0.5, 0.4, 0.5),
+    }
     shown = b""
     for second, (label, box) in enumerate(boxes.items(), 5):
         at_us = start_us + second * 2_000_000
@@ -108,10 +117,19 @@ def test_dropped_picture_finds_its_event(phone: Page, system: RunningSystem) -> 
         window = Window(
             tenant=key.tenant, camera=key.camera, start_us=at_us, end_us=at_us + 2_000_000
         )
-        system.write(partial(_keep, ObjectEmbedding(
-            window=window, event_id=event_id(key, at_us, 0), label=label, at_us=at_us,
-            model=outcome.model, vector=outcome.vector,
-        )))  # fmt: skip
+        system.write(
+            partial(
+                _keep,
+                ObjectEmbedding(
+                    window=window,
+                    event_id=event_id(key, at_us, 0),
+                    label=label,
+                    at_us=at_us,
+                    model=outcome.model,
+                    vector=outcome.vector,
+                ),
+            )
+        )
         shown = shown or cut(taken, box)
     phone.goto(f"{system.url}/#/search")
     with phone.expect_file_chooser() as chooser:
@@ -218,8 +236,11 @@ def test_examples_name_own_cameras_and_are_understood(
         for each in examples.all_inner_texts()
     ]
     assert [(plan["intent"], plan["cameras"]) for plan in plans] == [
-        ("find", ["cam-0"]), ("count", ["cam-1"]), ("last", []), ("summary", []),
-    ]  # fmt: skip
+        ("find", ["cam-0"]),
+        ("count", ["cam-1"]),
+        ("last", []),
+        ("summary", []),
+    ]
     examples.first.click()
     expect(page.get_by_test_id("plan")).to_contain_text("cam-0")
 

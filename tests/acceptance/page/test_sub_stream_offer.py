@@ -41,9 +41,15 @@ def installation():
 
         write_street(folder / "street.mp4")
         cameras = start(
-            "simulate", folder / "street.mp4", "--onvif", "--onvif-port=0",
-            "--port=0", "--cameras=2", "--user=admin", "--password=p@ss/word",
-        )  # fmt: skip
+            "simulate",
+            folder / "street.mp4",
+            "--onvif",
+            "--onvif-port=0",
+            "--port=0",
+            "--cameras=2",
+            "--user=admin",
+            "--password=p@ss/word",
+        )
         ready = json.loads(cameras.wait_line(r'({"ready.*)'))
         port = urlsplit(ready["ready"]).port
         up = start("up", "--data", folder / "data", "--http", "127.0.0.1:0")
@@ -51,9 +57,12 @@ def installation():
         with Client(link.partition("/v1")[0], token.read_text().strip()) as client:
             for number, name in enumerate(("gate", "yard")):
                 client.add_camera(
-                    id=name, url=f"rtsp://127.0.0.1:{port}/cam/{number}", user="admin",
-                    password="p@ss/word", onvif_url=ready["onvif"][number],
-                )  # fmt: skip
+                    id=name,
+                    url=f"rtsp://127.0.0.1:{port}/cam/{number}",
+                    user="admin",
+                    password="p@ss/word",
+                    onvif_url=ready["onvif"][number],
+                )
             yield link, folder / "data", client
 
 

@@ -152,9 +152,12 @@ def test_guard_finds_the_frozen_camera_and_follows_a_person_into_a_case(new_pers
         store_events(site, strangers + route)
         add_site_plan(client)
         frozen = FaultVerdict(
-            key=CameraKey("default", "gate-137"), label="frozen", is_present=True,
-            since_us=now_us(), at_us=now_us(),
-        )  # fmt: skip
+            key=CameraKey("default", "gate-137"),
+            label="frozen",
+            is_present=True,
+            since_us=now_us(),
+            at_us=now_us(),
+        )
         site.write(lambda database, _: CameraFaultStore(database).apply("default", [frozen]))
         guard = new_person(site, "guard", viewport={"width": 1440, "height": 810})
         page = guard.page

@@ -62,24 +62,37 @@ def start_us(system: RunningSystem) -> int:
     def result(after_s: int, *boxes: JudgedBox, motion: tuple = (BOAT,)) -> WindowResult:
         at_us = start_us + after_s * S
         objects = [
-            Contribution(event_id=each.event_id, opens=not after_s, label=each.label, still=False,
-                         boxes=[TimedBox(at_us=at_us, box=each.box, score=each.score)])
-            for each in boxes if each.event_id
-        ]  # fmt: skip
+            Contribution(
+                event_id=each.event_id,
+                opens=not after_s,
+                label=each.label,
+                still=False,
+                boxes=[TimedBox(at_us=at_us, box=each.box, score=each.score)],
+            )
+            for each in boxes
+            if each.event_id
+        ]
         return WindowResult(
-            **offered(after_s), looked_us=at_us, objects=objects,
+            **offered(after_s),
+            looked_us=at_us,
+            objects=objects,
             changed=motion[0] if motion else None,
             pictures=[AnalysedPicture(at_us, motion, bool(motion), boxes)],
-        )  # fmt: skip
+        )
 
     boat = JudgedBox("boat", 0.6, BOAT, Verdict.EVENT, event_id(key, start_us, 1))
     cow = JudgedBox("cow", 0.92, BOAT, Verdict.EVENT, event_id(key, start_us, 0))
     results = [
         *(result(n, cow._replace(box=cow_after(n)), boat) for n in range(0, 10, 2)),
-        result(10, JudgedBox("cat", 0.45, cow_after(0), Verdict.DOUBTFUL),
-               JudgedBox("person", 0.31, BOAT, Verdict.SCENERY)),
-        result(12), result(14, motion=()), replace(result(16), pictures=()),
-    ]  # fmt: skip
+        result(
+            10,
+            JudgedBox("cat", 0.45, cow_after(0), Verdict.DOUBTFUL),
+            JudgedBox("person", 0.31, BOAT, Verdict.SCENERY),
+        ),
+        result(12),
+        result(14, motion=()),
+        replace(result(16), pictures=()),
+    ]
 
     async def write(database, _) -> None:
         writer = WindowWriter(database, "test")

@@ -30,9 +30,16 @@ PACKETS = st.lists(st.tuples(st.booleans(), st.booleans(), st.integers(0, 2), PA
 @given(packets=PACKETS)
 def test_any_packets_are_read(codec: str, packets: list[tuple[bool, bool, int, bytes]]) -> None:
     track = Track(
-        index=0, media="video", codec=codec, payload_type=96, clock_rate=90_000, channels=1,
-        rtp_channel=0, rtcp_channel=1, fmtp="config=0;x-dimensions=99999,1",
-    )  # fmt: skip
+        index=0,
+        media="video",
+        codec=codec,
+        payload_type=96,
+        clock_rate=90_000,
+        channels=1,
+        rtp_channel=0,
+        rtcp_channel=1,
+        fmtp="config=0;x-dimensions=99999,1",
+    )
     data = b"".join(
         frame(0, struct.pack(">BBHII", 0x80 | extended << 4, 96 | marker << 7, n, ts, 7) + payload)
         for n, (extended, marker, ts, payload) in enumerate(packets)

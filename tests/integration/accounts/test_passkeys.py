@@ -44,9 +44,12 @@ async def tenant_after_sign_in(api, handle, passkey):
     challenge, data = await client_data(client, "webauthn.get")
     flags = SITE + b"\x05" + bytes(4)
     answer = credential(
-        id_, clientDataJSON=data, authenticatorData=flags, userHandle=handle.encode(),
+        id_,
+        clientDataJSON=data,
+        authenticatorData=flags,
+        userHandle=handle.encode(),
         signature=key.sign(flags + hashlib.sha256(data).digest()),
-    )  # fmt: skip
+    )
     await client.post("/v1/session/passkey", json={"challenge": challenge, "credential": answer})
     return (await client.get("/v1/session")).json().get("tenant")
 

@@ -33,10 +33,12 @@ CAMERAS = [f"cam{number}" for number in range(40)]
 GROUPS = {camera: (f"group{number // 2}",) for number, camera in enumerate(CAMERAS)}
 ZONES, COLOURS = ["door", "lawn", "bay"], ["red", "blue", "white"]
 PLATES = ["AB 123", "AB 128", "A BI23", "XY 9870", "M 77"]
-KNOWN = KnownPlates([
-    KnownPlate(plate="AB 123", name="Ann", list_id="staff", list_name="Staff"),
-    KnownPlate(plate="XY 9870", name="Ben", list_id="guests", list_name="Guests"),
-])  # fmt: skip
+KNOWN = KnownPlates(
+    [
+        KnownPlate(plate="AB 123", name="Ann", list_id="staff", list_name="Staff"),
+        KnownPlate(plate="XY 9870", name="Ben", list_id="guests", list_name="Guests"),
+    ]
+)
 TEXTS = ["Please help me!", "help, a fire", "ab-123", "Gate 7 closed", "barking dogs", "Übung"]
 WORDS = [
     "red", "red or blue", "red white", "help", "help or fire", "the fire", "dog", "frozen", "cam3",
@@ -103,11 +105,21 @@ async def store_events(transaction, rng):
         has_text = label in ("text", "speech", "sound", "line", "frozen")
         still = (is_object or source is EventSource.HEALTH) and rng.random() < 0.4
         zones = some(rng, ZONES, 0.5 * is_object)
-        events.append((
-            id_, start_us, end_us, camera, label, still, " ".join(some(rng, COLOURS, is_object)),
-            one(rng, PLATES, 0.6 * (label in ("car", "truck"))), one(rng, TEXTS, 0.9 * has_text),
-            one(rng, ["a man with a red ladder"], 0.1 * is_object), zones,
-        ))  # fmt: skip
+        events.append(
+            (
+                id_,
+                start_us,
+                end_us,
+                camera,
+                label,
+                still,
+                " ".join(some(rng, COLOURS, is_object)),
+                one(rng, PLATES, 0.6 * (label in ("car", "truck"))),
+                one(rng, TEXTS, 0.9 * has_text),
+                one(rng, ["a man with a red ladder"], 0.1 * is_object),
+                zones,
+            )
+        )
         for zone in zones:
             after = rng.randrange(seconds)
             at_us = start_us + after * SECOND_US
@@ -137,11 +149,17 @@ def make_search(rng, name):
     labels = tuple(dict.fromkeys(e for group in groups for e in OBJECT_GROUPS.get(group, [group])))
     hours = make_hours(rng)
     search = ReleasedSearch(
-        name=name, query=name, cameras=some(rng, CAMERAS, 0.97), labels=labels,
-        words=one(rng, WORDS, 0.3), zones=some(rng, ZONES, 0.2), hours=hours,
+        name=name,
+        query=name,
+        cameras=some(rng, CAMERAS, 0.97),
+        labels=labels,
+        words=one(rng, WORDS, 0.3),
+        zones=some(rng, ZONES, 0.2),
+        hours=hours,
         timezone=rng.choice(["UTC", "Atlantic/Cape_Verde"]) if hours else "",
-        min_seconds=one(rng, [5, 300], 0.2, 0), created_us=BASE_US + one(rng, [HOUR_US], 0.3, 0),
-    )  # fmt: skip
+        min_seconds=one(rng, [5, 300], 0.2, 0),
+        created_us=BASE_US + one(rng, [HOUR_US], 0.3, 0),
+    )
     quoted = one(rng, ["help me", "gate 7", "übung", "ab 123", "xy 987o"], 0.15)
     for phrase in extract_phrases(f'"{quoted}"')[1]:
         keys = plate_keys(plate_key(phrase.plate))
@@ -166,12 +184,18 @@ def make_rule(rng, id_):
     ]
     cameras, plates = some(rng, CAMERAS, 0.8), one(rng, ["listed", "unlisted"], 0.15)
     return NotificationRule(
-        id=id_, name=id_, owner="user/ann", cameras=cameras, classes=some(rng, classes, 0.6),
+        id=id_,
+        name=id_,
+        owner="user/ann",
+        cameras=cameras,
+        classes=some(rng, classes, 0.6),
         groups=some(rng, [each for (each,) in GROUPS.values()], 0.1 if cameras else 0.9, 1),
-        zones=some(rng, ZONES, 0.2), hours=make_hours(rng) or ALL_HOURS, plates=plates,
+        zones=some(rng, ZONES, 0.2),
+        hours=make_hours(rng) or ALL_HOURS,
+        plates=plates,
         plate_lists=some(rng, ["staff", "guests"], 0.5 * bool(plates), 1),
         active_from_us=BASE_US + one(rng, [HOUR_US], 0.3, 0),
-    )  # fmt: skip
+    )
 
 
 def name_correction(rule, event, copies, *, fires_now):
@@ -209,11 +233,25 @@ async def test_ten_thousand_events_and_conditions_give_the_same_matches(env):
                 await transaction.execute(f"delete from {table}")
         async with env.database.for_tenant("default") as transaction:
             copies = await store_events(transaction, rng)
-            await transaction.execute_many(_ADD_SEARCH, [
-                (e.name, e.cameras, e.labels, e.words, e.patterns, e.plate_keys, e.zones,
-                 e.hours and e.hours.model_dump(), e.timezone, e.min_seconds, e.created_us)
-                for e in searches.values()
-            ])  # fmt: skip
+            await transaction.execute_many(
+                _ADD_SEARCH,
+                [
+                    (
+                        e.name,
+                        e.cameras,
+                        e.labels,
+                        e.words,
+                        e.patterns,
+                        e.plate_keys,
+                        e.zones,
+                        e.hours and e.hours.model_dump(),
+                        e.timezone,
+                        e.min_seconds,
+                        e.created_us,
+                    )
+                    for e in searches.values()
+                ],
+            )
         events = (await env.queries.events("default", EventFilter(), limit=EVENTS)).items
         async with env.database.for_tenant("default") as transaction:
             found = await released_matchers.match_searches(transaction, "default", searches, events)

@@ -154,8 +154,10 @@ async def test_label_of_a_camera_alerts_its_group_and_no_single_class(env: Event
     searches = searches_of(env)
     for word in ("animal", "dog", "vehicle", "car"):
         await save_sentence(searches, "default", word, word)
-    await ReportedEventStore(env.database).save([
-        ReportedEvent(key=GATE, source=EventSource.CAMERA, label=label, start_us=T0, end_us=T0)
-        for label in ("animal", "vehicle")
-    ])  # fmt: skip
+    await ReportedEventStore(env.database).save(
+        [
+            ReportedEvent(key=GATE, source=EventSource.CAMERA, label=label, start_us=T0, end_us=T0)
+            for label in ("animal", "vehicle")
+        ]
+    )
     assert sorted(await told(searches)) == [("animal", "animal"), ("vehicle", "vehicle")]

@@ -88,10 +88,18 @@ class LiveCamera:
         start_us, self.now_us = self.now_us, self.now_us + PIECE_US
         if (start_us - T0) % (2 * S) == 0:
             ref = GopRef(
-                tenant="default", camera="gate", session=1, epoch=1, start_us=start_us,
+                tenant="default",
+                camera="gate",
+                session=1,
+                epoch=1,
+                start_us=start_us,
                 gop_us=max(each for each in self.recording.keys_us if each <= start_us),
-                complexity=100.0, onset=0.0, bytes_before=0, codec="h264", durable=False,
-            )  # fmt: skip
+                complexity=100.0,
+                onset=0.0,
+                bytes_before=0,
+                codec="h264",
+                durable=False,
+            )
             self.scheduler.offer(ref, StreamPosition(1, start_us), self.now_us)
 
     def task_of(self, job: ScheduledWindow) -> AnalysisTask:

@@ -77,14 +77,22 @@ class PersonInEachWindow:
         finally:
             self._running.discard(task.key)
         person = Contribution(
-            event_id=event_id(task.key, start_us, 0), opens=True, label="person", still=False,
+            event_id=event_id(task.key, start_us, 0),
+            opens=True,
+            label="person",
+            still=False,
             boxes=(TimedBox(at_us=start_us, box=(0.1, 0.1, 0.1, 0.1), score=0.9),),
-        )  # fmt: skip
+        )
         findings = WindowFindings(window=task.window, objects=(person,), changed=None, stages={})
         return AnalysisOutcome(
-            previous_findings=None, findings=findings, stages={}, changed=True, audible=False,
-            state=DetectionState(tracker=b"", last_findings=findings), has_moving_object=True,
-        )  # fmt: skip
+            previous_findings=None,
+            findings=findings,
+            stages={},
+            changed=True,
+            audible=False,
+            state=DetectionState(tracker=b"", last_findings=findings),
+            has_moving_object=True,
+        )
 
 
 @asynccontextmanager
@@ -114,10 +122,18 @@ async def _record(bus: Bus, offered: list[GopRef], stop: asyncio.Event) -> None:
         start_us, messages = now_us(), defaultdict(list)
         for key in CAMERAS:
             ref = GopRef(
-                tenant=key.tenant, camera=key.camera, session=1, epoch=1, start_us=start_us,
-                gop_us=start_us, complexity=0.0, onset=0.0, bytes_before=0, codec="h264",
+                tenant=key.tenant,
+                camera=key.camera,
+                session=1,
+                epoch=1,
+                start_us=start_us,
+                gop_us=start_us,
+                complexity=0.0,
+                onset=0.0,
+                bytes_before=0,
+                codec="h264",
                 durable=False,
-            )  # fmt: skip
+            )
             messages[gop_subject(ref)].append(ref)
         for subject, refs in messages.items():
             await bus.send(subject, GopRefs(refs=tuple(refs)), id=gops_message_id(refs))

@@ -43,9 +43,14 @@ def analyse() -> Analyse:
 def task_at(start_us: int, known: StreamMeasurement | None = None) -> AnalysisTask:
     window = Window(tenant=KEY.tenant, camera=KEY.camera, start_us=start_us, end_us=start_us + S)
     return AnalysisTask(
-        key=KEY, window=window, previous=None, is_complete=False, state=DetectionState(),
-        footage_range=(start_us, start_us + 600_000), sub_stream=known or StreamMeasurement(),
-    )  # fmt: skip
+        key=KEY,
+        window=window,
+        previous=None,
+        is_complete=False,
+        state=DetectionState(),
+        footage_range=(start_us, start_us + 600_000),
+        sub_stream=known or StreamMeasurement(),
+    )
 
 
 def check_boxes_fit_the_main_stream(outcome: AnalysisOutcome, analyse: Analyse) -> None:

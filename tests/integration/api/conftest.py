@@ -234,10 +234,16 @@ class ServedGateway:
 @pytest_asyncio.fixture
 async def served(gateway: GatewayFixture) -> AsyncIterator[ServedGateway]:
     config = uvicorn.Config(
-        gateway.app, host="127.0.0.1", port=0, log_config=None, access_log=False,
-        ws="websockets-sansio", ws_per_message_deflate=False, lifespan="off",
+        gateway.app,
+        host="127.0.0.1",
+        port=0,
+        log_config=None,
+        access_log=False,
+        ws="websockets-sansio",
+        ws_per_message_deflate=False,
+        lifespan="off",
         timeout_graceful_shutdown=2,
-    )  # fmt: skip
+    )
     server = uvicorn.Server(config)
     serving = asyncio.create_task(server._serve())
     async with asyncio.timeout(10):

@@ -27,11 +27,13 @@ async def store_pictures(api, number, *places):
     result = make_result(number)
     pictures = [
         AnalysedPicture(
-            result.window.start_us + n * 500_000, (box,), True,
+            result.window.start_us + n * 500_000,
+            (box,),
+            True,
             (JudgedBox("dog", 0.45, box, Verdict.DOUBTFUL),),
         )
         for n, box in enumerate(places)
-    ]  # fmt: skip
+    ]
     await WindowWriter(api.stores.database, VERSION).write(replace(result, pictures=pictures))
 
 

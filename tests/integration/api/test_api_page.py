@@ -32,9 +32,15 @@ def examples(heading: str) -> list[str]:
 async def said(command: str, folder: Path, variables: Mapping[str, str]) -> str:
     require("curl", "jq")
     running = await asyncio.create_subprocess_exec(
-        "bash", "-euo", "pipefail", "-c", command, cwd=folder,
-        env={"PATH": "/usr/bin:/bin", **variables}, stdout=asyncio.subprocess.PIPE,
-    )  # fmt: skip
+        "bash",
+        "-euo",
+        "pipefail",
+        "-c",
+        command,
+        cwd=folder,
+        env={"PATH": "/usr/bin:/bin", **variables},
+        stdout=asyncio.subprocess.PIPE,
+    )
     out, _ = await running.communicate()
     assert running.returncode == 0, command
     return out.decode()

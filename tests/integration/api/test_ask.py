@@ -78,14 +78,37 @@ async def test_answer_has_the_documented_shape(shared: QuestionGateway) -> None:
     }
     assert set(answer) == {
         "silent_regions",
-        "answer", "citations", "coverage", "steps", "cameras", "refused", "answered_by", "timezone",
-        "plan", "plan_words", "language", "unchecked", "missing_model", "sections", "pictures",
-        "unknown_things", "condition", "headline", "doubt", "verdict", "read_as", "suggestions",
-    }  # fmt: skip
+        "answer",
+        "citations",
+        "coverage",
+        "steps",
+        "cameras",
+        "refused",
+        "answered_by",
+        "timezone",
+        "plan",
+        "plan_words",
+        "language",
+        "unchecked",
+        "missing_model",
+        "sections",
+        "pictures",
+        "unknown_things",
+        "condition",
+        "headline",
+        "doubt",
+        "verdict",
+        "read_as",
+        "suggestions",
+    }
     assert (answer["refused"], answer["answered_by"]) == (False, "built-in")
     assert {step["did"] for step in answer["steps"]} == {
-        "read", "list_cameras", "show_analysis", "list_events", "get_footage",
-    }  # fmt: skip
+        "read",
+        "list_cameras",
+        "show_analysis",
+        "list_events",
+        "get_footage",
+    }
 
 
 @pytest.mark.parametrize(
@@ -263,9 +286,11 @@ async def test_answer_has_events_of_the_tenant_only(shared: QuestionGateway) -> 
 async def test_answer_hides_text_behind_masks_from_viewers(gateway: QuestionGateway) -> None:
     everything = {"kind": "mask", "polygon": [[0, 0], [1, 0], [1, 1], [0, 1]]}
     questions = [
-        f"what does the sign say {MINUTES}?", f'was "ABC 123" seen {MINUTES}?',
-        f'was "ABC 128" seen {MINUTES}?', f"what happened in the yard {MINUTES}?",
-    ]  # fmt: skip
+        f"what does the sign say {MINUTES}?",
+        f'was "ABC 123" seen {MINUTES}?',
+        f'was "ABC 128" seen {MINUTES}?',
+        f"what happened in the yard {MINUTES}?",
+    ]
     async with gateway.client(role=Role.OPERATOR) as client:
         put = await client.put("/v1/cameras/yard/rules/sign", json=everything)
         [sign] = (await client.get("/v1/events?class=text")).json()["items"]

@@ -47,10 +47,13 @@ async def cited(client, question):
 
 async def test_questions_and_searches_find_each_kind(north, ida):
     for question, expected in {
-        "did glass break?": ["breaking glass"], "when was the garage opened?": ["Open"],
-        "has the parcel come?": ["delivered"], "when did anna come?": ["AB 1234", "Anna Berg"],
-        "any strangers?": ["stranger"], "when was anna's car here?": ["AB 1234"],
-    }.items():  # fmt: skip
+        "did glass break?": ["breaking glass"],
+        "when was the garage opened?": ["Open"],
+        "has the parcel come?": ["delivered"],
+        "when did anna come?": ["AB 1234", "Anna Berg"],
+        "any strangers?": ["stranger"],
+        "when was anna's car here?": ["AB 1234"],
+    }.items():
         assert await cited(ida, question) == expected, question
     assert "Anna Berg, Bob, 1 stranger" in (await ask(ida, "who was there?"))["headline"]
     assert "state" not in (await ask(ida, "what happened?"))["answer"].lower()
@@ -63,9 +66,13 @@ async def test_questions_and_searches_find_each_kind(north, ida):
     assert 'No sound "siren" was heard' in answer
     assert "yamnet" not in answer
     for query, expected in {
-        "glass": "breaking glass", "parcel": "delivered", "parcel taken": "taken",
-        "garage open": "Open", "north-gate open": "Open", "dog barking": "barking",
-    }.items():  # fmt: skip
+        "glass": "breaking glass",
+        "parcel": "delivered",
+        "parcel taken": "taken",
+        "garage open": "Open",
+        "north-gate open": "Open",
+        "dog barking": "barking",
+    }.items():
         found = ok(await ida.post("/v1/search", json={"query": query}))["items"]
         assert subjects(found[:1]) == [expected], query
 

@@ -42,10 +42,14 @@ async def talk(api, camera):
 
         async def begin(client, name="gate", origin=None):
             cookie = "; ".join(f"{key}={value}" for key, value in client.cookies.items())
-            socket = await stack.enter_async_context(connect(
-                f"ws://{host}/v1/cameras/{name}/talk", origin=origin or f"http://{host}",
-                additional_headers={"Cookie": cookie}, proxy=None,
-            ))  # fmt: skip
+            socket = await stack.enter_async_context(
+                connect(
+                    f"ws://{host}/v1/cameras/{name}/talk",
+                    origin=origin or f"http://{host}",
+                    additional_headers={"Cookie": cookie},
+                    proxy=None,
+                )
+            )
             return socket, json.loads(await socket.recv())
 
         yield begin
@@ -83,8 +87,13 @@ async def test_operator_turns_a_masked_camera_and_a_viewer_does_not(api, camera)
     assert ok(await ann.delete(f"{GATE}/presets/{door['preset']}")) == door
     entries = [each for each in reversed(await api.audit("Ann")) if each["camera"] == "gate"]
     assert [each["action"] for each in entries] == [
-        "move_camera", "stop_camera", "save_preset", "go_home", "go_to_preset", "remove_preset",
-    ]  # fmt: skip
+        "move_camera",
+        "stop_camera",
+        "save_preset",
+        "go_home",
+        "go_to_preset",
+        "remove_preset",
+    ]
     assert "Door" in entries[-2]["detail"]
     controls = [e for e in api.application.catalogue if "/ptz/" in e.path or "/presets" in e.path]
     assert [each.tool for each in controls] == [False] * 7
@@ -157,10 +166,13 @@ async def test_one_operator_talks_at_a_time(api, camera, talk, monkeypatch):
     monkeypatch.setattr(talk_websocket, "MAX_SILENCE_S", 60)
     ann, ben = await api.user("Ann", **OPERATOR), await api.user("Ben", role="viewer")
     refusals = [
-        await talk(api.client()), await talk(ben), await talk(ann, "yard"),
-        await talk(ann, origin="http://other.test"), await talk(api.admin("other")),
+        await talk(api.client()),
+        await talk(ben),
+        await talk(ann, "yard"),
+        await talk(ann, origin="http://other.test"),
+        await talk(api.admin("other")),
         await talk(api.admin(), "yard"),
-    ]  # fmt: skip
+    ]
     assert [problem["status"] for _, problem in refusals] == [401, 403, 404, 403, 404, 409]
     assert camera.connection_count == 0
     socket, first = await talk(ann)

@@ -41,8 +41,10 @@ async def test_searches_questions_and_alerts_know_names_and_groups(api):
     assert [each["camera"] for each in answer["citations"]] == ["yard"]
     alerts = ok(await admin.get("/v1/alerts"))["items"]
     assert {(each["search"], each["event"]["id"]) for each in alerts} == {
-        ("one", yard), ("all", gate), ("all", yard),
-    }  # fmt: skip
+        ("one", yard),
+        ("all", gate),
+        ("all", yard),
+    }
 
 
 async def test_hidden_cameras_and_searches_look_like_unknown_ones(api):

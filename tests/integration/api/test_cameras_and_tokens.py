@@ -60,9 +60,13 @@ async def test_camera_is_added_shown_changed_and_removed(living: GatewayFixture)
 
 async def test_camera_has_the_status_of_its_recorder(living: GatewayFixture) -> None:
     living.board.known[CameraKey("default", "attic")] = ReportedCameraStatus(
-        state="recording", since_us=1_790_000_000_000_000, reason="", bitrate_bps=256_000,
-        fps=14.996, last_packet_us=1_790_000_005_000_000,
-    )  # fmt: skip
+        state="recording",
+        since_us=1_790_000_000_000_000,
+        reason="",
+        bitrate_bps=256_000,
+        fps=14.996,
+        last_packet_us=1_790_000_005_000_000,
+    )
     async with living.signed_in(role=Role.OPERATOR) as client:
         await client.post("/v1/cameras", json={"id": "attic", "url": "rtsp://h/"})
         await client.post("/v1/cameras", json={"id": "cellar", "url": "rtsp://h/2"})
@@ -89,9 +93,14 @@ async def test_viewers_do_not_see_url_paths(
 ) -> None:
     key, url = CameraKey("default", "attic"), "rtmp://h/live/streamkey"
     living.board.known[key] = ReportedCameraStatus(
-        state="connecting", since_us=1, reason=f"camera {url}: it hung up", bitrate_bps=0, fps=0,
-        last_packet_us=1, pipeline=f"rtmp2src location={url} ! decodebin",
-    )  # fmt: skip
+        state="connecting",
+        since_us=1,
+        reason=f"camera {url}: it hung up",
+        bitrate_bps=0,
+        fps=0,
+        last_packet_us=1,
+        pipeline=f"rtmp2src location={url} ! decodebin",
+    )
     async with living.signed_in(role=Role.OPERATOR) as client:
         assert (await client.post("/v1/cameras", json={"id": "attic", "url": url})).is_success
         assert (await client.get("/v1/cameras/attic")).text.count("streamkey") == 3
@@ -104,9 +113,15 @@ async def test_viewers_do_not_see_url_paths(
 
 async def test_pipeline_is_shown_to_operators_only(living: GatewayFixture) -> None:
     living.board.known[CameraKey("default", "attic")] = ReportedCameraStatus(
-        state="recording", since_us=1, reason="", bitrate_bps=0, fps=0, last_packet_us=1,
-        pipeline="udpsrc ! decodebin", graph="digraph pipeline {}",
-    )  # fmt: skip
+        state="recording",
+        since_us=1,
+        reason="",
+        bitrate_bps=0,
+        fps=0,
+        last_packet_us=1,
+        pipeline="udpsrc ! decodebin",
+        graph="digraph pipeline {}",
+    )
     async with living.signed_in(role=Role.OPERATOR) as client:
         shown = await client.get("/v1/cameras/attic/pipeline")
         missing = await client.get("/v1/cameras/cellar/pipeline")

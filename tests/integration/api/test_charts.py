@@ -45,8 +45,12 @@ async def test_unknown_hours_are_not_zero_in_json_and_csv(api):
     )
     found = await hours(api.admin(), camera="gate")
     assert [(each["state"], each["count"]) for each in found[7:12]] == [
-        ("no_data", None), ("complete", 3), ("complete", 0), ("not_analysed", None), ("complete", 0)
-    ]  # fmt: skip
+        ("no_data", None),
+        ("complete", 3),
+        ("complete", 0),
+        ("not_analysed", None),
+        ("complete", 0),
+    ]
     dogs = await hours(api.admin(), camera="gate", **{"class": "dog"})
     assert (dogs[8]["count"], dogs[11]["count"]) == (0, None)
     file = await api.admin().get("/v1/charts/hours.csv", params=DAY | {"camera": "gate"})
@@ -69,9 +73,12 @@ async def test_counts_have_only_the_cameras_of_the_caller(api):
     for hidden in ({"camera": "yard"}, {"zone": "lawn"}, {"group": "Front"}):
         assert (await nobody.get("/v1/charts/hours", params=hidden)).status_code == 404
     for field, wrong in (
-        ("day", {"day": "9999-12-31"}), ("day", {"day": "0001-01-01"}), ("camera", {"line": "a"}),
-        ("class", {"class": "text"}), ("line", {"camera": "yard", "line": "lawn"}),
-    ):  # fmt: skip
+        ("day", {"day": "9999-12-31"}),
+        ("day", {"day": "0001-01-01"}),
+        ("camera", {"line": "a"}),
+        ("class", {"class": "text"}),
+        ("line", {"camera": "yard", "line": "lawn"}),
+    ):
         assert refused_field(await api.admin().get("/v1/charts/hours", params=wrong)) == field
 
 

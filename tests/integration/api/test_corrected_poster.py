@@ -46,11 +46,18 @@ class Analyst:
         corrections = await CorrectionCache(database, FakeClock()).of_camera(GATE)
         for number in numbers:
             window = window_at(number)
-            outcome = self._analyser.analyse(AnalysisTask(
-                key=GATE, window=window, previous=None, is_complete=True, audit=True,
-                footage=tuple(archive.pieces(GATE, window.start_us, window.end_us)),
-                corrections=corrections, state=self._state,
-            ))  # fmt: skip
+            outcome = self._analyser.analyse(
+                AnalysisTask(
+                    key=GATE,
+                    window=window,
+                    previous=None,
+                    is_complete=True,
+                    audit=True,
+                    footage=tuple(archive.pieces(GATE, window.start_us, window.end_us)),
+                    corrections=corrections,
+                    state=self._state,
+                )
+            )
             self._state = outcome.state
             result = make_result(number, *outcome.findings.objects)
             await WindowWriter(database, VERSION).write(result)

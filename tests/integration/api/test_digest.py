@@ -147,9 +147,14 @@ async def test_digest_of_yesterday_links_to_footage(client: httpx.AsyncClient) -
     }
     event = bear.pop("event")
     assert bear == {
-        "what": "1 bear at gate at night, none at that time on the 7 days before", "kind": "new",
-        "camera": "gate", "class": "bear", "part": "night", "events": 1, "usual": 0,
-    }  # fmt: skip
+        "what": "1 bear at gate at night, none at that time on the 7 days before",
+        "kind": "new",
+        "camera": "gate",
+        "class": "bear",
+        "part": "night",
+        "events": 1,
+        "usual": 0,
+    }
     assert event["start"] == format_time(BEAR_US)
     assert event["clip_url"].startswith("/v1/cameras/gate/clip.mp4?from=2026-10-25T")
 

@@ -197,9 +197,12 @@ class served:  # noqa: N801 - reads as what it does
 
     def __init__(self, app: FastAPI) -> None:
         config = uvicorn.Config(
-            app, log_config=None, ws="websockets-sansio", lifespan="off",
+            app,
+            log_config=None,
+            ws="websockets-sansio",
+            lifespan="off",
             timeout_graceful_shutdown=1,
-        )  # fmt: skip
+        )
         self._server = uvicorn.Server(config)
         self._socket = socket.create_server(("127.0.0.1", 0))
         self._serving: asyncio.Task[None] | None = None
@@ -259,9 +262,7 @@ async def test_events_have_the_documented_shape(gateway: GatewayFixture) -> None
     }
     assert truck["class"] == "truck"
     assert {**one, "sights": None} == {**person, "sights": None}
-    assert [sight["at"] for sight in one["sights"]] == [
-        format_time(T0 + n * S) for n in range(4)
-    ]  # fmt: skip
+    assert [sight["at"] for sight in one["sights"]] == [format_time(T0 + n * S) for n in range(4)]
 
 
 @pytest.mark.parametrize(
@@ -318,17 +319,44 @@ async def test_search_results_link_to_footage(gateway: GatewayFixture) -> None:
             "/v1/search", json={"query": "truck", "classes": ["person"], "cameras": ["gate"]}
         )
     assert set(found) == {
-        "score", "kind", "camera", "start", "end", "title", "text", "description",
-        "described_by", "box", "event_id", "source", "snapshot_url", "clip_url", "by_picture",
+        "score",
+        "kind",
+        "camera",
+        "start",
+        "end",
+        "title",
+        "text",
+        "description",
+        "described_by",
+        "box",
+        "event_id",
+        "source",
+        "snapshot_url",
+        "clip_url",
+        "by_picture",
         "near_match",
-        "plate", "known_plates", "plate_match", "class", "colours", "tags",
-        "sound", "state_box", "state", "person_event", "face", "person_id", "name", "found_by",
-    }  # fmt: skip
+        "plate",
+        "known_plates",
+        "plate_match",
+        "class",
+        "colours",
+        "tags",
+        "sound",
+        "state_box",
+        "state",
+        "person_event",
+        "face",
+        "person_id",
+        "name",
+        "found_by",
+    }
     assert answer.json()["unmatched"] == ["wooden"]
     assert found["box"] == [0.1, 0.2, 0.25, 0.5]
     assert (found["kind"], found["title"], found["camera"]) == (
-        "event", "white and blue truck at gate", "gate",
-    )  # fmt: skip
+        "event",
+        "white and blue truck at gate",
+        "gate",
+    )
     assert nothing.json()["items"] == []
 
 
@@ -348,8 +376,9 @@ async def test_search_returns_time_incidents_and_facets(
     assert incident["best_event_id"] == answer["items"][0]["event_id"]
     assert incident["start"] == min(each["start"] for each in answer["items"])
     assert answer["facets"]["classes"] == [
-        {"value": "person", "events": 1}, {"value": "truck", "events": 1},
-    ]  # fmt: skip
+        {"value": "person", "events": 1},
+        {"value": "truck", "events": 1},
+    ]
     assert answer["facets"]["cameras"] == [{"value": "gate", "events": 2}]
     assert (other["from"], other["to"], other["facets"]) == (None, None, None)
 
@@ -365,11 +394,15 @@ async def test_speech_is_found_and_marked(gateway: GatewayFixture) -> None:
         [event] = (await client.get("/v1/events?class=speech")).json()["items"]
     [found] = answer.json()["items"]
     assert (found["kind"], found["title"], found["text"]) == (
-        "speech", 'speech "there is a fire" at gate', ["there is a fire"],
-    )  # fmt: skip
+        "speech",
+        'speech "there is a fire" at gate',
+        ["there is a fire"],
+    )
     assert (event["class"], event["text"], event["box"]) == (
-        "speech", ["there is a fire"], [0, 0, 1, 1],
-    )  # fmt: skip
+        "speech",
+        ["there is a fire"],
+        [0, 0, 1, 1],
+    )
 
 
 HIDES_LEFT = {"kind": "mask", "polygon": [[0, 0], [0.2, 0], [0.2, 1], [0, 1]]}
@@ -487,18 +520,18 @@ async def test_stages_are_summed_and_listed_for_named_cameras(
     stages = {each["name"]: each for each in pooled["cascade"]["stages"]}
     assert list(stages) == ["gate", "detector", "whole", "audit"]
     assert stages["gate"] == {
-        "name": "gate", "seen": 6, "passed": 4, "share": 0.66667, "cost_ms": None
-    }  # fmt: skip
+        "name": "gate",
+        "seen": 6,
+        "passed": 4,
+        "share": 0.66667,
+        "cost_ms": None,
+    }
     assert stages["whole"]["cost_ms"] == 20.0
-    assert pooled["cascade"]["missed"] == {
-        "audited": 1, "moving": 1, "low": 0.20654, "high": 1.0
-    }  # fmt: skip
+    assert pooled["cascade"]["missed"] == {"audited": 1, "moving": 1, "low": 0.20654, "high": 1.0}
     assert [each["cascade"] for each in pooled["cameras"]] == [None, None]
     assert gate["cascade"] == gate["cameras"][0]["cascade"]
     assert gate["cascade"]["missed"]["audited"] == 1
-    assert other["cascade"]["missed"] == {
-        "audited": 0, "moving": 0, "low": 0.0, "high": 1.0
-    }  # fmt: skip
+    assert other["cascade"]["missed"] == {"audited": 0, "moving": 0, "low": 0.0, "high": 1.0}
 
 
 @pytest.mark.parametrize(
@@ -741,10 +774,14 @@ async def _shown(
     await gateway.windows.write(make_result(number, one))
     await gateway.likeness.save(
         ObjectEmbedding(
-            window=window_at(number), event_id=one.event_id, label=one.label,
-            at_us=window_at(number).start_us, model="eye@1", vector=vector,
+            window=window_at(number),
+            event_id=one.event_id,
+            label=one.label,
+            at_us=window_at(number).start_us,
+            model="eye@1",
+            vector=vector,
         )
-    )  # fmt: skip
+    )
     return one.event_id
 
 
@@ -760,8 +797,10 @@ async def test_search_finds_events_by_embeddings(gateway: GatewayFixture) -> Non
             return [(item["event_id"], item["kind"]) for item in answer["items"]]
 
         assert await found("person with an umbrella") == [
-            (first, "event"), (second, "event"), (far, "event")
-        ]  # fmt: skip
+            (first, "event"),
+            (second, "event"),
+            (far, "event"),
+        ]
         assert (await found("red umbrella"))[0] == (car, "event")  # by a word and by its look
         later = format_time(window_at(2).start_us)
         assert await found("person with an umbrella", **{"from": later}) == [(second, "event")]
@@ -794,8 +833,9 @@ async def test_description_has_good_matches_or_says_that_there_is_none(
         newest = await search("man with an umbrella", order="time")
         nothing = await search("woman with a ladder")
     assert [(e["event_id"], e["by_picture"]) for e in found["items"]] == [
-        (umbrella, True), (late.event_id, True)
-    ]  # fmt: skip
+        (umbrella, True),
+        (late.event_id, True),
+    ]
     assert (found["pictures"]["unchecked"], found["pictures"]["without_picture"]) == (0, 1)
     assert (found["facets"]["events"], found["pictures"]["closest"]) == (2, [])
     assert [each["event_id"] for each in newest["items"]] == [late.event_id, umbrella]
@@ -837,8 +877,10 @@ async def test_route_has_likely_sightings_until_it_is_switched_off(gateway: Gate
         jpeg = {"Content-Type": "image/jpeg"}
         refused.append(await client.post("/v1/search/picture", content=b"x", headers=jpeg))
     assert [(each["id"], each["reason"]) for each in route["items"]] == [
-        (before, "appearance"), (start, "start"), (after, "appearance")
-    ]  # fmt: skip
+        (before, "appearance"),
+        (start, "start"),
+        (after, "appearance"),
+    ]
     assert changed == {"plates": True, "routes": False, "face_cameras": []}
     assert [(e.status_code, "switched off" in e.text) for e in refused] == [(403, True)] * 3
 

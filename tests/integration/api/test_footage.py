@@ -294,9 +294,13 @@ async def test_answers_match_their_schema(gateway: GatewayFixture) -> None:
 async def test_status_works_without_the_database(gateway: GatewayFixture) -> None:
     for tenant in ("default", "other"):
         gateway.board.known[CameraKey(tenant, "gate")] = ReportedCameraStatus(
-            state="recording", since_us=SPEC.start_us, reason="", bitrate_bps=1, fps=10.0,
+            state="recording",
+            since_us=SPEC.start_us,
+            reason="",
+            bitrate_bps=1,
+            fps=10.0,
             last_packet_us=SPEC.start_us,
-        )  # fmt: skip
+        )
     async with gateway.signed_in() as client:
         told = (await client.get("/v1/status")).json()
         listed = await client.get("/v1/cameras")
@@ -307,9 +311,13 @@ async def test_status_works_without_the_database(gateway: GatewayFixture) -> Non
 
 async def test_status_of_a_thousand_cameras_has_pages(gateway: GatewayFixture) -> None:
     figures = ReportedCameraStatus(
-        state="recording", since_us=SPEC.start_us, reason="", bitrate_bps=1, fps=10.0,
+        state="recording",
+        since_us=SPEC.start_us,
+        reason="",
+        bitrate_bps=1,
+        fps=10.0,
         last_packet_us=SPEC.start_us,
-    )  # fmt: skip
+    )
     ids = [f"cam-{number:04}" for number in range(1000)]
     gateway.board.known.update({CameraKey("default", id_): figures for id_ in ids})
     seen: list[str] = []

@@ -49,10 +49,14 @@ async def test_footage_equals_that_at_the_site_and_has_the_masks_of_both(linked)
     ann, local = await centre.user("Ann", role="viewer"), site.api.admin()
     span = f"?from={SPAN['from']}&to={SPAN['to']}"
     for path, headers in (
-        (f"/footage{span}", {}), (PICTURE, {}), (f"/clip.mp4{span}", {}),
-        (f"/crop.jpg?at={SPAN['from']}", {}), ("/heat-map?day=2026-01-01", {}), ("/hits", {}),
+        (f"/footage{span}", {}),
+        (PICTURE, {}),
+        (f"/clip.mp4{span}", {}),
+        (f"/crop.jpg?at={SPAN['from']}", {}),
+        ("/heat-map?day=2026-01-01", {}),
+        ("/hits", {}),
         (f"/clip.mp4{span}", {"Range": "bytes=100-999"}),
-    ):  # fmt: skip
+    ):
         here = await ann.get(HERE + path, headers=headers)
         there = await local.get(THERE + path, headers=headers)
         assert (here.status_code, here.content) == (206 if headers else 200, there.content)

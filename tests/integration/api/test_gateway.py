@@ -224,10 +224,17 @@ async def test_sign_in_link_works_once(gateway: GatewayFixture) -> None:
     assert "httponly" in cookie
     assert "samesite=lax" in cookie
     assert who.json() == {
-        "tenant": "default", "role": "viewer", "subject": "user/anna", "timezone": "Asia/Tokyo",
-        "name": "", "user": "", "all_cameras": True, "operated": [], "live_only": False,
+        "tenant": "default",
+        "role": "viewer",
+        "subject": "user/anna",
+        "timezone": "Asia/Tokyo",
+        "name": "",
+        "user": "",
+        "all_cameras": True,
+        "operated": [],
+        "live_only": False,
         "version": __version__,
-    }  # fmt: skip
+    }
     assert after.status_code == 401
     assert "used" in assert_problem(again)["detail"]
 

@@ -23,10 +23,18 @@ DAY = {"day": str(datetime.fromtimestamp(NOW_US / 1e6, UTC).date()), "timezone":
 async def seed(api, camera, minute, count=1, label="person", **more):
     """One visit, that many minutes after midnight."""
     from_us = MIDNIGHT_US + int(minute * 60e6)
-    await seed_events(api.stores.database, EventSeed(
-        cameras=[camera], count=count, per_visit=count, from_us=from_us,
-        to_us=from_us + count * 12_000_000, labels=[label], **more,
-    ))  # fmt: skip
+    await seed_events(
+        api.stores.database,
+        EventSeed(
+            cameras=[camera],
+            count=count,
+            per_visit=count,
+            from_us=from_us,
+            to_us=from_us + count * 12_000_000,
+            labels=[label],
+            **more,
+        ),
+    )
 
 
 async def get(client, path="", **given):
@@ -171,9 +179,12 @@ async def test_marks_of_single_events_are_those_of_review(api):
 async def test_neighbours_join_only_for_a_short_visit_of_the_same_class(api):
     ok(await api.admin().patch("/v1/cameras/yard", json={"groups": ["Front"]}))
     for camera, minute, label in [
-        ("gate", 10, "person"), ("yard", 10.3, "person"), ("gate", 30, "person"),
-        ("yard", 30, "car"), ("gate", 64.5, "person"),
-    ]:  # fmt: skip
+        ("gate", 10, "person"),
+        ("yard", 10.3, "person"),
+        ("gate", 30, "person"),
+        ("yard", 30, "car"),
+        ("gate", 64.5, "person"),
+    ]:
         await seed(api, camera, minute, label=label)
     await seed(api, "yard", 60, 45)
     cards = (await get(api.admin()))["items"]

@@ -63,9 +63,15 @@ class Backend:
     @asynccontextmanager
     async def serving(self) -> AsyncIterator[str]:
         config = uvicorn.Config(
-            DrainMiddleware(self, self.drain), port=0, log_config=None, ws="websockets-sansio",
-            lifespan="off", timeout_graceful_shutdown=1, timeout_keep_alive=75, proxy_headers=False,
-        )  # fmt: skip
+            DrainMiddleware(self, self.drain),
+            port=0,
+            log_config=None,
+            ws="websockets-sansio",
+            lifespan="off",
+            timeout_graceful_shutdown=1,
+            timeout_keep_alive=75,
+            proxy_headers=False,
+        )
         self.server = uvicorn.Server(config)
         running = asyncio.create_task(self.server._serve())
         while not self.server.started:
@@ -139,10 +145,12 @@ async def test_nginx_repeats_a_dropped_get(gateway: GatewayFixture, tmp_path: Pa
 @pytest.mark.parametrize(
     ("kind", "balance"),
     [
-        ("haproxy", "balance source"), ("haproxy", "balance leastconn"),
-        ("nginx", "hash $remote_addr consistent"), ("nginx", "least_conn"),
+        ("haproxy", "balance source"),
+        ("haproxy", "balance leastconn"),
+        ("nginx", "hash $remote_addr consistent"),
+        ("nginx", "least_conn"),
     ],
-)  # fmt: skip
+)
 async def test_other_ways_to_balance(
     gateway: GatewayFixture, tmp_path: Path, kind: str, balance: str
 ) -> None:

@@ -182,9 +182,12 @@ async def test_download_ends_after_a_new_mask_or_sign_out(
     session = gateway.cookie(role=role)
     cookie = f"{SESSION_COOKIE}={session}".encode()
     scope = {
-        "type": "http", "method": "GET", "path": "/v1/cameras/gate/clip.mp4",
-        "query_string": urlencode(between(0, 6)).encode(), "headers": [(b"cookie", cookie)],
-    }  # fmt: skip
+        "type": "http",
+        "method": "GET",
+        "path": "/v1/cameras/gate/clip.mp4",
+        "query_string": urlencode(between(0, 6)).encode(),
+        "headers": [(b"cookie", cookie)],
+    }
     sent: list[MutableMapping[str, Any]] = []
 
     async def receive() -> MutableMapping[str, Any]:

@@ -72,8 +72,16 @@ async def test_missing_report_of_the_analyst_is_a_problem(gateway: GatewayFixtur
 
 async def test_problem_of_similarity_search_is_separate(gateway: GatewayFixture) -> None:
     file = gateway.folder / "models.json"
-    shown = model_list([], configured=None, looking=None, candidate=None, trial=None, likeness=None,
-                    problem="", likeness_problem="model glass: it is broken")  # fmt: skip
+    shown = model_list(
+        [],
+        configured=None,
+        looking=None,
+        candidate=None,
+        trial=None,
+        likeness=None,
+        problem="",
+        likeness_problem="model glass: it is broken",
+    )
 
     async def read() -> str | None:
         return file.read_text() if file.exists() else None

@@ -70,17 +70,23 @@ async def test_plate_is_found_however_it_is_typed_and_near_matches_come_last(api
     await WindowWriter(api.stores.database, VERSION).write(make_result(9, sign))
     expected = [("IB70-44O", ""), ("1B7 0440", "exact"), ("1B7 044", "near"), ("1B7 0448", "near")]
     for query in (
-        "1B70440", "ib7-o44o", "“1 B 7 0440”", "licence plate: 1b7 0440", "1B7·0440 at gate",
+        "1B70440",
+        "ib7-o44o",
+        "“1 B 7 0440”",
+        "licence plate: 1b7 0440",
+        "1B7·0440 at gate",
         "１Ｂ７ ０４４０",  # as a Japanese keyboard types it
-    ):  # fmt: skip
+    ):
         assert await search(admin, query) == expected, query
     assert await search(admin, "car with the plate 1B7 0440") == expected[1:]
     in_order = await search(admin, f"1B7 0440 on {DAY}")
     assert in_order == [expected[1], expected[0], expected[3], expected[2]]
     for query, plate in {
-        "IN AB 123": "IN AB 123", "red car AB 123": "AB 123", "car NO 1234": "NO 1234",
+        "IN AB 123": "IN AB 123",
+        "red car AB 123": "AB 123",
+        "car NO 1234": "NO 1234",
         "bus 421": "BUS 421",
-    }.items():  # fmt: skip
+    }.items():
         assert await search(admin, query) == [(plate, "exact")], query
     assert not any(match for _, match in await search(admin, "1B7 0440 at yard"))
 
@@ -119,15 +125,20 @@ async def test_lists_name_events_and_are_searched(api):
     events = ok(await admin.get("/v1/events", params={"plate_list": "family"}))["items"]
     entries = [each["known_plates"][0] for each in events]
     assert [(each["name"], each["near"]) for each in entries] == [
-        ("Van", False), ("Anna Müller", False), ("Anna Müller", True),
-    ]  # fmt: skip
+        ("Van", False),
+        ("Anna Müller", False),
+        ("Anna Müller", True),
+    ]
     anna = [("MAB I23O", "exact"), ("M AB 1238", "near")]
     for query, expected in {
-        "Anna": anna, "anna muller's car": anna, "family": [("K XY 77", "exact"), *anna],
-        "list visitors": [("ST 2002", "exact"), ("ST 3008", "near")], "visitors": [],
+        "Anna": anna,
+        "anna muller's car": anna,
+        "family": [("K XY 77", "exact"), *anna],
+        "list visitors": [("ST 2002", "exact"), ("ST 3008", "near")],
+        "visitors": [],
         "unknown plates": [("HH ZZ 999", "exact")],
         "cars that are not on the list": [("HH ZZ 999", "exact")],
-    }.items():  # fmt: skip
+    }.items():
         assert await search(admin, query) == expected, query
     assert len(await search(admin, "van")) == len(await search(admin, "plates")) == 6
     assert await listed(admin, plate_list="none") == ["HH ZZ 999"]
@@ -199,9 +210,11 @@ async def test_saved_searches_find_vehicles_also_those_of_earlier_releases(api):
     alerts = ok(await admin.get("/v1/alerts"))["items"]
     found = [(e["search"], e["event"]["plate"], e["event"]["plate_match"]) for e in alerts]
     assert sorted(found) == [
-        ("any", "AB 128", "exact"), ("car", "A BI23", "exact"), ("car", "AB 128", "near"),
+        ("any", "AB 128", "exact"),
+        ("car", "A BI23", "exact"),
+        ("car", "AB 128", "near"),
         ("old", "A BI23", "exact"),
-    ]  # fmt: skip
+    ]
 
 
 @pytest.mark.parametrize(
@@ -233,13 +246,15 @@ async def test_hidden_plate_is_not_shown_found_counted_or_notified(api, rule):
     alerts = ok(await ben.get("/v1/alerts"))["items"]
     case = {"name": "Case", "cameras": ["gate"], "event": events[1]["id"], **SPAN}
     answers = [
-        events, alerts, ok(await ben.get(f"/v1/events/{events[1]['id']}")),
+        events,
+        alerts,
+        ok(await ben.get(f"/v1/events/{events[1]['id']}")),
         ok(await ben.get("/v1/events/poll", params={"after": after})),
         ok(await ben.get("/v1/digest", params={"day": DAY})),
         ok(await ben.post("/v1/search", json={"query": "cars", "order": "time"})),
         ok(await admin.post("/v1/cases", json=case)),
         await ask(ben, "when was the last car here?"),
-    ]  # fmt: skip
+    ]
     assert len(events) == 2
     assert not any(secret in str(answers) for secret in ("AB 1230", "ZZ 999", "Anna"))
     assert [each["search"] for each in alerts] == ["car", "car"]

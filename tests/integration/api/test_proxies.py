@@ -30,11 +30,29 @@ def certificate(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("tls")
     key, chain = folder / "key", folder / "pem"
     subprocess.run(
-        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-         "-nodes", "-days", "2", "-subj", f"/CN={NAME}", "-addext", f"subjectAltName=DNS:{NAME}",
-         "-keyout", str(key), "-out", str(chain)],
-        check=True, capture_output=True,
-    )  # fmt: skip
+        [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-nodes",
+            "-days",
+            "2",
+            "-subj",
+            f"/CN={NAME}",
+            "-addext",
+            f"subjectAltName=DNS:{NAME}",
+            "-keyout",
+            str(key),
+            "-out",
+            str(chain),
+        ],
+        check=True,
+        capture_output=True,
+    )
     chain.write_text(chain.read_text() + key.read_text())
     return chain
 
@@ -119,9 +137,14 @@ async def test_page_works_behind_the_documented_proxy(
             assert session["Cookie"].startswith(SESSION_COOKIE)
             assert "secure" in cookie.lower()
             async with connect(
-                f"wss://{NAME}:{port}/v1/cameras/gate/live", host="127.0.0.1", port=port,
-                ssl=trust, additional_headers=session, origin=origin, compression=None,  # type: ignore[arg-type]  # a NewType of str
-            ) as live:  # fmt: skip
+                f"wss://{NAME}:{port}/v1/cameras/gate/live",
+                host="127.0.0.1",
+                port=port,
+                ssl=trust,
+                additional_headers=session,
+                origin=origin,
+                compression=None,  # type: ignore[arg-type]  # a NewType of str
+            ) as live:
                 assert "mime" in json.loads(await live.recv())
             out = await client.delete("/v1/session", headers=session, extensions=named)
     assert out.status_code == 204

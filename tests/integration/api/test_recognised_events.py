@@ -128,10 +128,17 @@ async def test_home_assistant_gets_sensors_for_all_four(api):
 
     topics = await update(await sent(api))
     wanted = {
-        "state/garden-gate": "None", "parcel": "delivered", "parcel/delivered": "ON",
-        "parcel/taken": "OFF", "face/name": "Anna", "face/stranger": "ON", "face/known": "ON",
-        "sound/breaking-glass": "ON", "sound/smoke-alarm": "OFF", "class/state": None,
-    }  # fmt: skip
+        "state/garden-gate": "None",
+        "parcel": "delivered",
+        "parcel/delivered": "ON",
+        "parcel/taken": "OFF",
+        "face/name": "Anna",
+        "face/stranger": "ON",
+        "face/known": "ON",
+        "sound/breaking-glass": "ON",
+        "sound/smoke-alarm": "OFF",
+        "class/state": None,
+    }
     assert {path: topics.get(path) for path in wanted} == wanted
     for at_us, state in enumerate(states):
         example = StateExample(at_us=T0 + at_us, state=state, model="m", appearance=b"")

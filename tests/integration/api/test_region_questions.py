@@ -180,9 +180,10 @@ async def test_silent_region_is_named_and_only_the_region_keeps_the_words(twins,
         found = ok(await admin.post("/v1/search", json={"query": "dog zanzibar"}))
         digest = ok(await admin.get(f"/v1/digest?day={day_of(twins)}"))
         stream = await admin.post(
-            "/v1/ask", json={"question": "did anybody say zanzibar?"},
+            "/v1/ask",
+            json={"question": "did anybody say zanzibar?"},
             headers={"Accept": "text/event-stream"},
-        )  # fmt: skip
+        )
         other = ok(await admin.post("/v1/ask", json={"question": "was there a dog at Harbour?"}))
         tool = {"name": "ask", "arguments": {"question": "how many people?"}}
         call = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": tool}
@@ -238,9 +239,12 @@ async def test_mail_comes_from_the_api_and_names_a_silent_region(twins, monkeypa
     async with running_smtp_server(SmtpServer()) as server, without_north(twins):
         settings = centre.installation.settings.model_copy(update={"mail": mail.settings(server)})
         control = DigestMailer(
-            settings.mail, DigestService(stores.database, mail.BERLIN), mail.recorded,
-            mail.in_berlin, load_sites=stores.site_links.sites,
-        )  # fmt: skip
+            settings.mail,
+            DigestService(stores.database, mail.BERLIN),
+            mail.recorded,
+            mail.in_berlin,
+            load_sites=stores.site_links.sites,
+        )
         mailer = regional_digest_mailer(settings, stores)
         for each in (control, mailer, mailer, mailer):
             await each.turn()

@@ -26,13 +26,20 @@ async def test_cards_have_the_same_stories(twins):
     assert "fountain" in str(merged)
 
 
-@pytest.mark.parametrize("plan", [
-    {"intent": "summary"},
-    {"intent": "find", "words": ['"behind the mountain"']},
-    {"intent": "count", "further": {"rules": ["door"]}},
-    {"intent": "any", "classes": ["person"], "cameras": ["north-yard"],
-     "related": {"order": "after", "classes": ["car"], "cameras": ["south-gate"]}},
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "plan",
+    [
+        {"intent": "summary"},
+        {"intent": "find", "words": ['"behind the mountain"']},
+        {"intent": "count", "further": {"rules": ["door"]}},
+        {
+            "intent": "any",
+            "classes": ["person"],
+            "cameras": ["north-yard"],
+            "related": {"order": "after", "classes": ["car"], "cameras": ["south-gate"]},
+        },
+    ],
+)
 async def test_answers_are_the_same(twins, plan):
     merged, single = await twins.both("/v1/ask", {"plan": plan | SPAN})
     assert merged | {"steps": []} == single | {"steps": []}

@@ -182,14 +182,21 @@ async def test_line_crossings_are_counted_by_direction(
     at_text = format_time(T0 + 5 * S)
     assert hits["items"] == [
         {
-            "rule": "door", "kind": "line", "version": 1, "camera": "gate", "at": at_text,
-            "event_id": event["id"], "class": "person", "direction": "left_to_right",
-            "value": None, "uncertainty": None,
+            "rule": "door",
+            "kind": "line",
+            "version": 1,
+            "camera": "gate",
+            "at": at_text,
+            "event_id": event["id"],
+            "class": "person",
+            "direction": "left_to_right",
+            "value": None,
+            "uncertainty": None,
             "snapshot_url": f"/v1/cameras/gate/snapshot.jpg?at={at_text}",
             "clip_url": f"/v1/cameras/gate/clip.mp4?from={format_time(T0)}"
             f"&to={format_time(T0 + 10 * S)}",
         }
-    ]  # fmt: skip
+    ]
     assert event["zones"] == ["hall"]
     assert unknown.status_code == 404
 

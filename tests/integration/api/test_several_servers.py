@@ -64,10 +64,13 @@ class Servers:
         data = DataDir(self.folder / name)
         data.open()
         settings = Settings(
-            analysis={"likeness": ""}, machine={"name": name}, storage={"path": str(self.footage)},
+            analysis={"likeness": ""},
+            machine={"name": name},
+            storage={"path": str(self.footage)},
             security={"key_file": str(self.folder / "keys.json")},
-            bus={"url": self.nats.target.url}, database={"url": self.database.shards[0].url},
-        )  # fmt: skip
+            bus={"url": self.nats.target.url},
+            database={"url": self.database.shards[0].url},
+        )
         installation, bus = Installation(data, settings), Bus(self.nats.target, (), name=name)
         shared = SharedApiState(bus)
         self.peers[name] = shared.server.peers
@@ -252,9 +255,10 @@ async def test_sites_first_token_and_health_checks_are_shared(pair) -> None:
     async def report(api: WholeApi, turn: int, hides=(), **changes) -> int:
         cameras = [{"id": "till", "state": "recording", "hides": hides}]
         answer = await api.client().post(
-            "/v1/site/report", json={**first, "turn": turn, "cameras": cameras, **changes},
+            "/v1/site/report",
+            json={**first, "turn": turn, "cameras": cameras, **changes},
             headers={"Authorization": f"Bearer {token['token']}"},
-        )  # fmt: skip
+        )
         return answer.status_code
 
     mask = [{"kind": "mask", "polygon": [[0, 0], [1, 0], [1, 1]]}]

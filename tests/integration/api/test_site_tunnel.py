@@ -147,8 +147,10 @@ async def test_site_reaches_both_servers_behind_a_sticky_balancer_and_after_a_dr
         url = stack.enter_context(load_balancer(kind, tmp_path, addresses, balance))
         dialler = TunnelDialler(
             north.settings.model_copy(update={"centre": url}),
-            north.api.installation.data.tunnel_socket, north.limiter, north.limiter.thawed.wait,
-        )  # fmt: skip
+            north.api.installation.data.tunnel_socket,
+            north.limiter,
+            north.limiter.thawed.wait,
+        )
         stack.callback(asyncio.create_task(dialler.run()).cancel)
         await until(lambda: all(each.idle_count for each in servers))
         with north.frozen():

@@ -86,9 +86,12 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
             fleet, states, UserDirectory(fleet, tmp_path / "users.json"), TenantNetworks({})
         ).register(catalogue)
         SiteOperations(
-            SiteCameras(database, fleet), SiteEventStore(database, load_camera_rules),
-            FootageImporter(tmp_path / "parts", tmp_path, 7 * DAY), states, 7 * DAY,
-        ).register(catalogue)  # fmt: skip
+            SiteCameras(database, fleet),
+            SiteEventStore(database, load_camera_rules),
+            FootageImporter(tmp_path / "parts", tmp_path, 7 * DAY),
+            states,
+            7 * DAY,
+        ).register(catalogue)
         long = long_calls(database, fleet, tmp_path)
         FetchOperations(long, SiteCameras(database, fleet)).register(catalogue)
         SkippedWindowOperations(long, fleet).register(catalogue)
@@ -124,11 +127,21 @@ async def test_site_changes_only_its_own_cameras(gateway: GatewayFixture) -> Non
         for path, said in (
             ("report", _report("door")),
             ("events", {"events": [_event("door")]}),
-            ("hours", {"hours": [
-                {"camera": "door", "hour_us": now_us(), "outcome": "looked", "windows": 1,
-                 "last_us": now_us()},
-            ]}),
-        ):  # fmt: skip
+            (
+                "hours",
+                {
+                    "hours": [
+                        {
+                            "camera": "door",
+                            "hour_us": now_us(),
+                            "outcome": "looked",
+                            "windows": 1,
+                            "last_us": now_us(),
+                        },
+                    ]
+                },
+            ),
+        ):
             refused = await front.post(f"/v1/site/{path}", json=said)
             assert refused.status_code == 409
             assert "'front-door'" in refused.json()["detail"]

@@ -176,12 +176,18 @@ async def test_refusals_name_their_cause(api, manifest):
     mask = {"kind": "mask", "polygon": [[0, 0], [0.2, 0], [0, 0.2]]}
     ok(await admin.put("/v1/cameras/gate/rules/window", json=mask))
     for field, value, word in (
-        ("box", [10, 10, 200, 100], "fractions"), ("box", [0.5, 0.5, 0.9, 0.9], "out of"),
-        ("box", [0.5, 0.5, 0, 0.1], "larger"), ("box", [0, 0, 0.5, 0.5], "mask"),
-        ("states", ["open"], "two"), ("states", ["open", " Open"], "different"),
-        ("states", ["open", "Unknown"], "leave it out"), ("states", list("abcdefg"), "6"),
-        ("name", "gate, left", "comma"), ("name", "x" * 41, "40"), ("name", "?", "letter"),
-    ):  # fmt: skip
+        ("box", [10, 10, 200, 100], "fractions"),
+        ("box", [0.5, 0.5, 0.9, 0.9], "out of"),
+        ("box", [0.5, 0.5, 0, 0.1], "larger"),
+        ("box", [0, 0, 0.5, 0.5], "mask"),
+        ("states", ["open"], "two"),
+        ("states", ["open", " Open"], "different"),
+        ("states", ["open", "Unknown"], "leave it out"),
+        ("states", list("abcdefg"), "6"),
+        ("name", "gate, left", "comma"),
+        ("name", "x" * 41, "40"),
+        ("name", "?", "letter"),
+    ):
         answer = await admin.post(BOXES, json=NEW | {field: value})
         assert (refused_field(answer), word in answer.text) == (field, True), answer.text
     path, _ = await teach(admin, free=(), occupied=())

@@ -123,12 +123,17 @@ async def test_misheard_speech_is_found_by_classes_colours_and_cameras(api):
             assert "near match" in answer or heard == cooker, words
 
     for words, heard in {
-        "suitcase near the fountain": case, "blue suitcase near the fountain": case,
-        "suitcase near the fountain at gate": case, "suitcase near the fountain at yard": None,
-        "was there a suitcase near the fountain?": case, "a white truck": truck,
-        "did anybody say put the parcel by the yard?": pencil, "the silver car is outside": tar,
-        "der Koffer steht neben dem Brunnen": cooker, "car in the yard": None,
-    }.items():  # fmt: skip
+        "suitcase near the fountain": case,
+        "blue suitcase near the fountain": case,
+        "suitcase near the fountain at gate": case,
+        "suitcase near the fountain at yard": None,
+        "was there a suitcase near the fountain?": case,
+        "a white truck": truck,
+        "did anybody say put the parcel by the yard?": pencil,
+        "the silver car is outside": tar,
+        "der Koffer steht neben dem Brunnen": cooker,
+        "car in the yard": None,
+    }.items():
         await check(words, heard)
     for number, label in enumerate(("suitcase", "dog"), 10):
         await writer.write(make_result(number, make_contribution(number, number, label=label)))

@@ -37,12 +37,22 @@ def report(api: WholeApi, problem: str = "") -> None:
     """Write what a recorder would."""
     statuses = [
         CameraStatus(
-            tenant="default", camera=camera, state=CameraState.RECORDING, since_us=T0, cause=None,
-            reason="", last_packet_us=T0 + 4 * S, packets=0, bytes=0, frames=0, quirks=(),
-            pipeline="", graph="",
+            tenant="default",
+            camera=camera,
+            state=CameraState.RECORDING,
+            since_us=T0,
+            cause=None,
+            reason="",
+            last_packet_us=T0 + 4 * S,
+            packets=0,
+            bytes=0,
+            frames=0,
+            quirks=(),
+            pipeline="",
+            graph="",
         )
         for camera in ("gate", "yard")
-    ]  # fmt: skip
+    ]
     state = CameraState.WAITING if problem else CameraState.RECORDING
     subs = {
         CameraKey("default", each.camera): SubStreamStatus(each._replace(state=state), problem)
@@ -96,8 +106,9 @@ async def test_cost_and_use_of_each_stream(api: WholeApi) -> None:
     ok(await api.admin().patch("/v1/cameras/gate", json={"record": "sub"}))
     items = ok(await api.admin().get("/v1/cameras/gate/streams"))["items"]
     assert [(e["name"], e["state"], e["recorded"]) for e in items] == [
-        ("main", "off", False), ("sub", "recording", True),
-    ]  # fmt: skip
+        ("main", "off", False),
+        ("sub", "recording", True),
+    ]
 
 
 async def test_sub_stream_plays_and_is_no_camera(api: WholeApi) -> None:

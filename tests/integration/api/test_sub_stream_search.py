@@ -40,9 +40,11 @@ async def cameras(footage_cache, monkeypatch):
     main = replace(main, background=cache_directory() / "footage" / "vtest.avi")
     sub = replace(main, width=528, height=432, seed=2)
     blank = encode_media(
-        "blank", [np.zeros((360, 640, 3), np.uint8)] * 5, cache=footage_cache,
+        "blank",
+        [np.zeros((360, 640, 3), np.uint8)] * 5,
+        cache=footage_cache,
         encoding=VideoEncoding(width=640, height=360, fps=Fraction(5)),
-    )  # fmt: skip
+    )
     sources = main, sub, replace(sub, background=None), blank, replace(sub, width=320, height=180)
     fleet = SimulatedFleet(groups=[CameraGroup(source=each) for each in sources])
     async with Simulator(fleet, credentials=Credentials(**LOGIN), cache=film_cache()) as simulator:

@@ -35,9 +35,11 @@ async def test_marks_count_each_event_once_and_jumps_go_by_start(api):
     step_s = next(each for each in range(10, 70) if T0 % (each * S) < (each - 3) * S)
     marks = ok(await get(admin, "timeline", 0, 10 * step_s, camera="gate,yard", steps=10))["items"]
     assert [(m["camera"], m["class"], m["start"], m["end"], m["events"]) for m in marks] == [
-        ("gate", "person", at(0), at(3), 2), ("gate", "car", at(4), at(41), 1),
-        ("yard", "person", at(6), at(7), 1), ("gate", "person", at(80), at(81), 1),
-    ]  # fmt: skip
+        ("gate", "person", at(0), at(3), 2),
+        ("gate", "car", at(4), at(41), 1),
+        ("yard", "person", at(6), at(7), 1),
+        ("gate", "person", at(80), at(81), 1),
+    ]
     (lasting,) = ok(await get(admin, "timeline", 10, 20, camera="gate"))["items"]
     assert lasting["class"] == "car"
     assert await adjacent(admin, -30 * 86_400) == first

@@ -78,8 +78,11 @@ def test_wrong_options_give_one_line(
     done = subprocess.run(
         [sys.executable, "-m", "kilocam", "bench", "analyse", *arguments],
         env=os.environ | {"KILOCAM_CACHE": str(tmp_path)},
-        check=False, capture_output=True, text=True, timeout=60,
-    )  # fmt: skip
+        check=False,
+        capture_output=True,
+        text=True,
+        timeout=60,
+    )
     assert done.returncode == status
     assert says in done.stderr.splitlines()[-1]
     assert "Traceback" not in done.stderr

@@ -103,7 +103,7 @@ def drawn_scene(codec: type[VideoEncoding]) -> LabelledScene:
     ] * MOVING
     return LabelledScene(
         place="made up", sensor="none", video=video, shown=tuple(shown), quiet_first=QUIET
-    )  # fmt: skip
+    )
 
 
 @pytest.fixture(scope="module")

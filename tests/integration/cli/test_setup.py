@@ -44,9 +44,12 @@ def _run(cache: Path, *options: str, **variables: str) -> subprocess.CompletedPr
     closed = {"PATH": "/nowhere", "https_proxy": CLOSED_PORT, "npm_config_userconfig": os.devnull}
     return subprocess.run(
         [sys.executable, "-c", _WITHOUT_WAITS, "setup", "--cache", str(cache), *options],
-        capture_output=True, text=True, check=False, env=os.environ | closed | variables,
+        capture_output=True,
+        text=True,
+        check=False,
+        env=os.environ | closed | variables,
         timeout=300,
-    )  # fmt: skip
+    )
 
 
 def _messages(done: subprocess.CompletedProcess[str]) -> list[str]:
@@ -117,9 +120,14 @@ def speech(cache: Path) -> SpeechModelChoice:
 def test_setup_keeps_the_english_speech_model(cache: Path, speech: SpeechModelChoice) -> None:
     (speech.directory / "model.bin").write_bytes(b"weights")
     manifest = ModelManifest(
-        name=ENGLISH_SPEECH_MODEL, version="0.1.0", file="model.bin", licence="MIT", source="PyPI",
-        sha256=hashlib.sha256(b"weights").hexdigest(), runtime=SPEECH_RUNTIME,
-    )  # fmt: skip
+        name=ENGLISH_SPEECH_MODEL,
+        version="0.1.0",
+        file="model.bin",
+        licence="MIT",
+        source="PyPI",
+        sha256=hashlib.sha256(b"weights").hexdigest(),
+        runtime=SPEECH_RUNTIME,
+    )
     (speech.directory / f"{manifest.name}.json").write_text(manifest.to_json())
     done = _run(cache)
 

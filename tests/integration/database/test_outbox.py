@@ -44,8 +44,9 @@ async def put(database: TenantDatabase, tenant: str, *numbers: int) -> None:
         for number in numbers:
             await transaction.execute(
                 "insert into kilocam.outbox (tenant, topic, body) values ($1, 'test', $2)",
-                tenant, {"n": number},
-            )  # fmt: skip
+                tenant,
+                {"n": number},
+            )
 
 
 @pytest_asyncio.fixture

@@ -22,10 +22,22 @@ RECIPE = ROOT / "deploy/Dockerfile"
 def programs() -> Path:
     prefix, names = cache_directory() / "container-tools", ["docker-compose", "actionlint"]
     if not all((prefix / "bin" / name).exists() for name in names):
-        subprocess.run([
-            "micromamba", "create", "--quiet", "--yes", "--prefix", prefix, "--override-channels",
-            "--channel", "conda-forge", "shellcheck", *names,
-        ], check=True)  # fmt: skip
+        subprocess.run(
+            [
+                "micromamba",
+                "create",
+                "--quiet",
+                "--yes",
+                "--prefix",
+                prefix,
+                "--override-channels",
+                "--channel",
+                "conda-forge",
+                "shellcheck",
+                *names,
+            ],
+            check=True,
+        )
     return prefix / "bin"
 
 

@@ -98,11 +98,12 @@ def passing(label: str, ordinal: int = 0) -> Contribution:
     (width, height), (w, h) = SCENE_SIZE, CAR.size
     boxes = [
         TimedBox(
-            at_us=T0 + n * S // 10, score=0.9,
+            at_us=T0 + n * S // 10,
+            score=0.9,
             box=((20 + 37 * n) / width, 340 / height, w / width, h / height),
         )
         for n in (0, 5, 10, 15)
-    ]  # fmt: skip
+    ]
     id_ = event_id(GATE, T0, ordinal)
     return Contribution(event_id=id_, opens=True, label=label, still=False, boxes=boxes)
 
@@ -110,9 +111,13 @@ def passing(label: str, ordinal: int = 0) -> Contribution:
 def result(clock: FakeClock, *objects: Contribution) -> WindowResult:
     return WindowResult(
         window=Window(tenant=GATE.tenant, camera=GATE.camera, start_us=T0, end_us=T0 + 2 * S),
-        version=PIPELINE_VERSION, partition=GATE.partition, position=StreamPosition(1, 1),
-        looked_us=clock.wall_us(), objects=objects, changed=(0.0, 0.0, 1.0, 1.0),
-    )  # fmt: skip
+        version=PIPELINE_VERSION,
+        partition=GATE.partition,
+        position=StreamPosition(1, 1),
+        looked_us=clock.wall_us(),
+        objects=objects,
+        changed=(0.0, 0.0, 1.0, 1.0),
+    )
 
 
 @asynccontextmanager
@@ -253,10 +258,14 @@ async def test_unknown_thing_gets_its_class_after_a_second_crash(database: Tenan
     )
     for footage in (Footage(), Parts()):
         service = StrongLookService(
-            footage=footage, clock=clock, workers=Parts(), sink=windows,
-            states=DetectionStateStore(), is_installed=lambda: False,
+            footage=footage,
+            clock=clock,
+            workers=Parts(),
+            sink=windows,
+            states=DetectionStateStore(),
+            is_installed=lambda: False,
             find_embedder=lambda: Embedder("a car seen from above"),
-        )  # fmt: skip
+        )
         async with owning(runner_of(service), database, GATE.partition):
             while not service.counts["made_up" if isinstance(footage, Footage) else "named"]:
                 await asyncio.sleep(0.01)

@@ -72,11 +72,13 @@ class Porch:
         rules = CorrectionCache(self.database, clock := FakeClock(T0))
         await rules.of_camera(GATE)
         service = parcel_enrichment(
-            self.footage, self.database, clock,
+            self.footage,
+            self.database,
+            clock,
             SimpleNamespace(do=partial(asyncio.to_thread, self.model.embed)),
             areas_of=lambda key: [replace(e, since_us=T0) for e in rules.parcel_areas(key)],
             corrections_of=rules.of_camera,
-        ).service  # fmt: skip
+        ).service
         decode = partial(asyncio.to_thread, reduce_key_frame, PictureReader())
         service.decoder, service.is_installed = SimpleNamespace(do=decode), lambda: has_model
         service.is_available()
@@ -84,9 +86,14 @@ class Porch:
 
     def show(self, service: ParcelService, at_s: int) -> None:
         summary = AnalysisSummary(
-            key=GATE, window=window_at(at_s), gop_us=0, changed=None, has_moving_object=False,
-            grey=grey_of(self.scenes[at_s // SCENE_S]), has_audio=False,
-        )  # fmt: skip
+            key=GATE,
+            window=window_at(at_s),
+            gop_us=0,
+            changed=None,
+            has_moving_object=False,
+            grey=grey_of(self.scenes[at_s // SCENE_S]),
+            has_audio=False,
+        )
         service.looked(summary)
 
     async def watch(self, from_s: int = 0, to_s: int = 0, step_s: int = 2) -> ParcelService:

@@ -91,9 +91,14 @@ class Analyst:
 
     async def read_sign(self, key: CameraKey, at_s: int, state: dict) -> dict:
         summary = AnalysisSummary(
-            key=key, window=window_at(key, at_s), gop_us=T0 + at_s * S, grey=None, has_audio=True,
-            changed=(0.3, 0.16, 0.4, 0.18), has_moving_object=False,
-        )  # fmt: skip
+            key=key,
+            window=window_at(key, at_s),
+            gop_us=T0 + at_s * S,
+            grey=None,
+            has_audio=True,
+            changed=(0.3, 0.16, 0.4, 0.18),
+            has_moving_object=False,
+        )
         return await self.stored.enrich_windows(key, [summary], None, state)
 
     async def enrich(self, key: CameraKey, *, repeats: bool = False) -> dict[str, str]:
@@ -224,9 +229,15 @@ async def test_strong_look_names_an_unknown_thing(database, film) -> None:
             it.only("strong_look", "plates")
             found = await it.detect(GATE, label="unknown")
             summary = AnalysisSummary(
-                key=GATE, window=found.window, gop_us=0, grey=None, has_audio=False, changed=None,
-                has_moving_object=True, objects=tuple(found.objects),
-            )  # fmt: skip
+                key=GATE,
+                window=found.window,
+                gop_us=0,
+                grey=None,
+                has_audio=False,
+                changed=None,
+                has_moving_object=True,
+                objects=tuple(found.objects),
+            )
             for _ in range(2):
                 await it.stored.enrich_windows(GATE, [summary], None, {})
             assert not any(it.runner.loops["plates"].service.queues)

@@ -32,19 +32,24 @@ def result_with_events(
     """A window of two seconds with new objects."""
     box = TimedBox(at_us=at_us, box=(0.1, 0.2, 0.25, 0.5), score=score)
     return WindowResult(
-        window=Window(
-            tenant=key.tenant, camera=key.camera, start_us=at_us, end_us=at_us + 2 * S
-        ),
-        version=VERSION, partition=key.partition, position=StreamPosition(7, next(_numbers)),
-        looked_us=at_us, changed=None, stages={},
+        window=Window(tenant=key.tenant, camera=key.camera, start_us=at_us, end_us=at_us + 2 * S),
+        version=VERSION,
+        partition=key.partition,
+        position=StreamPosition(7, next(_numbers)),
+        looked_us=at_us,
+        changed=None,
+        stages={},
         objects=tuple(
             Contribution(
-                event_id=event_id(key, at_us, number), opens=True, label=label, still=False,
+                event_id=event_id(key, at_us, number),
+                opens=True,
+                label=label,
+                still=False,
                 boxes=(box,),
             )
             for number, label in enumerate(labels)
         ),
-    )  # fmt: skip
+    )
 
 
 def hourly_results(key: CameraKey, from_us: int, to_us: int) -> Iterator[WindowResult]:

@@ -18,9 +18,16 @@ async def keep(files: ClipFiles, id_: str) -> KeptClip:
 
     size, sha256 = await files.write("default", id_, chunks())
     return KeptClip(
-        id=id_, camera="gate", camera_name="", start_us=0, end_us=1, recorded=1, masked=False,
-        size=size, sha256=sha256,
-    )  # fmt: skip
+        id=id_,
+        camera="gate",
+        camera_name="",
+        start_us=0,
+        end_us=1,
+        recorded=1,
+        masked=False,
+        size=size,
+        sha256=sha256,
+    )
 
 
 async def read(files: ClipFiles, clip: KeptClip, start: int = 0) -> bytes:

@@ -165,8 +165,10 @@ async def test_ignored_areas_of_the_settings_file_are_rules_that_only_it_changes
     await env.fleet.rules.put("default", "gate", "drawn", {"kind": "ignore", **area}, actor="ann")
     changed = area | {"classes": ["person"]}
     assert await apply(area, changed) == {
-        "drawn": (1, None), "settings-file-1": (1, None), "settings-file-2": (2, ["person"]),
-    }  # fmt: skip
+        "drawn": (1, None),
+        "settings-file-1": (1, None),
+        "settings-file-2": (2, ["person"]),
+    }
     with pytest.raises(FleetConflict, match="settings file"):
         await env.fleet.rules.remove("default", "gate", "settings-file-1", actor="ann")
     assert await apply() == {"drawn": (1, None)}

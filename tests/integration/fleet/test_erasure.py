@@ -141,9 +141,12 @@ async def test_default_declared_and_unknown_tenants_are_refused(env: FleetFixtur
     await env.control.apply_declared([CameraSettings(id="door", url=DOOR.url, tenant="acme")])
     erasure = TenantErasure(env.control_database)
     for name, error in [
-        ("default", FleetConflict), ("acme", FleetConflict), ("amce", FleetNotFound),
-        ("_system", InvalidFleetRequest), ("../x", InvalidFleetRequest),
-    ]:  # fmt: skip
+        ("default", FleetConflict),
+        ("acme", FleetConflict),
+        ("amce", FleetNotFound),
+        ("_system", InvalidFleetRequest),
+        ("../x", InvalidFleetRequest),
+    ]:
         with pytest.raises(error):
             await erasure.erase(name)
     assert await erasure.erased_tenants() == {}

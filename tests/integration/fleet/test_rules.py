@@ -41,9 +41,11 @@ async def test_rule_is_created_changed_and_removed(env: FleetFixture) -> None:
     assert again.version == 4  # a rule's hits name a version: none ever comes twice
     told = await fleet_history(env.fleet, "default", aggregate="rule/gate/hall")
     assert [(e.kind, e.actor) for e in told] == [
-        ("rule_put", "token/1"), ("rule_removed", "token/1"),
-        ("rule_put", "x"), ("rule_put", "token/1"),
-    ]  # fmt: skip
+        ("rule_put", "token/1"),
+        ("rule_removed", "token/1"),
+        ("rule_put", "x"),
+        ("rule_put", "token/1"),
+    ]
 
 
 async def test_masks_include_every_redaction_rule(env: FleetFixture) -> None:

@@ -187,6 +187,13 @@ async def test_schema_has_nothing_that_a_copy_would_break(home):
                  and pg_get_indexdef(indexrelid) !~ '[( ]tenant[,)]'"""
         )
         assert set(await transaction.fetchval("select array_agg(tgname) from pg_trigger")) == {
-            "add_stages", "add_stages_again", "take_stages", "set_plate_key", "publish",
-            "only_old", "not_erased", "note_erased_end", "wake",
-        }  # fmt: skip
+            "add_stages",
+            "add_stages_again",
+            "take_stages",
+            "set_plate_key",
+            "publish",
+            "only_old",
+            "not_erased",
+            "note_erased_end",
+            "wake",
+        }

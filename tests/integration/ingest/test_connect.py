@@ -44,9 +44,13 @@ async def recording(
     sink: MemoryPieceSink, dialler: RecordingDialler, *urls: str, handshake_s: float = 10
 ) -> AsyncIterator[ConnectionManager]:
     ingest = ConnectionManager(
-        sink=sink, clock=SystemClock(), random=Random(1), dialler=dialler, epoch=7,
+        sink=sink,
+        clock=SystemClock(),
+        random=Random(1),
+        dialler=dialler,
+        epoch=7,
         handshake_s=handshake_s,
-    )  # fmt: skip
+    )
     ingest.apply(specs(*urls))
     running = asyncio.create_task(ingest.run())
     try:

@@ -161,9 +161,13 @@ async def recorded(
     """Record while the block runs; cameras are named by their numbers."""
     sink, pipelines = MemoryPieceSink(), GStreamerPipelines(notes)
     ingest = ConnectionManager(
-        sink=sink, clock=SystemClock(), random=Random(1), dialler=TcpDialler(), epoch=1,
+        sink=sink,
+        clock=SystemClock(),
+        random=Random(1),
+        dialler=TcpDialler(),
+        epoch=1,
         runner=pipelines,
-    )  # fmt: skip
+    )
     ingest.apply(CameraSpec(tenant="default", camera=str(n), url=u) for n, u in enumerate(urls))
     running = asyncio.create_task(ingest.run())
     try:

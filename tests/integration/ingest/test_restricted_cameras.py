@@ -156,9 +156,13 @@ async def test_a_pipeline_plays_from_an_open_address(tmp_path):
 async def test_a_recorder_limits_only_restricted_cameras_and_needs_only_its_file(tmp_path):
     networks = TenantNetworks({"acme": ["127.0.0.0/8"]})
     ingest = ConnectionManager(
-        sink=MemoryPieceSink(), clock=SystemClock(), random=Random(1), dialler=TcpDialler(),
-        epoch=1, restricted_dialler=networks.dialler_for,
-    )  # fmt: skip
+        sink=MemoryPieceSink(),
+        clock=SystemClock(),
+        random=Random(1),
+        dialler=TcpDialler(),
+        epoch=1,
+        restricted_dialler=networks.dialler_for,
+    )
     file, cipher = tmp_path / "cameras.json", AddressCipher(Keyring.open(tmp_path / "keys.json"))
     async with SnapshotCamera().serving() as theirs, SnapshotCamera().serving() as stored:
         cameras = [
@@ -173,9 +177,12 @@ async def test_a_recorder_limits_only_restricted_cameras_and_needs_only_its_file
         assert read[2].place.hosts == (CLOSED,)
         # An address that a tenant writes itself is checked when it is stored; a name is not.
         named = AssignedCamera(
-            tenant="acme", camera="new", url=theirs.url().replace(CLOSED, "localhost"), keep_us=1,
+            tenant="acme",
+            camera="new",
+            url=theirs.url().replace(CLOSED, "localhost"),
+            keep_us=1,
             restricted=read[0].restricted,
-        )  # fmt: skip
+        )
         RecordedCameras(ingest, networks=networks).apply([named, *read[1:]])
         running = asyncio.create_task(ingest.run())
         async with asyncio.timeout(30):

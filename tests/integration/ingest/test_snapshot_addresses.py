@@ -40,14 +40,24 @@ class SteppedSession:
     async def open(self, url: str, pins: CertificatePins | None = None) -> "SteppedSession":
         connected = await open_camera(url, TcpDialler(), None, pins=pins)
         self.session = CameraSession(
-            tenant=KEY.tenant, camera=KEY.camera, session=1, epoch=1, started_us=T0,
-            source=connected.source, sdp=connected.sdp, tracks=connected.tracks,
-        )  # fmt: skip
+            tenant=KEY.tenant,
+            camera=KEY.camera,
+            session=1,
+            epoch=1,
+            started_us=T0,
+            source=connected.source,
+            sdp=connected.sdp,
+            tracks=connected.tracks,
+        )
         self.stream = start_session(
-            session=self.session, connected=connected, sink=self.sink, arrival_clock=self.clock,
-            now_us=0, last_freeze=lambda: (0, 0),
+            session=self.session,
+            connected=connected,
+            sink=self.sink,
+            arrival_clock=self.clock,
+            now_us=0,
+            last_freeze=lambda: (0, 0),
             on_end=lambda _, failure: self.failures.append(failure),
-        )  # fmt: skip
+        )
         self.stream.receive(connected.rest, 0)
         return self
 

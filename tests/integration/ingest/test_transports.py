@@ -87,9 +87,14 @@ async def recording(
 ) -> AsyncIterator[tuple[ConnectionManager, MemoryPieceSink]]:
     sink = MemoryPieceSink()
     manager = ConnectionManager(
-        sink=sink, clock=SystemClock(), random=Random(1), dialler=TcpDialler(), epoch=1,
-        handshake_s=60, pin_folder=pins,
-    )  # fmt: skip
+        sink=sink,
+        clock=SystemClock(),
+        random=Random(1),
+        dialler=TcpDialler(),
+        epoch=1,
+        handshake_s=60,
+        pin_folder=pins,
+    )
     manager.apply([CameraSpec(tenant="default", camera="c", url=url, transport=transport)])
     running = asyncio.create_task(manager.run())
     try:

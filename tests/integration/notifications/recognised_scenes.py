@@ -56,11 +56,14 @@ async def hold_state(api, state, first, last=None, *, is_change=True, is_history
     id_ = f"{make_contribution(first, first).event_id[:-1]}{is_change + 2 * is_history}"
     contributions = [
         replace(
-            make_contribution(first, window, label="state"), event_id=id_, state=state,
-            state_box="Garage", still=window > first or is_history or not is_change,
+            make_contribution(first, window, label="state"),
+            event_id=id_,
+            state=state,
+            state_box="Garage",
+            still=window > first or is_history or not is_change,
         )
         for window in {first, last or first}
-    ]  # fmt: skip
+    ]
     async with api.stores.database.for_tenant("default") as transaction:
         await put_lasting_contributions(transaction, GATE, contributions)
     await film(api)

@@ -130,10 +130,13 @@ async def test_confirming_is_repeatable_and_removing_leaves_no_rule(api, model, 
     assert "already" in (await confirm(ann, "helmet", classes=["dog"])).text
     model.name = ""
     for refused, why in (
-        (HELMET, "models add smolvlm-256m"), ({}, "waits for"), ({"zones": ["lawn"]}, "lawn"),
-        ({"cameras": ["vault"]}, "vault"), ({"classes": ["dragon"]}, "dragon"),
+        (HELMET, "models add smolvlm-256m"),
+        ({}, "waits for"),
+        ({"zones": ["lawn"]}, "lawn"),
+        ({"cameras": ["vault"]}, "vault"),
+        ({"classes": ["dragon"]}, "dragon"),
         ({"classes": ["speech"], "words": ["out"]}, "never"),
-    ):  # fmt: skip
+    ):
         answer = await confirm(ann, "x", language="en", **refused)
         assert (answer.status_code, why in answer.text) == (422, True), answer.text
     sentence = {"name": "x", "query": "tell me when a worker has no helmet after 10 pm"}

@@ -32,8 +32,10 @@ async def test_large_answers_fail(tenant):
         server.will(bomb, never_ends, answers(b"{}"))
         url = f"json://127.0.0.1:{server.port}/"
         assert [await sender.send(tenant, url, "a", "b", b"") for _ in range(3)] == [
-            False, False, True,
-        ]  # fmt: skip
+            False,
+            False,
+            True,
+        ]
 
 
 async def test_answer_without_end_frees_its_thread(monkeypatch):

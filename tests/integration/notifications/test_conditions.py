@@ -228,10 +228,11 @@ async def test_drawn_rule_must_be_on_a_camera_of_the_alert(api):
     ok(await ann.put("/v1/cameras/gate/rules/way", json=LINE))
     ok(await ann.put("/v1/cameras/gate/rules/bay", json={"kind": "zone", "polygon": LEFT_HALF}))
     for wrong, field in (
-        ({"rules": ["other"]}, "rules"), ({"rules": ["way"], "cameras": ["yard"]}, "rules"),
+        ({"rules": ["other"]}, "rules"),
+        ({"rules": ["way"], "cameras": ["yard"]}, "rules"),
         ({"rules": ["bay"], "direction": "left_to_right"}, "direction"),
         ({"words": ["the"]}, "words"),
-    ):  # fmt: skip
+    ):
         assert refused_field(await put_rule(ann, "x", **wrong)) == field
         assert refused_field(await save(ann, "x", **wrong)) == field
     assert refused_field(await save(ann, "x", absence={"by": "09:00"})) == "absence"

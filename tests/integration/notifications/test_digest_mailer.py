@@ -42,9 +42,12 @@ SECRET = "s3cret words"
 
 def settings(server: SmtpServer, **more: object) -> MailSettings:
     given = {
-        "host": "localhost", "port": server.port, "security": "none",
-        "sender": "kilocam@shop.example", "to": ("owner@shop.example", "guard@shop.example"),
-    }  # fmt: skip
+        "host": "localhost",
+        "port": server.port,
+        "security": "none",
+        "sender": "kilocam@shop.example",
+        "to": ("owner@shop.example", "guard@shop.example"),
+    }
     return MailSettings.model_validate({**given, **more})
 
 

@@ -67,20 +67,23 @@ async def test_crossing_between_two_events_of_one_person_notifies(api):
 async def test_messages_say_what_happened(api):
     ann = await api.user("Ann", role="admin")
     drawn = {
-        "hall": HALL, "door": LINE,
+        "hall": HALL,
+        "door": LINE,
         "stay": {"kind": "loitering", "zone": "hall", "seconds": 9, "classes": ["person"]},
         "full": {"kind": "crowd", "zone": "hall", "count": 2, "classes": ["person"]},
         "bag": {"kind": "left_object", "zone": "hall", "seconds": 10},
-    }  # fmt: skip
+    }
     await draw(ann, **drawn)
     with push_receiver() as receiver:
         hook = f"http://127.0.0.1:{receiver.server_port}/chat"
         for name in ("door", "stay", "full", "bag"):
             ok(await put_rule(ann, name, rules=[name], webhook=hook))
         await film(
-            api, track("person", 0, [0.3] * 8), track("person", 2, IN),
+            api,
+            track("person", 0, [0.3] * 8),
+            track("person", 2, IN),
             track("backpack", 60, [0.4] * 10, still=True),
-        )  # fmt: skip
+        )
         assert await names(api, ann) == ["bag", "door", "full", "stay"]
         texts = {
             json.loads(body)["text"].split(" · gate")[0] for _, body in receiver.received["/chat"]
@@ -88,9 +91,11 @@ async def test_messages_say_what_happened(api):
         stories = [json.loads(e)["text"].splitlines()[1] for _, e in receiver.received["/chat"]]
     assert any('went in through "door"' in each for each in stories)
     assert texts == {
-        "Person · Went in at door", "Person · Loitering: stay", "Crowd: full",
+        "Person · Went in at door",
+        "Person · Loitering: stay",
+        "Crowd: full",
         "Backpack · Left object: bag",
-    }  # fmt: skip
+    }
 
 
 async def test_speeding_notifies_once_although_its_fastest_moment_moves(api):

@@ -78,9 +78,12 @@ async def test_clock_time_is_on_the_day_of_the_film(api):
     start_us = parse_time("2021-03-04T10:00:00Z")
     await note_import(api.stores.database, GATE._replace(camera="neighbour"), start_us, 600)
     for time, is_then in {
-        "at 10:05": True, "between 9 am and 11 am": True, "yesterday at 10:05": False,
-        "in the last hour": False, "on 2022-01-05 at 10:05": False,
-    }.items():  # fmt: skip
+        "at 10:05": True,
+        "between 9 am and 11 am": True,
+        "yesterday at 10:05": False,
+        "in the last hour": False,
+        "on 2022-01-05 at 10:05": False,
+    }.items():
         question = {"question": f"how many cars were at neighbour {time}?", "timezone": "UTC"}
         reply = ok(await api.admin().post("/v1/ask", json=question))
         assert reply["plan"]["from"].startswith("2021-03-04") is is_then, time

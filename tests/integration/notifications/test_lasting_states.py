@@ -16,8 +16,11 @@ async def test_lasting_state_counts_once_across_an_unknown_time(api, ida):
     ok(await save(ida, "long", **condition))
     await put_rules(ida, long=condition)
     for state, start, end, is_change, count in (
-        ("Open", 0, 200, True, 0), ("Open", 300, 350, False, 1), ("Open", 500, 900, False, 1),
-        ("closed", 901, 950, True, 1), ("Open", 951, 1300, True, 2),
-    ):  # fmt: skip
+        ("Open", 0, 200, True, 0),
+        ("Open", 300, 350, False, 1),
+        ("Open", 500, 900, False, 1),
+        ("closed", 901, 950, True, 1),
+        ("Open", 951, 1300, True, 2),
+    ):
         await hold_state(api, state, first + start, first + end, is_change=is_change)
         assert ((await told(api, ida))["long"], (await found(ida))["long"]) == (count, count)

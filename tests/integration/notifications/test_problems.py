@@ -94,8 +94,9 @@ async def test_problem_notifies_at_its_start_and_end_whatever_the_servers_do(api
         watch.restart(count)
         await watch.run(40)
     assert await told(ann, "problem_kind", "label", "is_over", "count") == [
-        ("not_copied", "north", False, 1), ("not_copied", "north", True, 1)
-    ]  # fmt: skip
+        ("not_copied", "north", False, 1),
+        ("not_copied", "north", True, 1),
+    ]
 
 
 async def test_released_faults_keep_their_patience_and_notify_again_when_they_return(api, watch):
@@ -201,11 +202,13 @@ async def test_each_user_is_told_what_health_shows_that_user(api, watch):
 
 async def test_machine_that_is_away_notifies_once_and_no_other_tenant(api, watch, monkeypatch):
     async def states(_self):
-        return MachineStates(machines=(
-            MachineState(name="cellar", state="away"),
-            MachineState(name="retired", state="away", is_drained=True),
-            MachineState(name="first", state="running"),
-        ))  # fmt: skip
+        return MachineStates(
+            machines=(
+                MachineState(name="cellar", state="away"),
+                MachineState(name="retired", state="away", is_drained=True),
+                MachineState(name="first", state="running"),
+            )
+        )
 
     monkeypatch.setattr(MachineAdmin, "states", states)
     report(api)

@@ -30,9 +30,10 @@ async def prepare(api):
     admin = api.admin()
     ok(await admin.patch("/v1/cameras/yard", json={"name": "Front door", "groups": ["Harbour"]}))
     for name, rule in {
-        "line-1": LINE, "bay": {"kind": "zone", "polygon": LEFT_HALF},
+        "line-1": LINE,
+        "bay": {"kind": "zone", "polygon": LEFT_HALF},
         "waiting": {"kind": "loitering", "zone": "bay", "seconds": 30},
-    }.items():  # fmt: skip
+    }.items():
         ok(await admin.put(f"/v1/cameras/gate/rules/{name}", json=rule))
     family = {"name": "Family", "entries": [{"plate": "M AB 1230", "name": "Anna"}]}
     ok(await admin.put("/v1/plate-lists/family", json=family))

@@ -71,18 +71,26 @@ def clock(window):
 
 async def test_quiet_time_joins_only_the_same_sound_and_no_parcels(api, ida, receiver):
     await put_rules(
-        ida, objects={}, everything={"any_event": True, "services": [receiver.chat]},
-        glass={"sounds": ["Breaking Glass"]}, alarms={"sounds": ["alarm"]},
-        word={"words": ["glass or taken"]}, taken={"states": ["taken"]},
-    )  # fmt: skip
+        ida,
+        objects={},
+        everything={"any_event": True, "services": [receiver.chat]},
+        glass={"sounds": ["Breaking Glass"]},
+        alarms={"sounds": ["alarm"]},
+        word={"words": ["glass or taken"]},
+        taken={"states": ["taken"]},
+    )
     for window, sound in enumerate(["barking", "breaking glass", "barking", "smoke alarm"]):
         await hear(api, window, sound)
     await move_parcel(api, 5, "delivered")
     await move_parcel(api, 6, "taken")
     assert await told(api, ida) == {"everything": 5, "glass": 1, "alarms": 1, "word": 1, "taken": 1}
     assert subjects(receiver) == [
-        "Barking", "Breaking glass", "Parcel delivered", "Parcel taken", "Smoke alarm",
-    ]  # fmt: skip
+        "Barking",
+        "Breaking glass",
+        "Parcel delivered",
+        "Parcel taken",
+        "Smoke alarm",
+    ]
     assert await preview(ida, sounds=["barking", "alarm"], quiet_s=120) == 2
     await sql(api, "update notification set at = at - interval '1 hour'")
     await api.application.notifications.inbox.prune("default")
@@ -93,11 +101,15 @@ async def test_quiet_time_joins_only_the_same_sound_and_no_parcels(api, ida, rec
 
 async def test_state_fires_once_for_each_real_change(api, ida, receiver):
     await put_rules(
-        ida, objects={}, word={"words": ["open"]}, everything={"any_event": True},
-        visits={"any_event": True, "min_seconds": 5}, opens={"states": ["open"]},
+        ida,
+        objects={},
+        word={"words": ["open"]},
+        everything={"any_event": True},
+        visits={"any_event": True, "min_seconds": 5},
+        opens={"states": ["open"]},
         changes={"state_box": "garage", "services": [receiver.chat]},
         away={"states": ["open"], "mode": "away"},
-    )  # fmt: skip
+    )
     await hold_state(api, "Open", 0, 5, is_history=True)
     await hold_state(api, "closed", 10, 15, is_change=False)
     assert await told(api, ida) == {}
@@ -121,10 +133,12 @@ async def test_lasting_state_fires_once_although_it_began_before_rule_and_hours(
     ok(await ida.put("/v1/timezone", json={"timezone": "UTC"}))
     ok(await save(ida, "search", **condition))
     await put_rules(
-        ida, long={**condition, "paused_until": None, "services": [receiver.chat]},
-        longer={**condition, "min_seconds": 80_000}, opens={"states": ["open"], **hours},
+        ida,
+        long={**condition, "paused_until": None, "services": [receiver.chat]},
+        longer={**condition, "min_seconds": 80_000},
+        opens={"states": ["open"], **hours},
         history={"states": ["closed"], "min_seconds": 60},
-    )  # fmt: skip
+    )
     await hold_state(api, "closed", 0, 90, is_history=True)
     await hold_state(api, "Open", 100, night - 40)
     assert (await told(api, ida), await found(ida)) == ({}, {})
@@ -137,10 +151,11 @@ async def test_lasting_state_fires_once_although_it_began_before_rule_and_hours(
 async def test_late_faces_fire_once_and_the_family_is_no_stranger(api, ida, receiver):
     ok(await ida.put("/v1/plate-lists/family", json=VAN))
     conditions = {
-        "strangers": {"faces": ["stranger"]}, "unsure": {"faces": ["stranger", "not_seen"]},
+        "strangers": {"faces": ["stranger"]},
+        "unsure": {"faces": ["stranger", "not_seen"]},
         "anna": {"names": ["anna berg"]},
         "on-foot": {"names": ["Anna Berg"], "classes": ["person"]},
-    }  # fmt: skip
+    }
     for name, condition in conditions.items():
         ok(await put_rule(ida, name, quiet_s=0, **condition))
         ok(await save(ida, name, **condition))
@@ -224,11 +239,13 @@ async def test_alerts_follow_a_renamed_person_and_forget_a_removed_one(api, ida)
 
 async def test_what_cannot_fire_is_refused_or_warned_of(api, ida, missing_models):
     for condition, field in (
-        ({"state_box": "shed"}, "state_box"), ({"states": ["ajar"]}, "states"),
+        ({"state_box": "shed"}, "state_box"),
+        ({"states": ["ajar"]}, "states"),
         ({"state_box": "garage", "cameras": ["yard"]}, "state_box"),
-        ({"state_box": "garage", "states": ["taken"]}, "states"), ({"names": ["Zoe"]}, "names"),
+        ({"state_box": "garage", "states": ["taken"]}, "states"),
+        ({"names": ["Zoe"]}, "names"),
         ({"names": ["Bob"], "classes": ["car"]}, "names"),
-    ):  # fmt: skip
+    ):
         assert refused_field(await put_rule(ida, "new", **condition)) == field
         assert refused_field(await save(ida, "new", **condition)) == field
     assert "Anna Berg" in (await put_rule(ida, "new", names=["Anna"])).json()["detail"]
@@ -238,11 +255,12 @@ async def test_what_cannot_fire_is_refused_or_warned_of(api, ida, missing_models
     await boxes.remove_example("default", box.id, 0)
     missing_models["package"] = "siglip2-base"
     for word, condition in {
-        "models add siglip2-base": {"states": ["delivered"]}, "not analysed": {"sounds": ["siren"]},
+        "models add siglip2-base": {"states": ["delivered"]},
+        "not analysed": {"sounds": ["siren"]},
         "no parcel area": {"states": ["taken"], "cameras": ["yard"]},
         "switched off": {"faces": ["stranger"], "cameras": ["yard"]},
         "not taught": {"state_box": "garage"},
-    }.items():  # fmt: skip
+    }.items():
         assert word in ok(await put_rule(ida, "new", **condition))["warning"]
         assert word in ok(await save(ida, word, **condition))["note"]
     await boxes.remove("default", box.id)

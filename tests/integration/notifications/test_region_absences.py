@@ -59,8 +59,9 @@ async def north(postgres, tmp_path, ten_seconds, monkeypatch, events):
 async def test_region_tells_what_did_not_happen_and_what_it_could_not_see(north):
     await north.dock.watch("yard", BY, cameras=["north-gate", "north-yard"])
     assert await north.dock.told(_LATE_S) == [
-        ("person", "nothing", "north-gate"), ("yard", "blind", "north-yard"),
-    ]  # fmt: skip
+        ("person", "nothing", "north-gate"),
+        ("yard", "blind", "north-yard"),
+    ]
 
 
 @pytest.mark.parametrize("events", ["stay"])

@@ -63,8 +63,11 @@ async def test_fields_are_checked_where_their_facts_are(linked):
     await see(north, soon(), key=YARD, label="cow", colours=("blue",))
     await follow(linked)
     assert await inbox(centre, ann, "rule_name", "label") == [
-        ("colour", "horse"), ("excluded", "cow"), ("group", "cow"), ("words", "cow"),
-    ]  # fmt: skip
+        ("colour", "horse"),
+        ("excluded", "cow"),
+        ("group", "cow"),
+        ("words", "cow"),
+    ]
     assert "horse" not in (await stored_text(centre)).replace('[""horse""]', "")
     assert await outdated(ann) == {}
 

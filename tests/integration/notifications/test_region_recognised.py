@@ -51,7 +51,7 @@ async def let_all_happen(linked, first):
     for sound, state, parcel, plate in (
         ("barking", "closed", "taken", "XY 9876"),
         ("breaking glass", "Open", "delivered", "AB 1234"),
-    ):  # fmt: skip
+    ):
         await hear(north, next(windows), sound)
         await hold_state(north, state, next(windows))
         await move_parcel(north, next(windows), parcel)
@@ -67,8 +67,13 @@ async def test_rules_and_previews_work_through_a_region(linked, ida, receiver):
     await let_all_happen(linked, 0)
     assert await told(linked.centre, ida) == _FIRED
     assert subjects(receiver) == [
-        "Anna Berg", "Breaking glass", "Car", "Garage: Open", "Parcel delivered", "Stranger",
-    ]  # fmt: skip
+        "Anna Berg",
+        "Breaking glass",
+        "Car",
+        "Garage: Open",
+        "Parcel delivered",
+        "Stranger",
+    ]
     for name, condition in _CONDITIONS.items():
         assert await preview(ida, quiet_s=120, **condition) == (_FIRED[name], [])
     assert "Garage" not in await stored_text(linked.centre)
@@ -87,9 +92,12 @@ async def test_mcp_client_sets_up_alerts_for_a_region_and_reads_them(linked, ida
         return result["structuredContent"]
 
     for name, sentence in {
-        "glass": "glass breaks", "garage": "the garage opens", "parcel": "a parcel is delivered",
-        "stranger": "a stranger comes", "home": "Anna comes",
-    }.items():  # fmt: skip
+        "glass": "glass breaks",
+        "garage": "the garage opens",
+        "parcel": "a parcel is delivered",
+        "stranger": "a stranger comes",
+        "home": "Anna comes",
+    }.items():
         answer = await call("ask", question=f"Tell me when {sentence}")
         await call("create_alert", name=name, plan=answer["plan"], user=user_id("Ida"))
     await let_all_happen(linked, soon())
@@ -97,9 +105,13 @@ async def test_mcp_client_sets_up_alerts_for_a_region_and_reads_them(linked, ida
     alerts = (await call("list_alerts"))["items"]
     fields = ("sound", "state", "plate", "name", "face")
     assert [(e["search"], next(filter(None, map(e["event"].get, fields)))) for e in alerts] == [
-        ("glass", "breaking glass"), ("garage", "Open"), ("parcel", "delivered"),
-        ("home", "AB 1234"), ("home", "Anna Berg"), ("stranger", "stranger"),
-    ]  # fmt: skip
+        ("glass", "breaking glass"),
+        ("garage", "Open"),
+        ("parcel", "delivered"),
+        ("home", "AB 1234"),
+        ("home", "Anna Berg"),
+        ("stranger", "stranger"),
+    ]
     copies = await linked.sites["north"].api.stores.searches.of_central.list_searches("default")
     assert "Anna" not in str(copies)
 

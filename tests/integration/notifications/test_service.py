@@ -53,10 +53,14 @@ async def test_only_matching_rules_notify(api):
         ok(await ann.post("/v1/searches", json={"name": query, "query": query}))
     ok(await ann.put("/v1/mode", json={"mode": "away"}))
     pairs = {
-        "classes": (["person"], ["vehicle"]), "cameras": (["gate"], ["yard"]),
-        "groups": (["Front"], ["Back"]), "zones": (["door"], ["lawn"]), "mode": ("away", "home"),
-        "paused_until": (format_time(T0), format_time(now_us())), "search": ("person", "dog"),
-    }  # fmt: skip
+        "classes": (["person"], ["vehicle"]),
+        "cameras": (["gate"], ["yard"]),
+        "groups": (["Front"], ["Back"]),
+        "zones": (["door"], ["lawn"]),
+        "mode": ("away", "home"),
+        "paused_until": (format_time(T0), format_time(now_us())),
+        "search": ("person", "dog"),
+    }
     for field, values in pairs.items():
         for name, value in zip((field, f"not-{field}"), values, strict=True):
             ok(

@@ -113,9 +113,11 @@ async def test_each_kind_alerts_and_answers_also_while_the_site_is_silent(linked
 
     async def check_answers():
         for question, expected in {
-            "did glass break?": "breaking glass", "when was the garage opened?": "Open",
-            "has the parcel come?": "delivered", "when did anna come?": "Anna Berg",
-        }.items():  # fmt: skip
+            "did glass break?": "breaking glass",
+            "when was the garage opened?": "Open",
+            "has the parcel come?": "delivered",
+            "when did anna come?": "Anna Berg",
+        }.items():
             assert await cited(ida, question) == [expected]
         answer = (await ask(ida, "how often did glass break at shop-gate?"))["answer"]
         assert "no sound track" not in answer

@@ -23,9 +23,11 @@ async def test_retry_ends_with_the_permission(api, receiver, monkeypatch, has_ev
     ok(await save(ida, "bob", names=["Bob"]))
     chat = {"services": [receiver.chat]}
     await put_rules(
-        ida, search={"trigger": "search", "search": "bob", **chat},
-        known={"faces": ["known"], **chat}, anybody={"classes": ["person"], **chat},
-    )  # fmt: skip
+        ida,
+        search={"trigger": "search", "search": "bob", **chat},
+        known={"faces": ["known"], **chat},
+        anybody={"classes": ["person"], **chat},
+    )
     receiver.status["/chat"] = 500
     await show_face(api, await see(api, 0), "known", BOB)
     assert len(await told(api, ida)) == 3

@@ -23,9 +23,15 @@ RIGHT = Velocity(pan=1)
 
 def settings_for(url, onvif_url="http://127.0.0.1:9/"):
     return Assignment(
-        tenant="default", camera="gate", url=url, detect_url="", transport="auto", keep_us=None,
-        version=1, options=CameraOptions(onvif_url=onvif_url),
-    )  # fmt: skip
+        tenant="default",
+        camera="gate",
+        url=url,
+        detect_url="",
+        transport="auto",
+        keep_us=None,
+        version=1,
+        options=CameraOptions(onvif_url=onvif_url),
+    )
 
 
 @pytest_asyncio.fixture
@@ -211,12 +217,14 @@ async def test_speaker_is_found_at_the_address_that_onvif_names(camera, controls
 async def test_channel_of_a_recorder_gets_only_its_own_profiles():
     profiles = [
         MediaProfile(
-            token=f"{channel}{sub}", video_source=str(channel), has_ptz=True,
+            token=f"{channel}{sub}",
+            video_source=str(channel),
+            has_ptz=True,
             url=f"rtsp://nvr/live?channel={channel}&subtype={sub}&proto=Onvif",
         )
         for channel in (1, 2)
         for sub in (0, 1)
-    ]  # fmt: skip
+    ]
     own = own_profiles(settings_for("rtsp://a:b@nvr/live?channel=2&subtype=1"), profiles)
     assert [each.token for each in own] == ["20", "21"]
     unnamed = [replace(each, video_source="") for each in profiles]

@@ -150,8 +150,9 @@ async def test_failures_are_tried_again_and_the_last_one_is_undone(acme):
     async with in_background(acme.worker(step, undo).run()):
         ends = [await acme.end(each) for each in (passing, lasting)]
     assert [(e.state, attempts.count(e.id), undone.count(e.id)) for e in ends] == [
-        ("failed", 3, 2), ("failed", 1, 2),
-    ]  # fmt: skip
+        ("failed", 3, 2),
+        ("failed", 1, 2),
+    ]
     assert "password" not in ends[0].error["detail"]
     assert ends[1].error["detail"] == "no footage"
 

@@ -21,9 +21,18 @@ from kilocam.outputs.webhook import WebhookOutput
 
 pytestmark = pytest.mark.asyncio
 EVENT = OutgoingEvent(
-    tenant="default", id="1", camera="gate", label="car", start_us=0, end_us=1, best_us=0,
-    changed=1, cursor="1", withdrawn=False, body={},
-)  # fmt: skip
+    tenant="default",
+    id="1",
+    camera="gate",
+    label="car",
+    start_us=0,
+    end_us=1,
+    best_us=0,
+    changed=1,
+    cursor="1",
+    withdrawn=False,
+    body={},
+)
 
 
 @asynccontextmanager

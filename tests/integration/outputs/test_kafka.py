@@ -101,9 +101,13 @@ async def test_login_asks_for_the_chosen_mechanism(mechanism, tmp_path, monkeypa
 
     async with listening(broker, ssl=tls) as port:
         settings = StreamSettings(
-            name="bus", kind="kafka", url=f"kafkas://localhost:{port}/t", user="u", secret="s",
+            name="bus",
+            kind="kafka",
+            url=f"kafkas://localhost:{port}/t",
+            user="u",
+            secret="s",
             sasl_mechanism=mechanism,
-        )  # fmt: skip
+        )
         async with KafkaOutput(settings) as receiver:
             delivering = asyncio.create_task(receiver.deliver([outgoing(1)], ""))
             await until(lambda: bool(asked))

@@ -67,10 +67,12 @@ async def test_doctor_connects_to_webhooks_and_writes_into_folders(tmp_path):
         closed.bind(("127.0.0.1", 0))
         good, bad = (f"http://127.0.0.1:{e.getsockname()[1]}/hidden" for e in (server, closed))
         found = await examine(
-            tmp_path, HOOK | {"url": good}, HOOK | {"name": "away", "url": bad},
+            tmp_path,
+            HOOK | {"url": good},
+            HOOK | {"name": "away", "url": bad},
             {"name": "lake", "kind": "parquet", "path": str(tmp_path / "new/lake")},
             {"name": "dry", "kind": "parquet", "path": str(tmp_path / "file/lake")},
-        )  # fmt: skip
+        )
     assert [each.ok for each in found] == [True, False, True, False]
     assert "hidden" not in str(found)
     assert not (tmp_path / "new").exists()

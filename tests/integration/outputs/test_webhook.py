@@ -80,9 +80,13 @@ async def test_webhook_signature_covers_time_and_body(server: ModelServer) -> No
     ],
 )
 async def test_anything_but_2xx_acknowledges_nothing(
-    server: ModelServer, act: Act, kind: type[Exception], text: str, wait_us: int,
+    server: ModelServer,
+    act: Act,
+    kind: type[Exception],
+    text: str,
+    wait_us: int,
     caplog: pytest.LogCaptureFixture,
-) -> None:  # fmt: skip
+) -> None:
     caplog.set_level(logging.DEBUG)
     server.will(act)
     async with receiver(server, 0.3 if act is keeps_silent else 20.0) as hook:
@@ -111,8 +115,10 @@ async def test_webhook_request_size_is_limited(server: ModelServer) -> None:
     async with receiver(server) as hook:
         await hook.deliver(items, "")
     assert [[i["id"] for i in asked.body["items"]] for asked in server.asked] == [
-        ["event-1", "event-2"], ["event-3", "event-4"], ["event-5"],
-    ]  # fmt: skip
+        ["event-1", "event-2"],
+        ["event-3", "event-4"],
+        ["event-5"],
+    ]
 
 
 async def test_webhook_gets_all_events_after_failures(

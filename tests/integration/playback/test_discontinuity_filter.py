@@ -40,10 +40,16 @@ class ForeignPacketSource:
         payload = self._other(next(self._number))
         end_us = piece.wall_us + piece.duration_us
         wrong = piece._replace(
-            wall_us=end_us, duration_us=66_000, media_ts=piece.media_ts + 1_400_000_000,
-            key_offset=0, key_us=end_us, flags=_BREAK | PieceFlag.KEY, packets=1, frames=1,
+            wall_us=end_us,
+            duration_us=66_000,
+            media_ts=piece.media_ts + 1_400_000_000,
+            key_offset=0,
+            key_us=end_us,
+            flags=_BREAK | PieceFlag.KEY,
+            packets=1,
+            frames=1,
             payload=payload,
-        )  # fmt: skip
+        )
         self._log.append(wrong)
         self._broken = _BREAK
 

@@ -151,9 +151,14 @@ def check_all_paths(folder, footage):
             window = Window(tenant="default", camera="old", start_us=at_us, end_us=at_us + S)
             first = next(n for n, (_, piece) in enumerate(footage) if piece.key_us == at_us)
             task = AnalysisTask(
-                key=KEY, window=window, previous=None, is_complete=is_complete, effort=effort,
-                footage=footage[first:], state=state,
-            )  # fmt: skip
+                key=KEY,
+                window=window,
+                previous=None,
+                is_complete=is_complete,
+                effort=effort,
+                footage=footage[first:],
+                state=state,
+            )
             outcome = analyser.analyse(task)
             state = outcome.state
             labels |= {each.label for each in outcome.findings.objects}

@@ -93,8 +93,10 @@ def test_key_frames_play_as_stills(plain: PlayableLog, tmp_path: Path) -> None:
     (group,) = groups_of(segments_of(log))
     assert numbers_in(write_group(log, group, tmp_path / "b.mp4")) == keys
     assert [snapshot(log.library, GATE, at(s)).taken_us for s in (0, 5.9, 23.9)] == [
-        at(0), at(4), at(22),
-    ]  # fmt: skip
+        at(0),
+        at(4),
+        at(22),
+    ]
     timeline = footage(log.archive, GATE, at(1), at(23), at(100))
     assert not timeline.gaps
     assert [(s.start_us, s.end_us) for s in timeline.key_frames_only] == [(at(1), at(23))]
@@ -114,8 +116,9 @@ def test_events_play_between_stills(plain: PlayableLog, tmp_path: Path) -> None:
     timeline = footage(log.archive, GATE, at(0), at(23), at(100))
     assert timeline.ranges == (Span(start_us=at(0), end_us=at(23)),)
     assert [(s.start_us, s.end_us) for s in timeline.key_frames_only] == [
-        (at(0), at(8)), (at(13.5), at(23)),
-    ]  # fmt: skip
+        (at(0), at(8)),
+        (at(13.5), at(23)),
+    ]
 
 
 @pytest.mark.parametrize("config", ["29880800", "e9880800", "118856e580"], ids=["v1", "v2", "sync"])

@@ -32,15 +32,28 @@ def file(tmp_path: Path, open_log: OpenLog) -> Path:
     sets = ",".join(base64.b64encode(x).decode() for x in MEDIA.video.parameter_sets)
     tracks = (
         Track(
-            index=0, media="video", codec="h264", payload_type=96, clock_rate=90000, channels=0,
-            rtp_channel=0, rtcp_channel=1, fmtp=f"packetization-mode=1;sprop-parameter-sets={sets}",
+            index=0,
+            media="video",
+            codec="h264",
+            payload_type=96,
+            clock_rate=90000,
+            channels=0,
+            rtp_channel=0,
+            rtcp_channel=1,
+            fmtp=f"packetization-mode=1;sprop-parameter-sets={sets}",
         ),
         Track(
-            index=1, media="audio", codec="mpeg4-generic", payload_type=97,
-            clock_rate=MEDIA.audio.clock_rate, channels=MEDIA.audio.channels,
-            rtp_channel=2, rtcp_channel=3, fmtp=f"mode=AAC-hbr;config={MEDIA.audio.config.hex()}",
+            index=1,
+            media="audio",
+            codec="mpeg4-generic",
+            payload_type=97,
+            clock_rate=MEDIA.audio.clock_rate,
+            channels=MEDIA.audio.channels,
+            rtp_channel=2,
+            rtcp_channel=3,
+            fmtp=f"mode=AAC-hbr;config={MEDIA.audio.config.hex()}",
         ),
-    )  # fmt: skip
+    )
     writer = open_log()
     writer.open_session(
         CameraSession(

@@ -175,9 +175,10 @@ def test_full_disk_leaves_the_file_and_is_reported(log: Path) -> None:
 def test_damage_in_a_kept_piece_is_not_hidden(log: Path) -> None:
     (file,) = log_files([log])
     (line,) = [
-        each for each in list_records(file)
+        each
+        for each in list_records(file)
         if each.header.key == GATE and each.header.key_us == START_US + 8 * S
-    ]  # fmt: skip
+    ]
     stored = bytearray(file.read_bytes())
     stored[line.offset + line.length - 1] ^= 1
     file.write_bytes(stored)

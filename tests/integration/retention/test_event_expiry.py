@@ -107,9 +107,13 @@ async def test_events_stay_while_there_is_footage_of_their_day(
     control: ControlDatabase, clock: SteppingClock, tmp_path: Path
 ) -> None:
     name = FileName(
-        created_us=START_US, recorder="r0", keep_s=90 * 86_400, first_us=START_US,
-        last_us=START_US + HOUR, sealed=True,
-    )  # fmt: skip
+        created_us=START_US,
+        recorder="r0",
+        keep_s=90 * 86_400,
+        first_us=START_US,
+        last_us=START_US + HOUR,
+        sealed=True,
+    )
     file = tmp_path / str(name)
     file.touch()
     events = EventRetention(control, [tmp_path], lambda: KEEP, clock)

@@ -51,9 +51,15 @@ def test_file_is_as_old_as_its_import(recorder, tmp_path):
 def test_page_of_the_object_store_is_as_old_as_its_imports():
     now = now_us()
     file = StoredFile(
-        key="file", file_name=str(file_name(now)), origin_us=now, size=1, epoch=0, file_hash="",
-        index_at=0, index_head_length=0,
-    )  # fmt: skip
+        key="file",
+        file_name=str(file_name(now)),
+        origin_us=now,
+        size=1,
+        epoch=0,
+        file_hash="",
+        index_at=0,
+        index_head_length=0,
+    )
     description = FileDescription(file=file, contents={}, outlines={})
     _, page = Page().changed((), [description]).pack("page")
     assert (page.first_us, page.age_from_us) == (OLD_US, (now, now))

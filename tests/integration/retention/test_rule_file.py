@@ -107,8 +107,12 @@ async def test_rules_reach_a_machine_with_another_settings_file(parts: Parts, tm
     assert copy.longest_us == 200 * DAY
     listed = ok(await api.admin().get("/v1/retention/rules"))
     assert [each["group"] or each["camera"] for each in listed["items"]] == [
-        "Doors/1", "Front", "gate", "till", "yard",
-    ]  # fmt: skip
+        "Doors/1",
+        "Front",
+        "gate",
+        "till",
+        "yard",
+    ]
 
     ok(await api.admin().patch("/v1/cameras/gate", json={"groups": []}))
     ok(await change(camera="yard", keep=None, keep_events="0s"))
@@ -174,10 +178,14 @@ async def test_forecast_follows_a_default_before_any_recorder_does(parts: Parts)
     path, gb = "/v1/retention/default", 10**9
     one_day = CameraRetention(own=RetentionValues(keep_us=DAY, key_frames_us=0))
     report = StorageReport(
-        at_us=now_us(), machine="", used_bytes=5 * gb, capacity_bytes=9 * gb, room_bytes=9 * gb,
+        at_us=now_us(),
+        machine="",
+        used_bytes=5 * gb,
+        capacity_bytes=9 * gb,
+        room_bytes=9 * gb,
         bytes_per_s=2 * gb / 86_400,
         rates=[(CameraRetention(), gb / 86_400), (one_day, gb / 86_400)],
-    )  # fmt: skip
+    )
     StorageReport.file(api.installation.data.run, "r").write_text(report.model_dump_json())
     planned = ok(await api.admin().get(f"{path}/forecast?keep_key_frames=15d"))
     assert planned["needed_bytes"] == (1 + 5 + 3) * gb
@@ -232,10 +240,18 @@ async def test_reports_of_other_machines_warn_and_keep_events(parts: Parts, tmp_
     documents = api.stores.fleet.documents
     other = machine(tmp_path / "other", machine={"name": "b"}, **SHARED)
     report = StorageReport(
-        id="b/recorder-0", machine="b", at_us=now_us(), used_bytes=1, capacity_bytes=10,
-        bytes_per_s=1, fits_us=2 * DAY, promised_us=5 * DAY, warning="too little",
-        oldest_us=T0 - 2 * DAY, longest_keep_us=30 * DAY,
-    )  # fmt: skip
+        id="b/recorder-0",
+        machine="b",
+        at_us=now_us(),
+        used_bytes=1,
+        capacity_bytes=10,
+        bytes_per_s=1,
+        fits_us=2 * DAY,
+        promised_us=5 * DAY,
+        warning="too little",
+        oldest_us=T0 - 2 * DAY,
+        longest_keep_us=30 * DAY,
+    )
     (other.data.run / "recorder-0.storage.json").write_text(report.model_dump_json())
     await report_storage(other, documents)
     reports = ReportReader(StorageReport, api.installation.data.run, documents)

@@ -85,9 +85,11 @@ async def test_enrichments_go_with_the_footage_of_their_camera(
 
     async def left(key: CameraKey) -> tuple[int, ...]:
         sources = (
-            "event where class = 'person'", "event where document @@ 'pin'",
-            "contribution where text <> ''", "likeness where true",
-        )  # fmt: skip
+            "event where class = 'person'",
+            "event where document @@ 'pin'",
+            "contribution where text <> ''",
+            "likeness where true",
+        )
         async with env.database.for_tenant("default") as transaction:
             queries = [f"select count(*) from {each} and camera = $1" for each in sources]
             return tuple([await transaction.fetchval(each, key.camera) for each in queries])

@@ -34,9 +34,17 @@ def ask(server, path, method="GET"):
 
 def recorder(*, ready):
     return ChildStatus(
-        name="recorder-0", role="recorder", state=ChildState.RUNNING, ready=ready, pid=1,
-        since_us=0, restarts=0, reason="", says="", figures={},
-    )  # fmt: skip
+        name="recorder-0",
+        role="recorder",
+        state=ChildState.RUNNING,
+        ready=ready,
+        pid=1,
+        since_us=0,
+        restarts=0,
+        reason="",
+        says="",
+        figures={},
+    )
 
 
 def test_machine_is_alive_before_it_is_ready(server, tmp_path):

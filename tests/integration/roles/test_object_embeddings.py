@@ -71,11 +71,14 @@ def _result(key: CameraKey, number: int) -> WindowResult:
     boxes = {each["id"]: each["boxes"][str(number)] for each in tracks if each["id"] in PEOPLE}
     objects = [
         Contribution(
-            event_id=_event(key, number, who), opens=True, label="person", still=False,
+            event_id=_event(key, number, who),
+            opens=True,
+            label="person",
+            still=False,
             boxes=(TimedBox(at_us=at_us, box=(x / 768, y / 576, w / 768, h / 576), score=0.8),),
         )
         for who, (x, y, w, h) in boxes.items()
-    ]  # fmt: skip
+    ]
     return WindowResult(
         window=window,
         version=PIPELINE_VERSION,
@@ -201,8 +204,15 @@ async def test_embeddings_are_disabled_without_a_model(
         analyst_enrichments(footage, database, settings=nobody) as (beside, _),
     ):
         assert beside.loops.keys() == {
-            "ocr", "plates", "audio", "strong_look", "sounds", "faces", "parcels", "states",
-        }  # fmt: skip
+            "ocr",
+            "plates",
+            "audio",
+            "strong_look",
+            "sounds",
+            "faces",
+            "parcels",
+            "states",
+        }
         result = _result(street.key, 40)
         beside.add_objects(result.window, result.objects)
         assert beside.problem == ""

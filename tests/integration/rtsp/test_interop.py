@@ -86,10 +86,16 @@ def test_h265_from_gst_rtsp_server_is_decodable(gst_server: GstServer) -> None:
         fmtp = medium.fmtp
         assert [h265_nal_kind(nal) for nal in h265_parameter_sets(fmtp)] == [32, 33, 34]
         track = Track(
-            index=0, media="video", codec=medium.codec, payload_type=medium.payload_type,
-            clock_rate=medium.clock_rate, channels=0, rtp_channel=medium.rtp_channel,
-            rtcp_channel=medium.rtcp_channel, fmtp=fmtp,
-        )  # fmt: skip
+            index=0,
+            media="video",
+            codec=medium.codec,
+            payload_type=medium.payload_type,
+            clock_rate=medium.clock_rate,
+            channels=0,
+            rtp_channel=medium.rtp_channel,
+            rtcp_channel=medium.rtcp_channel,
+            fmtp=fmtp,
+        )
         demultiplexer = Demultiplexer(frozenset({medium.rtp_channel, medium.rtcp_channel}))
         reader = AccessUnitReader([track])
         data = handshake.rest()

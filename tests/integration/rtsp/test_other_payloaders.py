@@ -47,11 +47,16 @@ def payloaded(
             caps = content.rstrip(b"\0").decode()
     fields = dict(re.findall(r"([\w-]+)=\(\w+\)([\w-]+)", caps))
     track = Track(
-        index=0, media=fields["media"], codec=fields["encoding-name"].lower(),
-        payload_type=int(fields["payload"]), clock_rate=int(fields["clock-rate"]), channels=1,
-        rtp_channel=0, rtcp_channel=1,
+        index=0,
+        media=fields["media"],
+        codec=fields["encoding-name"].lower(),
+        payload_type=int(fields["payload"]),
+        clock_rate=int(fields["clock-rate"]),
+        channels=1,
+        rtp_channel=0,
+        rtcp_channel=1,
         fmtp=";".join(map("=".join, _PARAMETERS.findall(caps))).replace("\\", ""),
-    )  # fmt: skip
+    )
     return track, packets, [file.read_bytes() for file in sorted(folder.glob("*.sample"))]
 
 

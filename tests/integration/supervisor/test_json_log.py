@@ -32,9 +32,11 @@ def running(*arguments, **env):
         return lines
 
     with subprocess.Popen(
-        [sys.executable, *arguments], env=os.environ | env,
-        stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-    ) as program:  # fmt: skip
+        [sys.executable, *arguments],
+        env=os.environ | env,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+    ) as program:
         try:
             yield read_until
         finally:

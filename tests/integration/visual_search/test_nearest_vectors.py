@@ -39,10 +39,13 @@ class Copies:
         for number, vector in vectors.items():
             key = CameraKey("default", ("gate", "yard")[number % 2])
             self.stored[number] = ObjectEmbedding(
-                window=window_at(number // 2, key), at_us=T0, model=model, vector=vector.tolist(),
+                window=window_at(number // 2, key),
+                at_us=T0,
+                model=model,
+                vector=vector.tolist(),
                 event_id=make_contribution(number, number // 2, key=key).event_id,
                 label="car" if number % 3 else "person",
-            )  # fmt: skip
+            )
         await SimilarityIndex(self.database).save_all("default", [self.stored[n] for n in vectors])
 
     async def find(self, limit: int = 4, model: str = "large@1", **wanted) -> list[int]:

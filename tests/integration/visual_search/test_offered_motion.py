@@ -20,10 +20,12 @@ BOX, STREET, TREE = (0.4, 0.4, 0.1, 0.1), (0, 0.3, 1, 0.2), (0, 0, 0.1, 0.1)
 
 @pytest.mark.asyncio
 async def test_few_seconds_of_a_week_are_among_the_first_moments(api):
-    await WindowWriter(api.stores.database, VERSION).write_all([
-        replace(make_result(n), pictures=(AnalysedPicture(window_at(n).start_us, (motion,)),))
-        for n, motion in enumerate([STREET, TREE] * 20 + [BOX] + [STREET] * 40)
-    ])  # fmt: skip
+    await WindowWriter(api.stores.database, VERSION).write_all(
+        [
+            replace(make_result(n), pictures=(AnalysedPicture(window_at(n).start_us, (motion,)),))
+            for n, motion in enumerate([STREET, TREE] * 20 + [BOX] + [STREET] * 40)
+        ]
+    )
     store, playback, week = AsyncMock(), AsyncMock(), (T0 - 6 * DAY_US, T0 + DAY_US)
     store.taught_box.return_value = SimpleNamespace(box=SimpleNamespace(box=BOX), examples=())
     playback.footage.return_value.ranges = [Span(start_us=week[0], end_us=week[1])]

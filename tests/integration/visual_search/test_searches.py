@@ -34,9 +34,13 @@ async def _store(env: EventsFixture, key: CameraKey, number: int, vector=None, *
     await env.windows.write(make_result(number, one, key=key))
     if vector is not None:
         embedding = ObjectEmbedding(
-            window=window_at(number, key), event_id=one.event_id, label=one.label,
-            at_us=one.first_us, model="small@1", vector=vector,
-        )  # fmt: skip
+            window=window_at(number, key),
+            event_id=one.event_id,
+            label=one.label,
+            at_us=one.first_us,
+            model="small@1",
+            vector=vector,
+        )
         await SimilarityIndex(env.database).save(embedding)
     return one.event_id
 

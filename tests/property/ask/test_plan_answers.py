@@ -27,15 +27,19 @@ PART = {
 PLANS = st.fixed_dictionaries(
     {"intent": st.sampled_from(Intent), "language": st.sampled_from(language_codes())},
     optional={
-        **PART, "versus": st.fixed_dictionaries({}, optional=PART),
+        **PART,
+        "versus": st.fixed_dictionaries({}, optional=PART),
         "words": some("red", "hat", "without", "leaves", "{count}", '"x"', "line"),
         "options": some(*SCHEMA["options"]["items"]["enum"]),
-        "unit": st.sampled_from(SCHEMA["unit"]["enum"]), "event": st.just(HAT.id),
-        "hours": st.just({"start": "22:00"}), "min_seconds": st.just(10),
-        "action": st.booleans(), "ever": st.booleans(),
+        "unit": st.sampled_from(SCHEMA["unit"]["enum"]),
+        "event": st.just(HAT.id),
+        "hours": st.just({"start": "22:00"}),
+        "min_seconds": st.just(10),
+        "action": st.booleans(),
+        "ever": st.booleans(),
         "route": st.sampled_from(["after", "before"]),
     },
-)  # fmt: skip
+)
 
 
 @given(PLANS, st.sampled_from([None, [], [HAT]]))

@@ -15,9 +15,17 @@ from kilocam.core import GopRef, GopRefs
 
 CODEC = MessageCodec([Schema("gops", 1, GopRefs)])
 REF = GopRef(
-    tenant="default", camera="gate", session=1, epoch=2, start_us=3, gop_us=4, complexity=5.5,
-    bytes_before=6, codec="h264", durable=False,
-)  # fmt: skip
+    tenant="default",
+    camera="gate",
+    session=1,
+    epoch=2,
+    start_us=3,
+    gop_us=4,
+    complexity=5.5,
+    bytes_before=6,
+    codec="h264",
+    durable=False,
+)
 ODD_JSON = [
     "null", "true", "1", "-0", "1.0", "1e2", "1e999", "NaN", "-Infinity", "9" * 30, "9" * 400,
     "01", '"1"', '"true"', '"\\ud800"', '"\\u0000"', '"\t"', "[]", "{}", '1,"more":1',

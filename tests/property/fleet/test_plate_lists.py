@@ -18,11 +18,16 @@ ROWS = st.dictionaries(
     min_size=1,
     max_size=5,
 )
-STATES = st.sampled_from([
-    ("Status", "allowed", "blocked"), ("Gesperrt", "", "ja"), ("Enabled", "1", "0"),
-    ("Group(0 white list, 1 black list)", "0", "1"), ("Type", "1", "2"),
-    ("Tila", "sallittu", "estetty"),
-])  # fmt: skip
+STATES = st.sampled_from(
+    [
+        ("Status", "allowed", "blocked"),
+        ("Gesperrt", "", "ja"),
+        ("Enabled", "1", "0"),
+        ("Group(0 white list, 1 black list)", "0", "1"),
+        ("Type", "1", "2"),
+        ("Tila", "sallittu", "estetty"),
+    ]
+)
 ENDS = st.sampled_from(["Expiry date", "Gültig bis", "Fecha de fin", "Päättyy"])
 FORMATS = st.sampled_from(["%Y-%m-%d", "%d.%m.%Y", "%m/%d/%Y", "%d/%m/%y", "%y-%m-%d", "%d %b %Y"])
 

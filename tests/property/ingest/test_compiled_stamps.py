@@ -28,10 +28,19 @@ def random_piece(random: Random, ts: int, rate: int) -> ScannedPiece:
     has_key = random.random() < 0.3
     flags = PieceFlag(has_key | (random.randrange(8) * 2 if random.random() < 0.05 else 0))
     return ScannedPiece(
-        random.randbytes(4), random.random() < 0.95, ts, last_ts, 2 if has_key else -1,
-        last_ts if has_key else 0, flags, random.randrange(50), random.randrange(9),
-        random.random(), random.randrange(5), random.random(),
-    )  # fmt: skip
+        random.randbytes(4),
+        random.random() < 0.95,
+        ts,
+        last_ts,
+        2 if has_key else -1,
+        last_ts if has_key else 0,
+        flags,
+        random.randrange(50),
+        random.randrange(9),
+        random.random(),
+        random.randrange(5),
+        random.random(),
+    )
 
 
 def stamped(seed: int, *, is_compiled: bool) -> object:

@@ -59,9 +59,12 @@ def test_recorder_and_reader_find_the_same_video(
         wire += camera.frame(SPS, PPS, IDR) if n % 12 == 0 else camera.frame(P)
         wire += other(camera, n) if other else b""
     scanner = PieceScanner(
-        reference=0, channels=frozenset({0, 1}), clock_rate=RATE,
-        activity_meter=H264ActivityMeter(), packet_filter=packet_filter_for(VIDEO),
-    )  # fmt: skip
+        reference=0,
+        channels=frozenset({0, 1}),
+        clock_rate=RATE,
+        activity_meter=H264ActivityMeter(),
+        packet_filter=packet_filter_for(VIDEO),
+    )
     cuts = [cut for part in split(wire, sizes) for cut in scanner.feed(part)]
     assert b"".join(cut.payload for cut in cuts) == wire
     assert sum(cut.frames for cut in cuts) == len(times)

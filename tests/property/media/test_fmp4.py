@@ -27,10 +27,14 @@ def tracks(draw: st.DrawFn) -> list[Sample]:
             offset = draw(st.integers(-(1 << 31), (1 << 31) - 1))
             samples.append(
                 Sample(
-                    track=track, pts=time + offset, dts=time, duration=duration,
-                    key=draw(st.booleans()), data=draw(st.binary(max_size=20)),
+                    track=track,
+                    pts=time + offset,
+                    dts=time,
+                    duration=duration,
+                    key=draw(st.booleans()),
+                    data=draw(st.binary(max_size=20)),
                 )
-            )  # fmt: skip
+            )
             time += duration
     return samples
 
@@ -51,10 +55,14 @@ def test_fragment_contains_its_samples(samples: list[Sample], sequence: int) -> 
             duration, size, flags, offset = struct.unpack_from(">IIIi", data, at + 8 + 16 * number)
             read.append(
                 Sample(
-                    track=track, pts=time + offset, dts=time, duration=duration,
-                    key=not flags & 0x10000, data=data[place : place + size],
+                    track=track,
+                    pts=time + offset,
+                    dts=time,
+                    duration=duration,
+                    key=not flags & 0x10000,
+                    data=data[place : place + size],
                 )
-            )  # fmt: skip
+            )
             time += duration
             place += size
     assert read == sorted(samples, key=lambda sample: sample.track)

@@ -45,9 +45,15 @@ def described(number: int, cameras: set[str]) -> FileDescription:
     first_us, last_us = number * 5 * S, (number + 1) * 5 * S
     name = FileName(created_us=number, recorder="r", keep_s=1).after_sealing(first_us, last_us)
     file = StoredFile(
-        key=str(number), file_name=str(name), origin_us=number, size=1, epoch=1, file_hash="",
-        index_at=0, index_head_length=0,
-    )  # fmt: skip
+        key=str(number),
+        file_name=str(name),
+        origin_us=number,
+        size=1,
+        epoch=1,
+        file_hash="",
+        index_at=0,
+        index_head_length=0,
+    )
     outlines = {camera: [(first_us, last_us, 0, "")] for camera in cameras}
     return FileDescription(
         file=file, contents=dict.fromkeys(cameras, number % 8), outlines=outlines

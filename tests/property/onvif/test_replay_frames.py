@@ -33,7 +33,7 @@ def test_frames_do_not_depend_on_the_reads(start_us, pictures, cuts):
                 number, timestamp, None if n else told_us, OTHER_FRAME, marker=n == packets - 1
             )
             for n in range(packets)
-        )  # fmt: skip
+        )
         sent.append((card_us, payload))
         wire += MESSAGE * follows_message + payload
     reader = ReplayFrameReader([VIDEO])

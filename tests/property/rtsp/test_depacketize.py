@@ -27,11 +27,29 @@ from kilocam.rtsp.rtcp import parse_sender_reports
 from kilocam.rtsp.rtp import RtpPacket, SequenceTracker, build_rtp, parse_rtp
 from kilocam.simulate.rtcp_reports import sender_report
 
-VIDEO = Track(index=0, media="video", codec="h264", payload_type=96, clock_rate=90_000, channels=0,
-              rtp_channel=0, rtcp_channel=1, fmtp="")  # fmt: skip
+VIDEO = Track(
+    index=0,
+    media="video",
+    codec="h264",
+    payload_type=96,
+    clock_rate=90_000,
+    channels=0,
+    rtp_channel=0,
+    rtcp_channel=1,
+    fmtp="",
+)
 H265 = replace(VIDEO, codec="h265")
-AUDIO = Track(index=1, media="audio", codec="mpeg4-generic", payload_type=97, clock_rate=16_000,
-              channels=1, rtp_channel=2, rtcp_channel=3, fmtp="config=1408")  # fmt: skip
+AUDIO = Track(
+    index=1,
+    media="audio",
+    codec="mpeg4-generic",
+    payload_type=97,
+    clock_rate=16_000,
+    channels=1,
+    rtp_channel=2,
+    rtcp_channel=3,
+    fmtp="config=1408",
+)
 
 # No zero bytes: NAL units never hold start codes.
 bodies = st.binary(min_size=1, max_size=400).map(lambda body: body.replace(b"\0", b"\1"))
@@ -198,8 +216,10 @@ def test_packet_loss_damages_no_independent_audio_packet(
     track = replace(AUDIO, codec=codec, fmtp="")
     arrives = data.draw(st.lists(st.booleans(), min_size=len(bodies), max_size=len(bodies)))
     cuts = set(data.draw(st.lists(st.integers(0, len(bodies)), max_size=4)))
-    sent = [RtpPacket(97, False, (65_530 + n) & 0xFFFF, (2**32 - 960 + n * 320) & 0xFFFFFFFF, 7,
-                      body) for n, body in enumerate(bodies)]  # fmt: skip
+    sent = [
+        RtpPacket(97, False, (65_530 + n) & 0xFFFF, (2**32 - 960 + n * 320) & 0xFFFFFFFF, 7, body)
+        for n, body in enumerate(bodies)
+    ]
     reader, waiting, units = AccessUnitReader([track]), b"", []
     for number, (packet, keep) in enumerate(zip(sent, arrives, strict=True)):
         if number in cuts:
@@ -250,9 +270,13 @@ def test_depacketizers_accept_any_bytes_within_limits(
 ) -> None:
     video = H264Depacketizer(0, max_bytes=bound)
     newer = H265Depacketizer(0, max_bytes=bound)
-    readers: list[Depacketizer] = [video, newer, AacDepacketizer(1, "", 8000),
-                                   RawDepacketizer(1, key=True, kind=UnitKind.OPUS),
-                                   RawDepacketizer(1, key=True, kind=UnitKind.PCMU)]  # fmt: skip
+    readers: list[Depacketizer] = [
+        video,
+        newer,
+        AacDepacketizer(1, "", 8000),
+        RawDepacketizer(1, key=True, kind=UnitKind.OPUS),
+        RawDepacketizer(1, key=True, kind=UnitKind.PCMU),
+    ]
     for reader in readers:
         units = []
         for payload, ts, marker, lost in sequence:
@@ -264,11 +288,21 @@ def test_depacketizers_accept_any_bytes_within_limits(
             assert all(sum(map(len, unit.units)) <= bound + 64 * 2 for unit in units)
 
 
-@given(st.lists(st.binary(max_size=60) | st.builds(
-    lambda channel, body: b"$" + bytes((channel,)) + len(body).to_bytes(2, "big") + body,
-    st.integers(0, 4), st.binary(max_size=40).map(lambda tail: b"\x80\x60" + tail)), max_size=8),
-    st.none() | st.integers(-(2**40), 2**40), st.booleans(),
-    st.sampled_from([VIDEO, H265]), st.sampled_from(["mpeg4-generic", "pcmu", "opus"]))  # fmt: skip
+@given(
+    st.lists(
+        st.binary(max_size=60)
+        | st.builds(
+            lambda channel, body: b"$" + bytes((channel,)) + len(body).to_bytes(2, "big") + body,
+            st.integers(0, 4),
+            st.binary(max_size=40).map(lambda tail: b"\x80\x60" + tail),
+        ),
+        max_size=8,
+    ),
+    st.none() | st.integers(-(2**40), 2**40),
+    st.booleans(),
+    st.sampled_from([VIDEO, H265]),
+    st.sampled_from(["mpeg4-generic", "pcmu", "opus"]),
+)
 @settings(max_examples=200)
 def test_reader_accepts_any_payload(
     parts: list[bytes], media_ts: int | None, discontinuity: bool, video: Track, codec: str
@@ -295,9 +329,14 @@ def test_garbage_raises_no_exception(data: bytes) -> None:
 
 
 packets = st.builds(
-    RtpPacket, st.integers(0, 127), st.booleans(), st.integers(0, 2**16 - 1),
-    st.integers(0, 2**32 - 1), st.integers(0, 2**32 - 1), st.binary(max_size=50),
-)  # fmt: skip
+    RtpPacket,
+    st.integers(0, 127),
+    st.booleans(),
+    st.integers(0, 2**16 - 1),
+    st.integers(0, 2**32 - 1),
+    st.integers(0, 2**32 - 1),
+    st.binary(max_size=50),
+)
 
 
 @given(packets)

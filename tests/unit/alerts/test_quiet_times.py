@@ -32,8 +32,9 @@ def test_deadline_keeps_its_hour_when_summer_time_begins():
 def test_days_are_those_of_the_deadline():
     night = timetable({"since": "22:00", "by": "06:00"}, days=WEEKDAYS)
     assert night.quiet_times([], span("27 00:00", "30 12:00")) == [
-        span("26 22:00", "27 06:00"), span("29 22:00", "30 06:00"),
-    ]  # fmt: skip
+        span("26 22:00", "27 06:00"),
+        span("29 22:00", "30 06:00"),
+    ]
 
 
 def test_pause_counts_only_within_the_hours():

@@ -42,9 +42,11 @@ def test_parts_cover_adjacent_files_as_one_film():
 def test_only_the_same_object_continues_a_stored_event():
     stored = [seen("parked", 70, 0.8, "car", still=True), seen("walker", 99)]
     part = outcome(
-        seen("a", 100), seen("walker", 102, 0.4), seen("b", 110, 0.8, "car", still=True),
+        seen("a", 100),
+        seen("walker", 102, 0.4),
+        seen("b", 110, 0.8, "car", still=True),
         shared=[seen("a", 99), seen("walker", 99, 0.4)],
-    )  # fmt: skip
+    )
     same, other, car = (each.objects[0] for each in join_events(part, stored))
     assert (same.event_id, same.opens, car.event_id) == ("walker", False, "parked")
     assert other.opens

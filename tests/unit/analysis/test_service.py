@@ -79,9 +79,18 @@ class FakeWindowSource:
         number = len(self.offered) + 1
         start = self.start_us + round((2 * number if second is None else second) * S)
         ref = GopRef(
-            tenant=tenant, camera=camera, session=1, epoch=1, start_us=start, gop_us=start,
-            complexity=0.0, onset=0.0, bytes_before=0, codec=codec, durable=False,
-        )  # fmt: skip
+            tenant=tenant,
+            camera=camera,
+            session=1,
+            epoch=1,
+            start_us=start,
+            gop_us=start,
+            complexity=0.0,
+            onset=0.0,
+            bytes_before=0,
+            codec=codec,
+            durable=False,
+        )
         self.offered.append(((ref,), StreamPosition(1, number)))
         self.more.set()
         return start
@@ -642,10 +651,18 @@ async def test_distant_key_frame_is_skipped_without_reading_footage() -> None:
         start = stage.queue.offer()
         (ref,), position = stage.queue.offered[0]
         far = GopRef(
-            tenant=ref.tenant, camera=ref.camera, session=1, epoch=1, start_us=start,
-            gop_us=start - 31 * S, complexity=0, onset=0, bytes_before=0, codec="h264",
+            tenant=ref.tenant,
+            camera=ref.camera,
+            session=1,
+            epoch=1,
+            start_us=start,
+            gop_us=start - 31 * S,
+            complexity=0,
+            onset=0,
+            bytes_before=0,
+            codec="h264",
             durable=False,
-        )  # fmt: skip
+        )
         stage.queue.offered[0] = ((far,), position)
         await stage.until(lambda: stage.storage.positions == {PARTITION: StreamPosition(1, 1)})
         assert stage.storage.skipped == {("gate", start): SkipReason.UNREADABLE}

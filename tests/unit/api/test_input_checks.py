@@ -11,9 +11,7 @@ FIELDS = ListEvents.model_fields
 
 def test_repeated_list_is_joined() -> None:
     pairs = [("class", "person"), ("class", "dog"), ("camera", "gate,yard"), ("limit", "5")]
-    assert read_query(pairs, FIELDS) == {
-        "class": "person,dog", "camera": "gate,yard", "limit": "5",
-    }  # fmt: skip
+    assert read_query(pairs, FIELDS) == {"class": "person,dog", "camera": "gate,yard", "limit": "5"}
 
 
 @pytest.mark.parametrize(

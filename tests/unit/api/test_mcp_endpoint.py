@@ -69,13 +69,31 @@ class McpFixture:
         )
 
     def add(
-        self, name: str, path: str, takes: Any, gives: Any, call: Callable[..., Any],
-        needs: Role = Role.VIEWER, *, tool: bool = True, media_type: str = "application/json",
-    ) -> None:  # fmt: skip
-        self.catalogue.add(Operation(
-            name=name, summary=f"Does {name}.", method="GET", path=path, needs=needs, takes=takes,
-            gives=gives, call=call, tool=tool, media_type=media_type,
-        ))  # fmt: skip
+        self,
+        name: str,
+        path: str,
+        takes: Any,
+        gives: Any,
+        call: Callable[..., Any],
+        needs: Role = Role.VIEWER,
+        *,
+        tool: bool = True,
+        media_type: str = "application/json",
+    ) -> None:
+        self.catalogue.add(
+            Operation(
+                name=name,
+                summary=f"Does {name}.",
+                method="GET",
+                path=path,
+                needs=needs,
+                takes=takes,
+                gives=gives,
+                call=call,
+                tool=tool,
+                media_type=media_type,
+            )
+        )
 
     async def echo(self, caller: Caller, given: Echo) -> Echoed:
         return Echoed(said=f"{given.id} " + given.word * given.times, tenant=caller.tenant)
@@ -153,8 +171,13 @@ async def test_tool_calls_its_operation_in_the_callers_tenant(tmp_path: Path) ->
         listed = (await ask(client, "tools/list"))["result"]["tools"]
         done = await call(client, "echo", id="a", **{"from": "bc"})
     assert [tool["name"] for tool in listed] == [
-        "echo", "command", "fail", "wait", "film", "picture"
-    ]  # fmt: skip
+        "echo",
+        "command",
+        "fail",
+        "wait",
+        "film",
+        "picture",
+    ]
     assert set(listed[0]["inputSchema"]["properties"]) == {"id", "from", "times", "note"}
     assert set(listed[0]["outputSchema"]["properties"]) == {"said", "tenant"}
     assert "outputSchema" not in listed[4]

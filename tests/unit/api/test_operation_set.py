@@ -14,9 +14,14 @@ class Greetings(OperationSet):
         return Name(name=caller.tenant)
 
     @operation(
-        name="export", summary="", method="POST", path="/c", needs=Role.OPERATOR,
-        gives=BinaryAnswer, begin=lambda self: self.greet,
-    )  # fmt: skip
+        name="export",
+        summary="",
+        method="POST",
+        path="/c",
+        needs=Role.OPERATOR,
+        gives=BinaryAnswer,
+        begin=lambda self: self.greet,
+    )
     async def export(self, caller: Caller, given: Name) -> object:
         return BinaryAnswer(content_type="text/plain", body=given.name.encode())
 

@@ -14,10 +14,17 @@ from kilocam.fleet import Principal, Role
 @pytest.mark.asyncio
 async def test_a_further_tenant_gets_days_but_no_sizes():
     report = SimpleNamespace(
-        machine="", fits_us=86_400_000_000, promised_us=777 * 86_400_000_000, used_bytes=777,
-        capacity_bytes=777, bytes_per_s=777 / 86_400, needed_bytes=777, warning="777 GB",
-        thinning_problem="777", has_store=False,
-    )  # fmt: skip
+        machine="",
+        fits_us=86_400_000_000,
+        promised_us=777 * 86_400_000_000,
+        used_bytes=777,
+        capacity_bytes=777,
+        bytes_per_s=777 / 86_400,
+        needed_bytes=777,
+        warning="777 GB",
+        thinning_problem="777",
+        has_store=False,
+    )
     reports = Mock(current=AsyncMock(return_value=[report]))
     operations = RetentionOperations(Mock(), StorageSettings(), reports)
     for tenant in ("default", "acme"):

@@ -26,9 +26,16 @@ async def forward(media_type, status, headers, body=b""):
         yield httpx2.Response(status, headers=headers, stream=httpx2.ByteStream(body))
 
     operation = Operation(
-        name="get", summary="", method="GET", path="/", needs=Role.VIEWER, takes=Nothing,
-        gives=BinaryAnswer, call=None, media_type=media_type,
-    )  # fmt: skip
+        name="get",
+        summary="",
+        method="GET",
+        path="/",
+        needs=Role.VIEWER,
+        takes=Nothing,
+        gives=BinaryAnswer,
+        call=None,
+        media_type=media_type,
+    )
     return await SiteCalls(SimpleNamespace(request=request)).call(None, NORTH, operation, Nothing())
 
 
@@ -52,9 +59,11 @@ async def test_only_listed_headers_pass():
     sent = {"Set-Cookie": "a=b", "Cache-Control": "public", "Kilocam-Pause-Ms": "20"}
     sent["Content-Disposition"] = 'attachment; filename="clip.html"'
     assert (await forward("image/jpeg", 200, JPEG | sent)).headers == {
-        "Cache-Control": "private, no-store", "X-Content-Type-Options": "nosniff",
-        "Vary": "Cookie, Authorization", "Kilocam-Pause-Ms": "20",
-    }  # fmt: skip
+        "Cache-Control": "private, no-store",
+        "X-Content-Type-Options": "nosniff",
+        "Vary": "Cookie, Authorization",
+        "Kilocam-Pause-Ms": "20",
+    }
 
 
 @pytest.mark.parametrize(

@@ -18,11 +18,14 @@ FAMILY = {"a": "Anna Berg", "e": "Emma", "m": "Mum", "w": "Will", "j": "Jürgen"
 def box(name, *states, camera=DRIVE, examples=5):
     """It is in its first state now."""
     return StateBox(
-        id=name, camera=camera, name=name, box=(0, 0, 1, 1),
+        id=name,
+        camera=camera,
+        name=name,
+        box=(0, 0, 1, 1),
         states=tuple(BoxState(name=each) for each in states),
         example_counts=(examples,) * len(states),
         reported=PresentState(state=states[0], seen_us=NOW),
-    )  # fmt: skip
+    )
 
 
 def able(label, *cameras, **fields):
@@ -32,9 +35,14 @@ def able(label, *cameras, **fields):
 def gate(state, first, last, *, is_change=True):
     event = at(f"{state}{first}", first, "state", DRIVE, int((last - first) * 3600))
     return replace(
-        event, id=event.id[:-1] + str(int(is_change)), state_box="Gate", state=state, colours=(),
-        end_us=min(event.end_us, NOW - 20 * 10**6), still=True,
-    )  # fmt: skip
+        event,
+        id=event.id[:-1] + str(int(is_change)),
+        state_box="Gate",
+        state=state,
+        colours=(),
+        end_us=min(event.end_us, NOW - 20 * 10**6),
+        still=True,
+    )
 
 
 def sound(name, hour):
@@ -56,14 +64,17 @@ def visitor(who, hour):
 
 SETUP = RecognitionSetup(
     boxes=(
-        box("Gate", "open", "shut"), box("Garagentor", "zu", "auf"),
-        box("bay 2", "free", "occupied"), box("Hühnerklappe", "offen", "geschlossen"),
-        box("pool cover", "rolled up", "on"), box("bins", "out", "in"),
+        box("Gate", "open", "shut"),
+        box("Garagentor", "zu", "auf"),
+        box("bay 2", "free", "occupied"),
+        box("Hühnerklappe", "offen", "geschlossen"),
+        box("pool cover", "rolled up", "on"),
+        box("bins", "out", "in"),
         box("porch light", "on", "off", camera=DOOR),
     ),
     abilities=[*able("package", DOOR), *able("sound", DOOR, DRIVE)],
     names=KnownNames(KnownPeople(names=FAMILY, cameras=frozenset({DOOR}))),
-)  # fmt: skip
+)
 
 
 class Home(House):

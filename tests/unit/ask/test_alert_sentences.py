@@ -41,10 +41,12 @@ class Shop(FakeData):
         ]
 
     async def known_plates(self):
-        return KnownPlates([
-            KnownPlate(plate=plate, name=name, list_id="l1", list_name="Staff")
-            for plate, name in (("M AB 1230", "Anna Müller"), ("M XY 99", "Ben Müller"))
-        ])  # fmt: skip
+        return KnownPlates(
+            [
+                KnownPlate(plate=plate, name=name, list_id="l1", list_name="Staff")
+                for plate, name in (("M AB 1230", "Anna Müller"), ("M XY 99", "Ben Müller"))
+            ]
+        )
 
     def sees_plate_lists(self):
         return self.is_operator
@@ -274,10 +276,17 @@ def test_change_of_a_proposal_keeps_its_other_parts():
 @pytest.mark.parametrize("language", ["en", "de", "es"])
 def test_proposal_names_every_further_part(language):
     parts = [
-        {"rules": ["door"]}, {"direction": "left_to_right"}, {"direction": "right_to_left"},
-        {"min_count": 3}, {"with_classes": ["dog"]}, {"excluded_classes": ["bus"]}, {"plate": "*"},
-        {"absence": {"by": "09:00"}}, {"absence": {"for_s": 600}}, {"problems": ["offline"]},
-    ]  # fmt: skip
+        {"rules": ["door"]},
+        {"direction": "left_to_right"},
+        {"direction": "right_to_left"},
+        {"min_count": 3},
+        {"with_classes": ["dog"]},
+        {"excluded_classes": ["bus"]},
+        {"plate": "*"},
+        {"absence": {"by": "09:00"}},
+        {"absence": {"for_s": 600}},
+        {"problems": ["offline"]},
+    ]
     fields, answers = {}, set()
     for part in parts:
         fields |= part

@@ -80,9 +80,12 @@ class House(FakeData):
         if not request.is_english:
             return PictureResult(likely=good, models=("sorter",), **rest)
         return PictureResult(
-            confirmed=good, unchecked_count=self.unchecked, models=("eye",),
-            sent_count=len(request.events), **rest,
-        )  # fmt: skip
+            confirmed=good,
+            unchecked_count=self.unchecked,
+            models=("eye",),
+            sent_count=len(request.events),
+            **rest,
+        )
 
     caption = ActionCaption(text="He is walking.", language="en", model="eye", picture_count=1)
 
@@ -102,14 +105,21 @@ BEAR = at("bear", 3, "bear")
 class Eventful(House):
     async def digest(self, day, zone, cameras):
         series = EventCountSeries(
-            camera="door-0", label="bear", part=PartOfDay.NIGHT, count=1, whole=True,
-            earlier=(0,) * 7, watched=(True,) * 7,
-        )  # fmt: skip
+            camera="door-0",
+            label="bear",
+            part=PartOfDay.NIGHT,
+            count=1,
+            whole=True,
+            earlier=(0,) * 7,
+            watched=(True,) * 7,
+        )
         unusual = Anomaly(series=series, kind=AnomalyKind.NEW, ordinary=0.1)
         return SimpleNamespace(
-            compared=7, from_us=MIDNIGHT, to_us=MIDNIGHT + DAY_US,
+            compared=7,
+            from_us=MIDNIGHT,
+            to_us=MIDNIGHT + DAY_US,
             unusual=[DigestAnomaly(unusual=unusual, event=BEAR)],
-        )  # fmt: skip
+        )
 
     async def alerts(self, wanted):
         return [SimpleNamespace(search="Visitors", event=self.found[1], not_checked=False)]

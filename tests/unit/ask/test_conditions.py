@@ -79,9 +79,13 @@ class Shop(House):
 
 def shop():
     return Shop(
-        (at("twice", 9), IN, OUT, IN), (at("blue", 10, colour="blue"), IN), (at("out", 11), OUT),
-        (at("dog", 10, "dog"), IN), (at("passer", 8),), (at("back", 9, camera="door-1"), IN),
-    )  # fmt: skip
+        (at("twice", 9), IN, OUT, IN),
+        (at("blue", 10, colour="blue"), IN),
+        (at("out", 11), OUT),
+        (at("dog", 10, "dog"), IN),
+        (at("passer", 8),),
+        (at("back", 9, camera="door-1"), IN),
+    )
 
 
 class Overfull(House):
@@ -141,10 +145,15 @@ def test_too_many_hits_to_read_are_counted_by_the_database():
 ])  # fmt: skip
 def test_each_intent_applies_and_names_a_condition_or_refuses(intent, fields, words):
     data = Shop(
-        (at("a", 10), IN), (at("b", 10), IN), (at("dog", 10, "dog"),), (at("dog2", 10, "dog"),),
-        (at("car", 9.9, "car", "door-1"),), (at("no-early", 8.5),), (at("no-late", 11), OUT),
+        (at("a", 10), IN),
+        (at("b", 10), IN),
+        (at("dog", 10, "dog"),),
+        (at("dog2", 10, "dog"),),
+        (at("car", 9.9, "car", "door-1"),),
+        (at("no-early", 8.5),),
+        (at("no-late", 11), OUT),
         (at("no-cat", 11.5, "cat"),),
-    )  # fmt: skip
+    )
     reply = run(data, intent, versus={"classes": ["person"], **period(1, 2)}, **fields)
     assert reply.refused is (intent in ("coverage", "cameras", "look now", "event", "similar"))
     assert reply.refused or words in reply.answer
@@ -178,9 +187,13 @@ def test_counts_of_the_database_drop_no_condition():
 
 def test_objects_are_together_only_at_one_camera_and_time():
     data = House(
-        at("a", 9, seconds=3600), at("b", 9.25, seconds=60), at("c", 9.5, seconds=120),
-        at("far", 9.25, camera="door-1"), at("dog", 10.5, "dog"), at("dog2", 9.1, "dog", "door-1"),
-    )  # fmt: skip
+        at("a", 9, seconds=3600),
+        at("b", 9.25, seconds=60),
+        at("c", 9.5, seconds=120),
+        at("far", 9.25, camera="door-1"),
+        at("dog", 10.5, "dog"),
+        at("dog2", 9.1, "dog", "door-1"),
+    )
     two = {"min_count": 2}
     assert "2 times" in run(data, "count", further=two).answer
     assert "3 min 0 s altogether" in run(data, "how long", further=two).answer
@@ -208,10 +221,11 @@ def test_one_thing_follows_another_within_its_time():
 def test_weak_detection_gives_no_plain_yes():
     data = Shop((at("a", 9), IN), (replace(at("dog", 8.999, "dog"), score=0.4), IN))
     for fields in (
-        {"further": {"with_classes": ["dog"]}}, {"further": COMING_IN, "classes": ["dog"]},
+        {"further": {"with_classes": ["dog"]}},
+        {"further": COMING_IN, "classes": ["dog"]},
         {"further": COMING_IN, "related": {"order": "after", "classes": ["dog"]}},
         {"event": at("dog", 0).id, "classes": ["dog"]},
-    ):  # fmt: skip
+    ):
         reply = run(data, "any", **fields)
         assert (reply.verdict, bool(reply.citations)) == ("cannot tell", True)
     assert run(shop(), "any", further={"with_classes": ["dog"]}).verdict == "yes"

@@ -148,8 +148,9 @@ def test_wording_is_understood(question, begins):
 )  # fmt: skip
 def test_answers_show_names_and_cite_ids(question):
     data = Street()
-    data.gaps = (Gap(start_us=data.found[1].start_us, end_us=data.found[1].end_us,
-                     cause=GapCause.TIMED_OUT),)  # fmt: skip
+    data.gaps = (
+        Gap(start_us=data.found[1].start_us, end_us=data.found[1].end_us, cause=GapCause.TIMED_OUT),
+    )
     reply = ask(question, data)
     assert "door-" not in reply.answer + reply.coverage
     assert "Cash desk" in reply.coverage

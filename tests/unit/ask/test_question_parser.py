@@ -236,11 +236,8 @@ def test_camera_is_recognised_by_its_number() -> None:
 
 
 @pytest.mark.parametrize(
-    "text",
-    [
-        "how many people were seen", "red cars", "how long was the red car there",
-    ],
-)  # fmt: skip
+    "text", ["how many people were seen", "red cars", "how long was the red car there"]
+)
 def test_common_word_does_not_mean_a_camera(text: str) -> None:
     assert read(text).cameras == ()
     assert read(text).labels

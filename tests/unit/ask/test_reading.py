@@ -53,19 +53,24 @@ def test_words_names_and_quotations_are_not_corrected(text):
 
 @pytest.mark.parametrize(
     "text",
-    ["how many cars yesterday, I only care about the rusty ones", "show cars, not the parked ones",
-     "when did a car come? and how long did the dog stay?"],
-)  # fmt: skip
+    [
+        "how many cars yesterday, I only care about the rusty ones",
+        "show cars, not the parked ones",
+        "when did a car come? and how long did the dog stay?",
+    ],
+)
 def test_restriction_is_no_small_talk(text):
     assert ask(text, Shop()).plan is None
 
 
 @pytest.mark.parametrize(
     ("text", "place"),
-    [("was anyone in the kitchen last night", "kitchen"),
-    ("War gestern jemand im Keller?", "keller"),
-     ("¿Hubo alguien en la cocina ayer?", "cocina")],
-)  # fmt: skip
+    [
+        ("was anyone in the kitchen last night", "kitchen"),
+        ("War gestern jemand im Keller?", "keller"),
+        ("¿Hubo alguien en la cocina ayer?", "cocina"),
+    ],
+)
 def test_unknown_place_is_asked_back_with_the_cameras(text, place):
     reply = ask(text, Shop())
     assert (reply.refused, reply.plan) == (True, None)
@@ -172,9 +177,13 @@ def test_question_names_drawn_rules(text, rules, direction):
 
 
 @pytest.mark.parametrize(
-    "text", ["Wie viele Kunden kamen heute herein?", "Wie viele Leute sind heute reingekommen?",
-             "¿Cuántas personas entraron hoy?"],
-)  # fmt: skip
+    "text",
+    [
+        "Wie viele Kunden kamen heute herein?",
+        "Wie viele Leute sind heute reingekommen?",
+        "¿Cuántas personas entraron hoy?",
+    ],
+)
 def test_coming_in_is_one_direction_in_other_languages(text):
     english = translate_question(text, (), "en").english
     plan = parse_question(english, cameras=Shop().names, now_us=NOW, rules=RULES)

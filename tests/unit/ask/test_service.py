@@ -171,10 +171,22 @@ def person(id_: str, start_s: int, end_s: int, colour: str = "red") -> Event:
     id_ = str(UUID(bytes=id_.ljust(16).encode()))
     start_us, end_us = (NOW - at * 1_000_000 for at in (start_s, end_s))
     return Event(
-        id=id_, camera="door-0", label="person", colours=(colour,), start_us=start_us,
-        end_us=end_us, text="", description="", described_by="", score=0.9, still=False,
-        best_us=start_us, box=(0.4, 0.4, 0.2, 0.2), zones=(), changed=ChangeCursor(1, id_),
-    )  # fmt: skip
+        id=id_,
+        camera="door-0",
+        label="person",
+        colours=(colour,),
+        start_us=start_us,
+        end_us=end_us,
+        text="",
+        description="",
+        described_by="",
+        score=0.9,
+        still=False,
+        best_us=start_us,
+        box=(0.4, 0.4, 0.2, 0.2),
+        zones=(),
+        changed=ChangeCursor(1, id_),
+    )
 
 
 def ask(
@@ -378,9 +390,13 @@ def unheard(from_s: int, to_s: int) -> Span:
 
 @pytest.mark.parametrize(
     ("question", "cites"),
-    [("what was the last thing said?", ["b"]), ("did anybody speak in the last minute?", ["b"]),
-     ("did anybody speak in the last 5 minutes?", ["b"]), ("was anybody there today?", ["a"])],
-)  # fmt: skip
+    [
+        ("what was the last thing said?", ["b"]),
+        ("did anybody speak in the last minute?", ["b"]),
+        ("did anybody speak in the last 5 minutes?", ["b"]),
+        ("was anybody there today?", ["a"]),
+    ],
+)
 def test_question_for_the_newest_sentence_waits_for_late_sound(
     question: str, cites: list[str]
 ) -> None:

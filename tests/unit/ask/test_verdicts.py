@@ -28,10 +28,14 @@ class Judged(House):
         yes, unsure, late = ([e for e in request.events if e in each] for each in self.groups)
         rejected = tuple(e.id for e in request.events if e not in (*yes, *unsure, *late))
         return PictureResult(
-            confirmed=tuple(yes), rejected_count=len(rejected), rejected_ids=rejected,
-            unchecked_count=len(unsure) + len(late), unclear_count=len(unsure),
-            unsure_ids=tuple(each.id for each in unsure), models=("eye",),
-        )  # fmt: skip
+            confirmed=tuple(yes),
+            rejected_count=len(rejected),
+            rejected_ids=rejected,
+            unchecked_count=len(unsure) + len(late),
+            unclear_count=len(unsure),
+            unsure_ids=tuple(each.id for each in unsure),
+            models=("eye",),
+        )
 
 
 class Likely(Judged):

@@ -51,9 +51,13 @@ def labels(*boxes: Sequence[Box]) -> Labels:
         for number in range(max(map(len, boxes), default=0))
     )
     return Labels(
-        film="", fps=1, kinds=frozenset({"person"}), identities=True, covers=(),
+        film="",
+        fps=1,
+        kinds=frozenset({"person"}),
+        identities=True,
+        covers=(),
         spans=(LabelledSpan(use="judging", pictures=pictures),),
-    )  # fmt: skip
+    )
 
 
 @pytest.mark.parametrize(

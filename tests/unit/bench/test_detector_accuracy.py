@@ -36,9 +36,13 @@ def idf1(shown: DetectedPictures, sights: list[list[FoundObject]]) -> float:
 def watched(pictures: DetectedPictures) -> DetectedSpan:
     span = LabelledSpan(use="judging", pictures=tuple(picture for picture, _ in pictures))
     labels = Labels(
-        film="made up", fps=FPS, kinds=frozenset({"person"}), identities=True, covers=(),
+        film="made up",
+        fps=FPS,
+        kinds=frozenset({"person"}),
+        identities=True,
+        covers=(),
         spans=(span,),
-    )  # fmt: skip
+    )
     return DetectedSpan(labels=labels, span=span, aspect=16 / 9, pictures=pictures)
 
 

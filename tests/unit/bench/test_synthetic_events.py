@@ -45,5 +45,10 @@ def test_questions_cover_all_tenants_and_kinds() -> None:
     assert questions == FLEET.questions(200)
     assert {each.tenant for each in questions} == {tenant.id for tenant in FLEET.members}
     assert {each.kind for each in questions} == {
-        "hybrid", "colour", "plate", "spoken", "class", "looks"
-    }  # fmt: skip
+        "hybrid",
+        "colour",
+        "plate",
+        "spoken",
+        "class",
+        "looks",
+    }

@@ -15,9 +15,13 @@ WALK = {"class": "person", "first": 5, "last": 10}
 
 def _event(start_s: float, label: str = "person", **changes) -> ReceivedEvent:
     event = ReceivedEvent(
-        film="door", label=label, box=LEFT, start_s=start_s, end_s=start_s + 2,
+        film="door",
+        label=label,
+        box=LEFT,
+        start_s=start_s,
+        end_s=start_s + 2,
         received_s=start_s + 1,
-    )  # fmt: skip
+    )
     return replace(event, **changes)
 
 
@@ -38,12 +42,23 @@ def test_figures_of_a_run() -> None:
     events = _event(105), _event(108), _event(119, "truck"), _event(95), _event(110, "text")
     report = _report(visits, *events)
     assert report.figures() == {
-        "labels": "me", "detector": "eye", "films": 1, "visits": 3, "found": 2,
-        "by_class": {"person": [1, 2], "vehicle": [1, 1]}, "false_events": 1,
-        "found_within_3s_share": 0.333, "delay_median_s": 1, "delay_p95_s": 5,
-        "events_per_visit": 1.5, "found_with_unknown": 2, "unknown_outside_visits": 0,
-        "other_events": {"text": 1}, "seconds": 60, "cpu_s": 2,
-    }  # fmt: skip
+        "labels": "me",
+        "detector": "eye",
+        "films": 1,
+        "visits": 3,
+        "found": 2,
+        "by_class": {"person": [1, 2], "vehicle": [1, 1]},
+        "false_events": 1,
+        "found_within_3s_share": 0.333,
+        "delay_median_s": 1,
+        "delay_p95_s": 5,
+        "events_per_visit": 1.5,
+        "found_with_unknown": 2,
+        "unknown_outside_visits": 0,
+        "other_events": {"text": 1},
+        "seconds": 60,
+        "cpu_s": 2,
+    }
     assert "person at 25 s: missed" in report.as_text()
     assert "person 1 of 2" in report.as_text()
 

@@ -12,8 +12,17 @@ from kilocam.bitstream import (
 def _adts(frame: bytes, *, checksum: bool = False) -> bytes:
     """AAC-LC, 16 kHz, mono."""
     size = len(frame) + (9 if checksum else 7)
-    head = bytes((0xFF, 0xF0 if checksum else 0xF1, 0x60, 0x40 | size >> 11, size >> 3 & 255,
-                  (size & 7) << 5 | 31, 0xFC))  # fmt: skip
+    head = bytes(
+        (
+            0xFF,
+            0xF0 if checksum else 0xF1,
+            0x60,
+            0x40 | size >> 11,
+            size >> 3 & 255,
+            (size & 7) << 5 | 31,
+            0xFC,
+        )
+    )
     return head + (b"\0\0" if checksum else b"") + frame
 
 

@@ -69,8 +69,10 @@ def test_sps_fields_match_ffmpeg(stream: list[Packet], trace: Trace) -> None:
     traced = _traced(trace, stream, "Sequence Parameter Set")[0]
     assert (sps.width, sps.height) == (322, 182)
     assert (sps.profile, sps.level, sps.id) == (
-        traced["profile_idc"], traced["level_idc"], traced["seq_parameter_set_id"],
-    )  # fmt: skip
+        traced["profile_idc"],
+        traced["level_idc"],
+        traced["seq_parameter_set_id"],
+    )
     assert sps.chroma_format == traced.get("chroma_format_idc", 1)
     assert sps.bit_depth == traced.get("bit_depth_luma_minus8", 0) + 8
     assert sps.frame_num_bits == traced["log2_max_frame_num_minus4"] + 4

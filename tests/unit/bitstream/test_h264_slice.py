@@ -18,15 +18,39 @@ from kilocam.bitstream import (
 )
 
 SPS = H264Sps(
-    profile=77, constraints=0, level=40, id=0, chroma_format=1, separate_planes=False,
-    bit_depth=8, chroma_bit_depth=8, frame_num_bits=4, poc_type=0, poc_lsb_bits=4,
-    delta_pic_order_always_zero=False, max_ref_frames=4, frame_mbs_only=True, width_mbs=20,
-    height_map_units=15, width=320, height=240, vui=H264Vui(),
-)  # fmt: skip
+    profile=77,
+    constraints=0,
+    level=40,
+    id=0,
+    chroma_format=1,
+    separate_planes=False,
+    bit_depth=8,
+    chroma_bit_depth=8,
+    frame_num_bits=4,
+    poc_type=0,
+    poc_lsb_bits=4,
+    delta_pic_order_always_zero=False,
+    max_ref_frames=4,
+    frame_mbs_only=True,
+    width_mbs=20,
+    height_map_units=15,
+    width=320,
+    height=240,
+    vui=H264Vui(),
+)
 PPS = H264Pps(
-    id=0, sps_id=0, cabac=True, bottom_field_order=False, slice_groups=1, refs_l0=1, refs_l1=1,
-    weighted=False, weighted_bipred=0, init_qp=26, redundant_pictures=False,
-)  # fmt: skip
+    id=0,
+    sps_id=0,
+    cabac=True,
+    bottom_field_order=False,
+    slice_groups=1,
+    refs_l0=1,
+    refs_l1=1,
+    weighted=False,
+    weighted_bipred=0,
+    init_qp=26,
+    redundant_pictures=False,
+)
 
 
 def _nal(*fields: tuple[str, int], header: int = 0x41) -> bytes:
@@ -43,8 +67,9 @@ def _nal(*fields: tuple[str, int], header: int = 0x41) -> bytes:
 
 
 def test_field_pictures_are_recognised() -> None:
-    nal = _nal(("ue", 0), ("ue", 2), ("ue", 0), ("4", 3), ("2", 0b11), ("4", 6), ("1", 0),
-               ("se", 4))  # fmt: skip
+    nal = _nal(
+        ("ue", 0), ("ue", 2), ("ue", 0), ("4", 3), ("2", 0b11), ("4", 6), ("1", 0), ("se", 4)
+    )
     assert h264_slice_qp(nal, replace(SPS, frame_mbs_only=False), PPS) == 30
 
 
@@ -66,23 +91,60 @@ def test_picture_order_is_skipped(
 
 
 def test_reference_marking_is_skipped() -> None:
-    nal = _nal(("ue", 0), ("ue", 2), ("ue", 0), ("4", 3), ("4", 6), ("1", 1), ("ue", 1), ("ue", 0),
-               ("ue", 3), ("ue", 0), ("ue", 0), ("ue", 5), ("ue", 0), ("se", -3))  # fmt: skip
+    nal = _nal(
+        ("ue", 0),
+        ("ue", 2),
+        ("ue", 0),
+        ("4", 3),
+        ("4", 6),
+        ("1", 1),
+        ("ue", 1),
+        ("ue", 0),
+        ("ue", 3),
+        ("ue", 0),
+        ("ue", 0),
+        ("ue", 5),
+        ("ue", 0),
+        ("se", -3),
+    )
     assert h264_slice_qp(nal, SPS, PPS) == 23
 
 
 def test_redundant_pictures_and_colour_planes_are_skipped() -> None:
-    nal = _nal(("ue", 0), ("ue", 2), ("ue", 0), ("2", 2), ("4", 3), ("4", 6), ("ue", 1), ("1", 0),
-               ("se", -3))  # fmt: skip
+    nal = _nal(
+        ("ue", 0),
+        ("ue", 2),
+        ("ue", 0),
+        ("2", 2),
+        ("4", 3),
+        ("4", 6),
+        ("ue", 1),
+        ("1", 0),
+        ("se", -3),
+    )
     sps = replace(SPS, separate_planes=True, chroma_format=3)
     assert h264_slice_qp(nal, sps, replace(PPS, redundant_pictures=True)) == 23
 
 
 def test_explicit_weights_are_skipped() -> None:
     weights = (("1", 1), ("se", 3), ("se", -4), ("1", 1), *[("se", 1)] * 4)
-    nal = _nal(("ue", 0), ("ue", 1), ("ue", 0), ("4", 3), ("4", 6), ("1", 1), ("1", 0), ("2", 0),
-               ("ue", 5), ("ue", 5), *weights, *weights, ("ue", 0), ("se", 9),
-               header=0x01)  # fmt: skip
+    nal = _nal(
+        ("ue", 0),
+        ("ue", 1),
+        ("ue", 0),
+        ("4", 3),
+        ("4", 6),
+        ("1", 1),
+        ("1", 0),
+        ("2", 0),
+        ("ue", 5),
+        ("ue", 5),
+        *weights,
+        *weights,
+        ("ue", 0),
+        ("se", 9),
+        header=0x01,
+    )
     assert h264_slice_qp(nal, SPS, replace(PPS, weighted_bipred=1)) == 35
 
 

@@ -122,7 +122,8 @@ def test_quantiser_is_read_from_the_first_64_bytes(stream: list[Packet]) -> None
 def test_constant_quantiser_is_read(encode: Encode) -> None:
     """x265's qp is for P slices; its ratios 1.4 and 1.3 give I slices 3 less, B slices 2 more."""
     params = "qp=30:bframes=2:b-adapt=0:b-pyramid=0:keyint=12:scenecut=0"
-    found = {(header.kind.name, header.qp) for header in _headers(
-        encode("libx265", **{"x265-params": params})
-    )}  # fmt: skip
+    found = {
+        (header.kind.name, header.qp)
+        for header in _headers(encode("libx265", **{"x265-params": params}))
+    }
     assert found == {("I", 27), ("P", 30), ("B", 32)}

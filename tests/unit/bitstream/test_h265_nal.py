@@ -93,8 +93,24 @@ def test_nal_headers_are_parsed() -> None:
     assert is_h265_first_slice(b"\2\1\x80")
     assert not any(map(is_h265_first_slice, (b"\2\1\x40", b"\2\1", b"", b"\x42\1\x80")))
     assert [kind for kind in range(64) if is_h265_leading(kind)] == [
-        32, 33, 34, 35, 39, 41, 42, 43, 44, 48, 49, 50, 51, 52, 53, 54, 55,
-    ]  # fmt: skip
+        32,
+        33,
+        34,
+        35,
+        39,
+        41,
+        42,
+        43,
+        44,
+        48,
+        49,
+        50,
+        51,
+        52,
+        53,
+        54,
+        55,
+    ]
 
 
 def _layered(width: int, height: int) -> bytes:

@@ -22,15 +22,31 @@ CORPUS = Path(__file__).parents[2] / "fuzz" / "bitstream" / "corpus"
 SPS = (CORPUS / "h265-slices.sps").read_bytes()
 PPS = (CORPUS / "h265-slices.pps").read_bytes()
 CODING = H265SliceContext(
-    sps_id=0, separate_planes=False, chroma=True, poc_lsb_bits=8, address_bits=5, offsets=False,
-    ref_pic_sets=(((-1, True),), ((-1, True), (-2, True))), long_term=False, long_term_used=(),
+    sps_id=0,
+    separate_planes=False,
+    chroma=True,
+    poc_lsb_bits=8,
+    address_bits=5,
+    offsets=False,
+    ref_pic_sets=(((-1, True),), ((-1, True), (-2, True))),
+    long_term=False,
+    long_term_used=(),
     temporal_mvp=False,
-)  # fmt: skip
+)
 PICTURE = H265Pps(
-    id=0, sps_id=0, dependent_slices=False, output_flag=False, extra_bits=0, cabac_init=False,
-    refs_l0=1, refs_l1=1, init_qp=26, weighted=False, weighted_bipred=False,
+    id=0,
+    sps_id=0,
+    dependent_slices=False,
+    output_flag=False,
+    extra_bits=0,
+    cabac_init=False,
+    refs_l0=1,
+    refs_l1=1,
+    init_qp=26,
+    weighted=False,
+    weighted_bipred=False,
     lists_modification=False,
-)  # fmt: skip
+)
 
 
 def _slice(*fields: tuple[str, int], kind: int = 1) -> bytes:

@@ -74,8 +74,15 @@ class MalformedAnswerServer:
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self.connections += 1
-        info = {"server_id": "odd", "version": "2.10.0", "proto": 1, "headers": True,
-                "max_payload": 1 << 20, "host": "127.0.0.1", "port": self.port}  # fmt: skip
+        info = {
+            "server_id": "odd",
+            "version": "2.10.0",
+            "proto": 1,
+            "headers": True,
+            "max_payload": 1 << 20,
+            "host": "127.0.0.1",
+            "port": self.port,
+        }
         writer.write(f"INFO {json.dumps(info)}\r\n".encode())
         subscription = "1"
         while line := await reader.readline():

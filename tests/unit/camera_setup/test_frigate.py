@@ -26,10 +26,15 @@ def convert(camera="", top="", path="rtsp://cam.test/1"):
 def test_yaml_and_json_give_streams_zones_and_what_is_left_out():
     (door, _), left_out = converted = convert_settings(SAMPLE, VARIABLES)
     assert door.fields == {
-        "url": "rtsp://admin:hidden@127.0.0.1:9/main", "record": "main", "name": "Haustür",
-        "detect_url": "rtsp://admin:hidden@127.0.0.1:9/sub", "groups": ["Outside"], "enabled": True,
-        "onvif_url": "http://127.0.0.1:9/onvif/device_service", "classes": ["person", "car"],
-    }  # fmt: skip
+        "url": "rtsp://admin:hidden@127.0.0.1:9/main",
+        "record": "main",
+        "name": "Haustür",
+        "detect_url": "rtsp://admin:hidden@127.0.0.1:9/sub",
+        "groups": ["Outside"],
+        "enabled": True,
+        "onvif_url": "http://127.0.0.1:9/onvif/device_service",
+        "classes": ["person", "car"],
+    }
     assert door.rules["porch"]["polygon"] == [(0, 0.5), (0.5, 0.5), (0.5, 1)]
     assert door.rules["porch-loitering"]["seconds"] == 20
     assert left_out == ["mqtt"]
@@ -54,9 +59,12 @@ def test_object_masks_become_ignored_areas():
         top="objects: {mask: '0,0,1,0,1,0.1', filters: {dog: {mask: '0,0.5,1,0.5,1,1'}}}",
     )
     assert {name: each["classes"] for name, each in camera.rules.items()} == {
-        "ignored": [], "ignored-dog": ["dog"], "ignored-person": ["person"],
-        "ignored-person-2": ["person"], "ignored-person-3": ["person"],
-    }  # fmt: skip
+        "ignored": [],
+        "ignored-dog": ["dog"],
+        "ignored-person": ["person"],
+        "ignored-person-2": ["person"],
+        "ignored-person-3": ["person"],
+    }
     assert {parse_rule(name, each).kind for name, each in camera.rules.items()} == {"ignore"}
     assert camera.rules["ignored-person"]["polygon"] == [(0, 0), (0.5, 0), (0.5, 0.5)]
     assert "masks of cat" in str(camera.notes)
@@ -162,9 +170,12 @@ def test_known_plates_are_spelled_out_or_named_as_left_out():
     """
     entries, notes = convert_known_plates(read_settings(text.encode()))
     assert [(each["plate"], each["name"]) for each in entries] == [
-        ("0123456", "Van"), ("SXX 1234", "Al"), ("5XX 1234", "Al"), ("AB 123", "Al"),
+        ("0123456", "Van"),
+        ("SXX 1234", "Al"),
+        ("5XX 1234", "Al"),
+        ("AB 123", "Al"),
         ("AB 124", "Al"),
-    ]  # fmt: skip
+    ]
     assert [each.split()[0] for each in notes] == [
         "J*N-*234",
         "EMP-[0-9]{3}",

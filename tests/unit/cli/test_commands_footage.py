@@ -26,8 +26,13 @@ def data(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def arguments(data: Path, file: Path, start_s: float, end_s: float, camera: str) -> list[str]:
     times = [format_time(T0 + round(at * S)) for at in (start_s, end_s)]
-    return [f"--data={data}", f"--camera={camera}", f"--from={times[0]}", f"--to={times[1]}",
-            f"-o{file}"]  # fmt: skip
+    return [
+        f"--data={data}",
+        f"--camera={camera}",
+        f"--from={times[0]}",
+        f"--to={times[1]}",
+        f"-o{file}",
+    ]
 
 
 def exported(data: Path, file: Path, start_s: float, end_s: float, camera: str = "gate") -> str:
@@ -142,9 +147,9 @@ def test_reader_lists_every_record_as_text_and_as_json(data: Path) -> None:
     (file,) = log_files([data / "footage"])
     lines = CliRunner().invoke(reader, [str(file)]).output.splitlines()
     facts = [
-        json.loads(line) for line in CliRunner().invoke(reader, [str(file), "--json"]).output
-        .splitlines()
-    ]  # fmt: skip
+        json.loads(line)
+        for line in CliRunner().invoke(reader, [str(file), "--json"]).output.splitlines()
+    ]
     assert len(lines) == len(facts)
     pieces = [fact for fact in facts if fact["camera"] == "default/gate" and fact["packets"]]
     assert sum(piece["frames"] for piece in pieces) == 120

@@ -108,9 +108,15 @@ def test_free_port_is_ok(tmp_path: Path) -> None:
 def test_doctor_shows_version_and_licence_of_models(tmp_path: Path) -> None:
     for name, content in (("eye", b"one"), ("lens", b"another")):
         manifest = ModelManifest(
-            name=name, version="7", file=f"{name}.onnx", licence="MIT", source="here",
-            sha256=hashlib.sha256(b"one").hexdigest(), input=(1, 2, 2, 3), classes={0: "person"},
-        )  # fmt: skip
+            name=name,
+            version="7",
+            file=f"{name}.onnx",
+            licence="MIT",
+            source="here",
+            sha256=hashlib.sha256(b"one").hexdigest(),
+            input=(1, 2, 2, 3),
+            classes={0: "person"},
+        )
         (tmp_path / f"{name}.json").write_text(manifest.to_json())
         (tmp_path / f"{name}.onnx").write_bytes(content)
 

@@ -68,12 +68,18 @@ def answer(monkeypatch, text):
     monkeypatch.setattr("sys.stdin", terminal)
 
 
-@pytest.mark.parametrize(("names", "typed", "wanted"), [
-    (["240503_100000", "240521_100000"], "1", ["2024-05-03T10:00:00", "2024-05-21T10:00:00"]),
-    (["240503_100000", "240504_103000"], "2024-05-03 12:00",
-     ["2024-05-03T12:00:00", "2024-05-04T12:30:00"]),
-    (["MOVI9", "MOVI10"], "2024-05-03 12:00", ["2024-05-03T12:00:00", "2024-05-03T12:00:02"]),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("names", "typed", "wanted"),
+    [
+        (["240503_100000", "240521_100000"], "1", ["2024-05-03T10:00:00", "2024-05-21T10:00:00"]),
+        (
+            ["240503_100000", "240504_103000"],
+            "2024-05-03 12:00",
+            ["2024-05-03T12:00:00", "2024-05-04T12:30:00"],
+        ),
+        (["MOVI9", "MOVI10"], "2024-05-03 12:00", ["2024-05-03T12:00:00", "2024-05-03T12:00:02"]),
+    ],
+)
 def test_card_needs_one_answer(tmp_path, monkeypatch, names, typed, wanted):
     write_videos(tmp_path, *(f"{each}.mp4" for each in names))
     answer(monkeypatch, f"{typed}\n")

@@ -128,9 +128,14 @@ def test_children_get_the_folder_of_models(tmp_path: Path, monkeypatch: pytest.M
 
 def test_recorders_start_before_everything_else(tmp_path: Path) -> None:
     assert boot(tmp_path) == [
-        ["recorder-0"], ["nats", "postgres"], ["control-0"], ["onvif-0"], ["analyst-0"],
-        ["api-0"], ["streams-0"],
-    ]  # fmt: skip
+        ["recorder-0"],
+        ["nats", "postgres"],
+        ["control-0"],
+        ["onvif-0"],
+        ["analyst-0"],
+        ["api-0"],
+        ["streams-0"],
+    ]
 
 
 def test_output_process_starts_only_with_a_configured_output(tmp_path: Path) -> None:

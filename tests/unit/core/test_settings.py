@@ -225,9 +225,12 @@ def test_questions_use_pictures_only_if_captions_are_on(tmp_path: Path) -> None:
     named = '[llm]\nbase_url = "https://h/v1"\nmodel = "m"\n'
     undescribed = f"{named}descriptions_per_day = 0\n"
     for text, most in (
-        ("", 0), (named, 8), (f"{named}looks_per_question = 0\n", 0), (undescribed, 0),
+        ("", 0),
+        (named, 8),
+        (f"{named}looks_per_question = 0\n", 0),
+        (undescribed, 0),
         (f"{undescribed}looks_per_question = 3\n", 3),
-    ):  # fmt: skip
+    ):
         settings = load_settings(write(tmp_path, text))
         assert settings.llm.looks == most
         assert Settings.model_validate_json(settings.model_dump_json()).llm.looks == most

@@ -15,9 +15,14 @@ from kilocam.roles.analyst.parcels import parcel_enrichment
 
 CHANGED_US, NOW = window_at(0).start_us, window_at(600)
 LIVE = AnalysisSummary(
-    key=GATE, window=NOW, gop_us=0, changed=None, has_moving_object=False, grey=None,
+    key=GATE,
+    window=NOW,
+    gop_us=0,
+    changed=None,
+    has_moving_object=False,
+    grey=None,
     has_audio=False,
-)  # fmt: skip
+)
 
 
 def analyst(folder):

@@ -11,10 +11,18 @@ from kilocam.events import stored_labels
 
 def event(source: EventSource, label: str, start_s: int) -> SimpleNamespace:
     return SimpleNamespace(
-        source=source, camera="gate", label=label, start_us=start_s * 10**6,
-        end_us=(start_s + 3) * 10**6, text="", still=False, is_fault=False, is_foreign_speech=False,
-        state_box="", state="",
-    )  # fmt: skip
+        source=source,
+        camera="gate",
+        label=label,
+        start_us=start_s * 10**6,
+        end_us=(start_s + 3) * 10**6,
+        text="",
+        still=False,
+        is_fault=False,
+        is_foreign_speech=False,
+        state_box="",
+        state="",
+    )
 
 
 @pytest.mark.parametrize(("group", "kind"), [("animal", "dog"), ("vehicle", "car")])

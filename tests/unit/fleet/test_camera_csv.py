@@ -70,8 +70,12 @@ def test_own_headers_win_and_other_units_are_not_taken_for_days():
         b"RTSP URL,url,name,Camera ID,Retention (hours)\na,b,c,7,8"
     ).rows.values()
     assert row == {
-        "rtsp url": "a", "url": "b", "name": "c", "camera id": "7", "retention (hours)": "8"
-    }  # fmt: skip
+        "rtsp url": "a",
+        "url": "b",
+        "name": "c",
+        "camera id": "7",
+        "retention (hours)": "8",
+    }
 
 
 def test_header_without_a_known_name_says_which_column_is_missing():

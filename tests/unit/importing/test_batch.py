@@ -29,9 +29,14 @@ def video(start_s, length_s, tag="a"):
     """A piece every 0.2 s, and a key frame every 2 s."""
     start_us, count = T0 + start_s * S, round(length_s * 5)
     session = CameraSession(
-        **KEY._asdict(), session=start_us, epoch=IMPORT_EPOCH, started_us=start_us, source="file",
-        sdp=b"", tracks=(),
-    )  # fmt: skip
+        **KEY._asdict(),
+        session=start_us,
+        epoch=IMPORT_EPOCH,
+        started_us=start_us,
+        source="file",
+        sdp=b"",
+        tracks=(),
+    )
 
     def piece(n):
         at_us, payload = start_us + n * STEP, f"{tag} {start_s} {n}".encode().ljust(200)

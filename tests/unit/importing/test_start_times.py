@@ -42,12 +42,18 @@ def test_name_gives_the_start(name):
     assert find_start(name, {}, BERLIN, NOW).start_us == START
 
 
-@pytest.mark.parametrize("tags", [
-    {"creation_time": "2024-05-21T11:05:09.000000Z"}, {"DATE": "2024:05:21 13:05:09"},
-    {"creation_time": "2024-05-21T11:06:09Z", "com.android.version": "12"},
-    {"creation_time": "2025-01-01T00:00:00Z",
-     "com.apple.quicktime.creationdate": "2024-05-21T05:05:09-0600"},
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "tags",
+    [
+        {"creation_time": "2024-05-21T11:05:09.000000Z"},
+        {"DATE": "2024:05:21 13:05:09"},
+        {"creation_time": "2024-05-21T11:06:09Z", "com.android.version": "12"},
+        {
+            "creation_time": "2025-01-01T00:00:00Z",
+            "com.apple.quicktime.creationdate": "2024-05-21T05:05:09-0600",
+        },
+    ],
+)
 def test_metadata_gives_the_start(tags):
     assert find_start("IMG_1.MOV", tags, BERLIN, NOW, duration_us=60_000_000).start_us == START
 

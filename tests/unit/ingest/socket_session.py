@@ -27,13 +27,27 @@ SECOND = 1_000_000
 BOOT_US = 50 * SECOND
 WALL_US = 1_790_000_000 * SECOND
 VIDEO = Track(
-    index=0, media="video", codec="h264", payload_type=96, clock_rate=RATE, channels=1,
-    rtp_channel=0, rtcp_channel=1, fmtp="",
-)  # fmt: skip
+    index=0,
+    media="video",
+    codec="h264",
+    payload_type=96,
+    clock_rate=RATE,
+    channels=1,
+    rtp_channel=0,
+    rtcp_channel=1,
+    fmtp="",
+)
 SOUND = Track(
-    index=1, media="audio", codec="pcma", payload_type=8, clock_rate=8000, channels=1,
-    rtp_channel=2, rtcp_channel=3, fmtp="",
-)  # fmt: skip
+    index=1,
+    media="audio",
+    codec="pcma",
+    payload_type=8,
+    clock_rate=8000,
+    channels=1,
+    rtp_channel=2,
+    rtcp_channel=3,
+    fmtp="",
+)
 
 
 class FakeSocket:
@@ -124,12 +138,23 @@ class SessionOnFakeSocket:
         self.arrival = ArrivalClock(WALL_US, BOOT_US)
         self.stream = RtspSession(
             session=CameraSession(
-                tenant="default", camera="c", session=1, epoch=1, started_us=WALL_US,
-                source="rtsp://camera/cam", sdp=b"", tracks=tracks, quirks=(),
+                tenant="default",
+                camera="c",
+                session=1,
+                epoch=1,
+                started_us=WALL_US,
+                source="rtsp://camera/cam",
+                sdp=b"",
+                tracks=tracks,
+                quirks=(),
             ),
             connected=CameraConnection(
-                connection=cast("socket.socket", self.wire), handshake=handshake,
-                source="rtsp://camera/cam", sdp=b"", tracks=tracks, rest=b"",
+                connection=cast("socket.socket", self.wire),
+                handshake=handshake,
+                source="rtsp://camera/cam",
+                sdp=b"",
+                tracks=tracks,
+                rest=b"",
             ),
             sink=self.sink,
             arrival_clock=self.arrival,
@@ -137,7 +162,7 @@ class SessionOnFakeSocket:
             last_freeze=lambda: self.froze_us,
             on_end=lambda _, failure: self.ends.append(failure),
             session_count=lambda: self.session_count,
-        )  # fmt: skip
+        )
 
     def poll(self, *data: bytes, after_us: int = 0) -> int:
         """Advance the clock, add received `data`, and poll once."""

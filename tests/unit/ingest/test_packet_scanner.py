@@ -155,9 +155,7 @@ def test_key_frames_are_found_in_all_packet_types() -> None:
     fragments = (b"\x7c\x85" + b"x" * 50, b"\x7c\x05" + b"x" * 50, b"\x7c\x45" + b"x" * 50)
     annex_b = b"\0\0\0\1".join((b"", SPS, PPS, IDR))
     sei, delimiter = b"\x06\x05\x01\x00\x80", b"\x09\xf0"
-    for packets in (
-        (IDR,), (stap, IDR), fragments, (annex_b,), (delimiter, sei, SPS, PPS, IDR),
-    ):  # fmt: skip
+    for packets in ((IDR,), (stap, IDR), fragments, (annex_b,), (delimiter, sei, SPS, PPS, IDR)):
         camera = RtpSender()
         first = camera.frame(P)
         (cut,) = scan([first + camera.frame(*packets) + camera.frame(P)])
@@ -316,9 +314,12 @@ def test_last_packet_after_garbage_is_stored_if_it_is_complete(noise, missing) -
 def filtering_scanner() -> PieceScanner:
     """The scanner of a recorder for H.264 with payload type 96."""
     return PieceScanner(
-        reference=0, channels=frozenset({0, 1}), clock_rate=RATE,
-        activity_meter=H264ActivityMeter(), packet_filter=TrackPacketFilter(96, RATE, is_key_start),
-    )  # fmt: skip
+        reference=0,
+        channels=frozenset({0, 1}),
+        clock_rate=RATE,
+        activity_meter=H264ActivityMeter(),
+        packet_filter=TrackPacketFilter(96, RATE, is_key_start),
+    )
 
 
 def foreign_packet(

@@ -25,10 +25,13 @@ def camera(tenant, host, *, restricted=True):
 async def test_cameras_of_others_and_this_machine_are_closed(monkeypatch):
     monkeypatch.setattr(tenant_networks, "own_addresses", lambda: {"10.0.0.9"})
     networks = networks_with({"door.test": "10.0.0.2"})
-    networks.set_cameras([
-        camera("default", "10.1", restricted=False), camera("beta", "door.test"),
-        camera("acme", "10.0.0.3"),
-    ])  # fmt: skip
+    networks.set_cameras(
+        [
+            camera("default", "10.1", restricted=False),
+            camera("beta", "door.test"),
+            camera("acme", "10.0.0.3"),
+        ]
+    )
     for tenant, expected in {"acme": [3, 4], "beta": [2, 4]}.items():
         rule = await networks.rule(tenant)
         assert [n for n in (1, 2, 3, 4, 9) if rule.allows(f"10.0.0.{n}")] == expected

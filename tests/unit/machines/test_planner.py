@@ -70,12 +70,15 @@ def test_drained_machine_keeps_its_cameras_only_if_it_is_the_last():
 
 
 def test_labels_and_devices_pin_cameras():
-    view = view_of("ab", {
-        "t/quay": ListedCamera(entry="", labels=("site=harbour", "outdoor")),
-        "t/gate": ListedCamera(entry="", labels=("machine=b",)),
-        "t/usb": ListedCamera(entry="", only_on=("b",)),
-        "t/off": ListedCamera(entry="", is_paused=True),
-    })  # fmt: skip
+    view = view_of(
+        "ab",
+        {
+            "t/quay": ListedCamera(entry="", labels=("site=harbour", "outdoor")),
+            "t/gate": ListedCamera(entry="", labels=("machine=b",)),
+            "t/usb": ListedCamera(entry="", only_on=("b",)),
+            "t/off": ListedCamera(entry="", is_paused=True),
+        },
+    )
     join(view, "c", labels=("site=harbour",))
     assert settle(view).owners == {"t/quay": "c", "t/gate": "b", "t/usb": "b"}
     view.timer.ended.add("c")

@@ -45,10 +45,12 @@ def test_attention_mixes_each_head_by_itself(tmp_path):
 
 def test_safetensors_file_gives_whole_arrays_and_rows(tmp_path):
     first, table = numbers(3), numbers(5, 2, 2)
-    header = json.dumps({
-        "first": {"dtype": "F32", "shape": [3], "data_offsets": [0, 12]},
-        "table": {"dtype": "F32", "shape": [5, 2, 2], "data_offsets": [12, 92]},
-    }).encode()  # fmt: skip
+    header = json.dumps(
+        {
+            "first": {"dtype": "F32", "shape": [3], "data_offsets": [0, 12]},
+            "table": {"dtype": "F32", "shape": [5, 2, 2], "data_offsets": [12, 92]},
+        }
+    ).encode()
     content = len(header).to_bytes(8, "little") + header + first.tobytes() + table.tobytes()
     (tmp_path / "file").write_bytes(content)
     file = SafetensorsFile(tmp_path / "file")

@@ -196,8 +196,10 @@ def test_two_detectors_with_late_ends_make_one_event_a_visit():
     both = [detection(is_active=state, detector=each) for state in (False, True) for each in "ab"]
     visits = with_answers(*((at, both) for at in (0, 70, 140)))
     assert [(start, end - start <= 10) for _, start, end in visits] == [
-        (0, True), (70, True), (140, True)
-    ]  # fmt: skip
+        (0, True),
+        (70, True),
+        (140, True),
+    ]
 
 
 def test_class_lasts_while_it_is_listed():

@@ -28,9 +28,14 @@ class DeliveryFixture:
         self.receiver = MemoryOutput(max_batch, poison)
         self.clock = FakeClock()
         self.delivery = Delivery(
-            "s", self.source, self.cursors, self.receiver, begins=begins,
-            clock=self.clock, rng=random.Random(7),
-        )  # fmt: skip
+            "s",
+            self.source,
+            self.cursors,
+            self.receiver,
+            begins=begins,
+            clock=self.clock,
+            rng=random.Random(7),
+        )
 
     async def turns(self, many: int) -> list[float]:
         return [await self.delivery.deliver_next() for _ in range(many)]

@@ -50,8 +50,13 @@ def test_every_second_is_recorded_or_a_gap_with_its_cause() -> None:
         [(r.start_us, r.end_us) for r in found.ranges]
         + [(g.start_us, g.end_us) for g in found.gaps]
     )
-    assert parts == [(0, 10 * S), (10 * S, 20 * S), (20 * S, 30 * S), (30 * S, 60 * S),
-                     (60 * S, 100 * S)]  # fmt: skip
+    assert parts == [
+        (0, 10 * S),
+        (10 * S, 20 * S),
+        (20 * S, 30 * S),
+        (30 * S, 60 * S),
+        (60 * S, 100 * S),
+    ]
     assert [g.cause for g in found.gaps] == [GapCause.UNKNOWN, GapCause.REFUSED, GapCause.UNKNOWN]
     assert found.coverage == pytest.approx(0.4)
 

@@ -83,9 +83,11 @@ def test_complexity_is_a_geometric_mean() -> None:
     samples = ((10.0, 1), (3000.0, 3), (0.0, 2), (0.0, 0))
     for number, (complexity, sampled) in enumerate(samples):
         made = piece(
-            wall_us=START_US + number * 500_000, keyed=not number, complexity=complexity,
+            wall_us=START_US + number * 500_000,
+            keyed=not number,
+            complexity=complexity,
             sampled=sampled,
-        )  # fmt: skip
+        )
         tracker.feed(opened, made, 100)
     ref = tracker.feed(opened, piece(wall_us=START_US + 2 * SECOND, keyed=True), 100)
     assert ref is not None
@@ -99,13 +101,16 @@ def onsets(*pieces: tuple[bool, float]) -> list[tuple[float, float]]:
         tracker.feed(
             opened,
             piece(
-                wall_us=START_US + number * 500_000, keyed=keyed, onset=onset,
-                complexity=onset, sampled=int(onset > 0),
+                wall_us=START_US + number * 500_000,
+                keyed=keyed,
+                onset=onset,
+                complexity=onset,
+                sampled=int(onset > 0),
             ),
             8,
         )
         for number, (keyed, onset) in enumerate(pieces)
-    ]  # fmt: skip
+    ]
     return [(at(ref)[0], ref.onset) for ref in refs if ref]
 
 
@@ -115,8 +120,10 @@ def test_onset_in_the_first_piece_is_announced_with_the_window() -> None:
 
 def test_late_onset_is_announced_once() -> None:
     assert onsets((True, 0), (False, 7), (False, 0), (False, 0), (True, 9)) == [
-        (0, 0), (0, 7), (2, 9),
-    ]  # fmt: skip
+        (0, 0),
+        (0, 7),
+        (2, 9),
+    ]
 
 
 def test_later_windows_of_a_gop_have_no_onset() -> None:

@@ -25,9 +25,13 @@ def chart(day, analysed, *earlier, now_us=LATER_US):
     days = [counted(day - timedelta(days=back), each) for back, each in enumerate(earlier, 1)]
     ever = np.zeros(len(analysed))
     return chart_hours(
-        counted(day, analysed), days, recorded_since=ever, counted_since=ever, zone=BERLIN,
+        counted(day, analysed),
+        days,
+        recorded_since=ever,
+        counted_since=ever,
+        zone=BERLIN,
         now_us=now_us,
-    )  # fmt: skip
+    )
 
 
 @pytest.mark.parametrize(

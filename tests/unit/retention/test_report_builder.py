@@ -22,9 +22,13 @@ DAY = DAY_S * 1_000_000
 GB = 10**9
 WEEK = RetentionRule(keep_us=7 * DAY)
 USAGE = StorageUsage(
-    used_bytes=GB, free_bytes=99 * GB, bytes_per_s=10 * GB / DAY_S, oldest_us=START_US,
-    longest_keep_us=7 * DAY, early=EarlyDeletions(),
-)  # fmt: skip
+    used_bytes=GB,
+    free_bytes=99 * GB,
+    bytes_per_s=10 * GB / DAY_S,
+    oldest_us=START_US,
+    longest_keep_us=7 * DAY,
+    early=EarlyDeletions(),
+)
 """10 GB a day."""
 
 

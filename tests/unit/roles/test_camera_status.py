@@ -16,9 +16,20 @@ from kilocam.roles.recorder.camera_status_writer import CameraStatusWriter
 
 GATE = CameraKey("default", "gate")
 STATUS = CameraStatus(
-    tenant="default", camera="gate", state=CameraState.RECORDING, since_us=1, cause=None, reason="",
-    last_packet_us=1, packets=0, bytes=0, frames=0, quirks=(), pipeline="", graph="",
-)  # fmt: skip
+    tenant="default",
+    camera="gate",
+    state=CameraState.RECORDING,
+    since_us=1,
+    cause=None,
+    reason="",
+    last_packet_us=1,
+    packets=0,
+    bytes=0,
+    frames=0,
+    quirks=(),
+    pipeline="",
+    graph="",
+)
 
 
 def test_connected_camera_without_storage_has_a_reason(tmp_path: Path) -> None:

@@ -34,9 +34,17 @@ def _small_recorders(monkeypatch) -> None:
 
 def report(home: Installation, loads: dict[str, float]) -> None:
     running = ChildStatus(
-        name="", role="", state=ChildState.RUNNING, ready=True, pid=1, since_us=0, restarts=0,
-        reason="", says="", figures={},
-    )  # fmt: skip
+        name="",
+        role="",
+        state=ChildState.RUNNING,
+        ready=True,
+        pid=1,
+        since_us=0,
+        restarts=0,
+        reason="",
+        says="",
+        figures={},
+    )
     children = [replace(running, name=name, load=load) for name, load in loads.items()]
     write_status(home.data.run, "running", children)
 

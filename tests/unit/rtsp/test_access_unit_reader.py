@@ -16,13 +16,39 @@ from kilocam.rtsp.rtp import RtpPacket, build_rtp
 from kilocam.rtsp.sdp import parse_sdp
 from kilocam.simulate.rtcp_reports import sender_report
 
-VIDEO = Track(index=0, media="video", codec="h264", payload_type=96, clock_rate=90_000, channels=0,
-              rtp_channel=0, rtcp_channel=1, fmtp="packetization-mode=1")  # fmt: skip
-AUDIO = Track(index=1, media="audio", codec="mpeg4-generic", payload_type=97, clock_rate=16_000,
-              channels=1, rtp_channel=2, rtcp_channel=3,
-              fmtp="mode=AAC-hbr;config=1408")  # fmt: skip
-PCMU = Track(index=2, media="audio", codec="pcmu", payload_type=0, clock_rate=8_000, channels=1,
-             rtp_channel=4, rtcp_channel=5, fmtp="")  # fmt: skip
+VIDEO = Track(
+    index=0,
+    media="video",
+    codec="h264",
+    payload_type=96,
+    clock_rate=90_000,
+    channels=0,
+    rtp_channel=0,
+    rtcp_channel=1,
+    fmtp="packetization-mode=1",
+)
+AUDIO = Track(
+    index=1,
+    media="audio",
+    codec="mpeg4-generic",
+    payload_type=97,
+    clock_rate=16_000,
+    channels=1,
+    rtp_channel=2,
+    rtcp_channel=3,
+    fmtp="mode=AAC-hbr;config=1408",
+)
+PCMU = Track(
+    index=2,
+    media="audio",
+    codec="pcmu",
+    payload_type=0,
+    clock_rate=8_000,
+    channels=1,
+    rtp_channel=4,
+    rtcp_channel=5,
+    fmtp="",
+)
 BASE = 0xFFFF_F000
 """The camera's timestamps wrap within the first frames."""
 
@@ -38,8 +64,9 @@ class AccessUnitPacker:
         frames = []
         for payload in payloads:
             number = self.sequence[channel] = self.sequence[channel] + 1
-            packet = RtpPacket(payload_type, payload is payloads[-1], number & 0xFFFF,
-                               ts & 0xFFFFFFFF, 1, payload)  # fmt: skip
+            packet = RtpPacket(
+                payload_type, payload is payloads[-1], number & 0xFFFF, ts & 0xFFFFFFFF, 1, payload
+            )
             frames.append(framed(channel, build_rtp(packet)))
         return frames
 
@@ -242,10 +269,12 @@ def test_sender_reports_map_timestamps_to_wall_time() -> None:
     camera = AccessUnitPacker(base=0)
     now = 1_800_000_000_250_000
     reports = [
-        framed(channel, sender_report(
-            ssrc=99, wall_us=now, timestamp=ts, packets=1, octets=1, cname=b"camera"))
+        framed(
+            channel,
+            sender_report(ssrc=99, wall_us=now, timestamp=ts, packets=1, octets=1, cname=b"camera"),
+        )
         for channel, ts in ((1, 90_000), (3, 160_000))
-    ]  # fmt: skip
+    ]
     reader = AccessUnitReader([VIDEO, AUDIO])
     assert reader.sender_clock(0) is None
     frames = [reports[1], *camera.picture([b"\x65\x88\x80"], 45_000), *reports]

@@ -11,15 +11,18 @@ FRAME, OTHER = b"\x01" + b"a" * 99, b"\x21" + b"b" * 49
 
 
 def _hbr(*frames: bytes, delta: int = 0) -> bytes:
-    headers = b"".join((len(f) << 3 | (delta if n else 0)).to_bytes(2, "big")
-                       for n, f in enumerate(frames))  # fmt: skip
+    headers = b"".join(
+        (len(f) << 3 | (delta if n else 0)).to_bytes(2, "big") for n, f in enumerate(frames)
+    )
     return (16 * len(frames)).to_bytes(2, "big") + headers + b"".join(frames)
 
 
 def _adts(frame: bytes) -> bytes:
     size = len(frame) + 7
-    return bytes((0xFF, 0xF1, 0x60, 0x40 | size >> 11, size >> 3 & 255, (size & 7) << 5 | 31,
-                  0xFC)) + frame  # fmt: skip
+    return (
+        bytes((0xFF, 0xF1, 0x60, 0x40 | size >> 11, size >> 3 & 255, (size & 7) << 5 | 31, 0xFC))
+        + frame
+    )
 
 
 def _read(

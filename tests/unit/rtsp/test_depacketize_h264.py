@@ -222,8 +222,11 @@ def test_lost_unit_damages_the_next_one_but_no_key_frame() -> None:
     packets += sent([SPS, PPS, IDR], 400, 999)
     units = read(packets, frozenset({2}))
     assert [(unit.ts, unit.damaged) for unit in units] == [
-        (0, False), (200, True), (300, False), (400, False),
-    ]  # fmt: skip
+        (0, False),
+        (200, True),
+        (300, False),
+        (400, False),
+    ]
     units = read(packets, frozenset({5}))
     assert [unit.damaged for unit in units] == [False, False, False, False, True]
 

@@ -209,7 +209,16 @@ def test_payloads_without_nal_units_are_counted() -> None:
     ],
 )
 def test_decoding_order_numbers_have_their_own_depacketizer(fmtp: str, numbered: bool) -> None:
-    track = Track(index=0, media="video", codec="h265", payload_type=96, clock_rate=90_000,
-                  channels=0, rtp_channel=0, rtcp_channel=1, fmtp=fmtp)  # fmt: skip
+    track = Track(
+        index=0,
+        media="video",
+        codec="h265",
+        payload_type=96,
+        clock_rate=90_000,
+        channels=0,
+        rtp_channel=0,
+        rtcp_channel=1,
+        fmtp=fmtp,
+    )
     assert has_decoding_order_numbers(fmtp) == numbered
     assert isinstance(depacketizer_for(track), H265Depacketizer) != numbered

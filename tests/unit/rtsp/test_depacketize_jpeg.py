@@ -56,9 +56,16 @@ def read(
     marks: bool = True,
 ) -> list[AccessUnit]:
     track = Track(
-        index=0, media="video", codec="jpeg", payload_type=26, clock_rate=90_000, channels=1,
-        rtp_channel=0, rtcp_channel=1, fmtp=fmtp,
-    )  # fmt: skip
+        index=0,
+        media="video",
+        codec="jpeg",
+        payload_type=26,
+        clock_rate=90_000,
+        channels=1,
+        rtp_channel=0,
+        rtcp_channel=1,
+        fmtp=fmtp,
+    )
     packets: list[bytes] = []
     for number, parts in enumerate(pictures):
         for at, part in enumerate(parts):

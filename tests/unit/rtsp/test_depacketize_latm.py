@@ -13,8 +13,21 @@ FRAME, OTHER = b"a" * 300, b"b" * 20
 
 
 def stream_mux(bits: BitWriter, frames: int = 1) -> None:
-    for size, value in ((1, 0), (1, 1), (6, frames - 1), (4, 0), (3, 0), (5, 2), (4, 8), (4, 1),
-                        (3, 0), (3, 0), (8, 255), (1, 0), (1, 0)):  # fmt: skip
+    for size, value in (
+        (1, 0),
+        (1, 1),
+        (6, frames - 1),
+        (4, 0),
+        (3, 0),
+        (5, 2),
+        (4, 8),
+        (4, 1),
+        (3, 0),
+        (3, 0),
+        (8, 255),
+        (1, 0),
+        (1, 0),
+    ):
         bits.u(size, value)
 
 
@@ -36,9 +49,10 @@ def element(*frames: bytes, in_band: str = "") -> bytes:
 def read(fmtp: str, *packets: tuple[bytes, int, bool], lost: int = 0) -> list[AccessUnit]:
     reader = LatmDepacketizer(1, fmtp, 16_000)
     units = [
-        unit for data, ts, marker in packets
+        unit
+        for data, ts, marker in packets
         for unit in reader.push(data, ts, marker=marker, lost=lost)
-    ]  # fmt: skip
+    ]
     assert reader.settle() == []
     return units + reader.flush()
 

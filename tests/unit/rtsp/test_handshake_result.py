@@ -8,9 +8,16 @@ from kilocam.rtsp import MediaSetup, Playing, detect_formats, frame
 
 def setup(index: int, payload_type: int, codec: str) -> MediaSetup:
     return MediaSetup(
-        index=index, media="video", codec=codec, payload_type=payload_type, clock_rate=90_000,
-        channels=1, rtp_channel=2 * index, rtcp_channel=2 * index + 1, fmtp="",
-    )  # fmt: skip
+        index=index,
+        media="video",
+        codec=codec,
+        payload_type=payload_type,
+        clock_rate=90_000,
+        channels=1,
+        rtp_channel=2 * index,
+        rtcp_channel=2 * index + 1,
+        fmtp="",
+    )
 
 
 FIRST, SECOND = setup(0, 98, "h265"), setup(0, 96, "h264")

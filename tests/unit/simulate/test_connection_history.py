@@ -70,8 +70,12 @@ def test_a_lost_packet_leaves_a_gap_in_its_block(
 def test_jump_changes_later_timestamps(record: ConnectionHistory, content: PacketLoop) -> None:
     record.jumps += [(12, 10_000_000), (14, -500_000)]
     assert [record.jump_us(n) for n in range(11, 16)] == [
-        0, 10_000_000, 10_000_000, -500_000, -500_000,
-    ]  # fmt: skip
+        0,
+        10_000_000,
+        10_000_000,
+        -500_000,
+        -500_000,
+    ]
     video = [next(iter(record.packets(content, n))) for n in (11, 12, 14)]
     assert (rtp(video[1])[1] - rtp(video[0])[1]) & 0xFFFFFFFF == 9_000 + 900_000
     assert (rtp(video[2])[1] - rtp(video[0])[1]) % 2**32 == (3 * 9_000 - 45_000) % 2**32
@@ -83,8 +87,11 @@ def test_late_block_has_its_own_time(
     assert record.sent_us(content, 15) == timeline.epoch_us + 1_500_000
     record.checkpoint(13, timeline.epoch_us + 1_450_000)
     assert [record.sent_us(content, n) - timeline.epoch_us for n in (12, 13, 14, 15)] == [
-        1_200_000, 1_450_000, 1_450_000, 1_500_000,
-    ]  # fmt: skip
+        1_200_000,
+        1_450_000,
+        1_450_000,
+        1_500_000,
+    ]
 
 
 def test_checkpoints_are_thinned_when_there_are_too_many(record: ConnectionHistory) -> None:

@@ -22,8 +22,13 @@ def test_the_first_block_due_is_the_next_one(content: PacketLoop) -> None:
 
 def test_next_key_frame_can_be_in_the_next_loop(content: PacketLoop) -> None:
     assert [content.next_key(number) for number in (0, 1, 10, 11, 20, 31)] == [
-        0, 10, 10, 20, 20, 40,
-    ]  # fmt: skip
+        0,
+        10,
+        10,
+        20,
+        20,
+        40,
+    ]
 
 
 def test_picture_at_a_time_is_the_last_one_taken(content: PacketLoop) -> None:

@@ -22,9 +22,18 @@ S = 1_000_000
 
 def _event(label: str, start_s: int, end_s: int) -> OutgoingEvent:
     return OutgoingEvent(
-        tenant="default", id=f"{label} {start_s}", camera="gate", label=label, start_us=start_s * S,
-        end_us=end_s * S, best_us=start_s * S, changed=1, cursor="1", withdrawn=False, body={},
-    )  # fmt: skip
+        tenant="default",
+        id=f"{label} {start_s}",
+        camera="gate",
+        label=label,
+        start_us=start_s * S,
+        end_us=end_s * S,
+        best_us=start_s * S,
+        changed=1,
+        cursor="1",
+        withdrawn=False,
+        body={},
+    )
 
 
 def test_shared_footage_is_sent_once(tmp_path: Path) -> None:
@@ -38,27 +47,46 @@ def test_shared_footage_is_sent_once(tmp_path: Path) -> None:
         free = asyncio.Event()
         free.set()
         footage = CentralFootageOutput(
-            CentralClient(EdgeSettings(), SystemClock()), records, tmp_path / "event",
-            whole=frozenset({"person", "truck"}), pictures=True, free=free,
-        )  # fmt: skip
+            CentralClient(EdgeSettings(), SystemClock()),
+            records,
+            tmp_path / "event",
+            whole=frozenset({"person", "truck"}),
+            pictures=True,
+            free=free,
+        )
         for event in (
-            _event("person", 10, 20), _event("person", 15, 18), _event("car", 21, 30),
-            _event("person", 19, 30), _event("person", 5, 12), _event("person", 6, 25),
+            _event("person", 10, 20),
+            _event("person", 15, 18),
+            _event("car", 21, 30),
+            _event("person", 19, 30),
+            _event("person", 5, 12),
+            _event("person", 6, 25),
             _event("car", 60, 61),
             # What stands there is told of again and again.
-            _event("truck", 100, 130), _event("truck", 300, 330), _event("car", 60, 90),
-            _event("truck", 100, 160), _event("truck", 300, 360), _event("car", 60, 120),
-            _event("truck", 100, 190), _event("truck", 300, 390),
+            _event("truck", 100, 130),
+            _event("truck", 300, 330),
+            _event("car", 60, 90),
+            _event("truck", 100, 160),
+            _event("truck", 300, 360),
+            _event("car", 60, 120),
+            _event("truck", 100, 190),
+            _event("truck", 300, 390),
             # By a clock that was a century ahead: no centre takes it, and what follows would wait.
             _event("car", 5_000_000_000, 5_000_000_010),
-        ):  # fmt: skip
+        ):
             await footage.deliver([event], "")
 
     asyncio.run(send())
     assert asked == [
-        (8, 22), (22, 32), (3, 8), (60, 60),
-        (98, 132), (298, 332), (132, 160), (332, 360),
-    ]  # fmt: skip
+        (8, 22),
+        (22, 32),
+        (3, 8),
+        (60, 60),
+        (98, 132),
+        (298, 332),
+        (132, 160),
+        (332, 360),
+    ]
     assert list(tmp_path.iterdir()) == []
 
 
@@ -183,9 +211,13 @@ async def test_refused_footage_of_the_future_holds_up_nothing(tmp_path: Path) ->
     central.upload_part.side_effect = OutputRefused("its footage is from the future")
     free.set()
     footage = CentralFootageOutput(
-        central, lambda *_: iter([b"record"]), tmp_path / "event",
-        whole=frozenset(), pictures=True, free=free,
-    )  # fmt: skip
+        central,
+        lambda *_: iter([b"record"]),
+        tmp_path / "event",
+        whole=frozenset(),
+        pictures=True,
+        free=free,
+    )
     ahead_s = now_us() // S + 7200
     await footage.deliver([_event("car", ahead_s, ahead_s + 1)], "")
     assert central.upload_part.await_count == 1

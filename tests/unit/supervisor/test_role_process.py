@@ -17,9 +17,17 @@ from kilocam.supervisor.role_process import RoleProcess
 
 def start_message(run_dir: Path, beat_fd: int) -> children._StartMessage:
     return children._StartMessage(
-        name="recorder-0", role="recorder", entry="", parent=0, beat_fd=beat_fd, nice=0,
-        run_dir=str(run_dir), froze=False, go_fd=-1, config={},
-    )  # fmt: skip
+        name="recorder-0",
+        role="recorder",
+        entry="",
+        parent=0,
+        beat_fd=beat_fd,
+        nice=0,
+        run_dir=str(run_dir),
+        froze=False,
+        go_fd=-1,
+        config={},
+    )
 
 
 def test_readiness_is_sent_at_once(tmp_path: Path) -> None:

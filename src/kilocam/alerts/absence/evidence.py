@@ -123,9 +123,14 @@ class LocalEvidence:
         for camera in cameras:  # one query for each: a day of a camera has 43,000 windows
             async with event_transaction(self.database, tenant) as transaction:
                 if await transaction.fetchval(
-                    _SQL["was_blind"], tenant, camera, from_us, to_us, HIDING_FAULTS,
+                    _SQL["was_blind"],
+                    tenant,
+                    camera,
+                    from_us,
+                    to_us,
+                    HIDING_FAULTS,
                     MAX_UNSEEN_US / SECOND_US,
-                ):  # fmt: skip
+                ):
                     blind.add(camera)
         disabled = await self.backfills.disabled_classes(tenant, cameras, from_us, to_us)
         wanted = stored_labels([*(condition.wanted_classes or ["person"]), *condition.with_classes])
@@ -164,9 +169,14 @@ class LocalEvidence:
             return is_done and ability.since_us <= from_us and not ability.missing_model
         async with event_transaction(self.database, tenant) as transaction:
             return not await transaction.fetchval(
-                _SQL["was_state_unknown"], tenant, ability.camera, from_us, to_us, ability.box,
+                _SQL["was_state_unknown"],
+                tenant,
+                ability.camera,
+                from_us,
+                to_us,
+                ability.box,
                 _REPORT_S,
-            )  # fmt: skip
+            )
 
 
 def _times_of(match: Match, visits: ZoneVisits) -> Sequence[Span]:

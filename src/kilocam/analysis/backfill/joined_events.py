@@ -28,9 +28,11 @@ def rename_events(findings: WindowFindings, ids: Mapping[str, str]) -> WindowFin
         for id_, each in by_id.items()
     )
     pictures = tuple(
-        picture._replace(boxes=tuple(
-            box._replace(event_id=ids.get(box.event_id, box.event_id)) for box in picture.boxes
-        ))
+        picture._replace(
+            boxes=tuple(
+                box._replace(event_id=ids.get(box.event_id, box.event_id)) for box in picture.boxes
+            )
+        )
         for picture in findings.pictures
-    )  # fmt: skip
+    )
     return replace(findings, objects=objects, pictures=pictures)

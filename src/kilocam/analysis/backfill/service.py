@@ -194,8 +194,10 @@ class BackfillService(ThrottledService[BackfillRange]):
         """Return the state to start with, so that objects stay the same events across ranges."""
         previous = self._previous
         follows = previous is not None and (previous.key, previous.labels, previous.end_us) == (
-            target.key, target.labels, target.start_us,
-        )  # fmt: skip
+            target.key,
+            target.labels,
+            target.start_us,
+        )
         return previous.state if previous is not None and follows else DetectionState()
 
     async def _store(self, target: BackfillRange, result: BackfillResult) -> None:

@@ -63,15 +63,25 @@ class LateAnalysis:
 
     async def _analyse(self, window: Window, state: DetectionState) -> AnalysisOutcome:
         at_us, near = window.start_us, DetectionStateStore()
-        near.add_objects(window.key, (
-            each for each in self.stored
-            if each.first_us < at_us + (LOST_STILL_US if each.still else REJOIN_US)
-        ))  # fmt: skip
-        return await self.analyse(AnalysisTask(
-            key=window.key, window=window, previous=None, is_complete=True, labels=self.labels,
-            footage_range=(at_us, window.end_us),
-            state=replace(state, known=tuple(near.objects_near(window.key, at_us))),
-        ))  # fmt: skip
+        near.add_objects(
+            window.key,
+            (
+                each
+                for each in self.stored
+                if each.first_us < at_us + (LOST_STILL_US if each.still else REJOIN_US)
+            ),
+        )
+        return await self.analyse(
+            AnalysisTask(
+                key=window.key,
+                window=window,
+                previous=None,
+                is_complete=True,
+                labels=self.labels,
+                footage_range=(at_us, window.end_us),
+                state=replace(state, known=tuple(near.objects_near(window.key, at_us))),
+            )
+        )
 
     async def _join_next(
         self, window: Window, following: Window | None, state: DetectionState

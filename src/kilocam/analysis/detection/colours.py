@@ -38,9 +38,12 @@ _LEAST_WARM = 0.38
 _BROWN_BELOW = 150
 _HUES = np.array([0.0, 14.0, 42.0, 70.0, 160.0, 262.0, 315.0, 345.0])
 """Degrees at which red, orange, yellow, green, blue, purple, pink and red again begin."""
-_HUE_NAMES = np.array([COLOURS.index(name) for name in (
-    "red", "orange", "yellow", "green", "blue", "purple", "pink", "red"
-)])  # fmt: skip
+_HUE_NAMES = np.array(
+    [
+        COLOURS.index(name)
+        for name in ("red", "orange", "yellow", "green", "blue", "purple", "pink", "red")
+    ]
+)
 _WEIGHTS = (1.0,) * 3 + (2.5,) * 8
 """Hues weigh more, because shadows, windows, tyres and streets are grey and black."""
 _DROPPED_BITS = 3

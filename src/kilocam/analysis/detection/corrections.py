@@ -98,9 +98,12 @@ class CameraCorrections:
             tracker.tracks = [other for other in tracker.tracks if other is not track]
             if correction.pattern and correction.label:
                 known = Contribution(
-                    event_id=track.event_id, opens=False, label=correction.label, still=True,
+                    event_id=track.event_id,
+                    opens=False,
+                    label=correction.label,
+                    still=True,
                     boxes=[TimedBox(at_us=track.at_us, box=track.box, score=1.0)],
-                )  # fmt: skip
+                )
                 tracker.adopt([known], at_us)
 
 

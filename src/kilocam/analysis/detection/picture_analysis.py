@@ -81,9 +81,13 @@ class PictureAnalysis:
         options: PictureOptions,
     ) -> None:
         self._search = ObjectSearch(
-            detector=detector, tracker=tracker, stages=stages, use_tiles=options.use_tiles,
-            labels=options.labels, corrections=options.corrections,
-        )  # fmt: skip
+            detector=detector,
+            tracker=tracker,
+            stages=stages,
+            use_tiles=options.use_tiles,
+            labels=options.labels,
+            corrections=options.corrections,
+        )
         self._tracker = tracker
         self._stages = stages
         self._options = options

@@ -106,9 +106,11 @@ def _tile_centres(changed: Mask, width: float, height: float) -> Iterator[tuple[
             return
         sums = np.pad(remaining, ((1, 0), (1, 0))).cumsum(axis=0, dtype=np.int32).cumsum(axis=1)
         tile_sums = (
-            sums[rows:, columns:] - sums[:-rows, columns:]
-            - sums[rows:, :-columns] + sums[:-rows, :-columns]
-        )  # fmt: skip
+            sums[rows:, columns:]
+            - sums[:-rows, columns:]
+            - sums[rows:, :-columns]
+            + sums[:-rows, :-columns]
+        )
         best = np.flatnonzero(tile_sums == tile_sums.max())
         top, first = divmod(int(best[len(best) // 2]), tile_sums.shape[1])
         inside = remaining[top : top + rows, first : first + columns]

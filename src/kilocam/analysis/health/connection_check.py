@@ -101,10 +101,16 @@ class ConnectionCheck:
         if is_present != bool(text) or since_us > now_us:
             self._seen[label] = bool(text), now_us
         elif now_us - since_us >= wait_us and (text or label in lasting):
-            return (FaultVerdict(
-                key=self.key, label=label, is_present=bool(text), since_us=since_us, at_us=now_us,
-                text=text,
-            ),)  # fmt: skip
+            return (
+                FaultVerdict(
+                    key=self.key,
+                    label=label,
+                    is_present=bool(text),
+                    since_us=since_us,
+                    at_us=now_us,
+                    text=text,
+                ),
+            )
         return ()
 
     def _check_rate(
@@ -115,10 +121,16 @@ class ConnectionCheck:
             return ()
         unit, digits = ("fps", 1) if label == "low_frame_rate" else ("kbit/s", 0)
         usual = rate.usual(now_us)
-        return (FaultVerdict(
-            key=self.key, label=label, is_present=rate.is_low, since_us=rate.since_us,
-            at_us=now_us, text=f"{rate.rate:.{digits}f} {unit}, usually {usual:.{digits}f}",
-        ),)  # fmt: skip
+        return (
+            FaultVerdict(
+                key=self.key,
+                label=label,
+                is_present=rate.is_low,
+                since_us=rate.since_us,
+                at_us=now_us,
+                text=f"{rate.rate:.{digits}f} {unit}, usually {usual:.{digits}f}",
+            ),
+        )
 
 
 def _clock_text(offset_s: float) -> str:

@@ -234,9 +234,13 @@ class PictureCheck:
 
     def _set_verdict(self, label: FaultLabel, since_us: int, *, is_present: bool) -> FaultVerdict:
         self.verdicts[label] = FaultVerdict(
-            key=self._key, label=label, is_present=is_present, since_us=since_us,
-            at_us=self._at_us, text=_TEXTS[label],
-        )  # fmt: skip
+            key=self._key,
+            label=label,
+            is_present=is_present,
+            since_us=since_us,
+            at_us=self._at_us,
+            text=_TEXTS[label],
+        )
         return self.verdicts[label]
 
 

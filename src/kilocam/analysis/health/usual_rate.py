@@ -31,9 +31,16 @@ class UsualRate:
     """One rate of one camera."""
 
     __slots__ = (
-        "_count", "_learnt", "_limits", "_lows", "_recent", "_reported", "_start_us", "_sum",
+        "_count",
+        "_learnt",
+        "_limits",
+        "_lows",
+        "_recent",
+        "_reported",
+        "_start_us",
+        "_sum",
         "is_low",
-    )  # fmt: skip
+    )
 
     def __init__(self, limits: RateLimits, saved: Mapping[str, Any], *, is_low: bool) -> None:
         """`saved` is empty or from `as_json`; `is_low`: a fault lasts."""

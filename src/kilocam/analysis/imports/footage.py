@@ -101,8 +101,9 @@ class ImportedFootage:
                 tenant, camera = self._key
                 current = ImportedWindow(
                     window=Window(tenant=tenant, camera=camera, start_us=at_us, end_us=at_us + 1),
-                    gop_us=piece.key_us or gop_us, has_audio=has_supported_audio(session),
-                )  # fmt: skip
+                    gop_us=piece.key_us or gop_us,
+                    has_audio=has_supported_audio(session),
+                )
             current.add(piece)
             gop_us, number = piece.key_us or gop_us, piece.session
             end_us = piece.wall_us + piece.duration_us

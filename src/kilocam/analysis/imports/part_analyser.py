@@ -108,12 +108,21 @@ class _PartAnalysis:
     def _analyse(self, each: ImportedWindow, *, is_watched: bool) -> None:
         task = self._task
         try:
-            outcome = (self._whole if is_watched else self._key_frames).analyse(AnalysisTask(
-                key=task.key, window=each.window, previous=None, is_complete=True,
-                is_imported=True, sample_interval_us=FOLLOW_INTERVAL_US, use_tiles=is_watched,
-                labels=task.labels, corrections=task.corrections, state=self._state,
-                footage=() if is_watched else self._footage.key_pieces(each.start_us),
-            ))  # fmt: skip
+            outcome = (self._whole if is_watched else self._key_frames).analyse(
+                AnalysisTask(
+                    key=task.key,
+                    window=each.window,
+                    previous=None,
+                    is_complete=True,
+                    is_imported=True,
+                    sample_interval_us=FOLLOW_INTERVAL_US,
+                    use_tiles=is_watched,
+                    labels=task.labels,
+                    corrections=task.corrections,
+                    state=self._state,
+                    footage=() if is_watched else self._footage.key_pieces(each.start_us),
+                )
+            )
         except FootageError:
             self._skip(each.window, SkipReason.UNREADABLE)
             return

@@ -66,10 +66,11 @@ class _RegionCases:
             return await own.call(caller, given)
         if isinstance(given, ShareCase):
             raise Problem(
-                409, "conflict",
+                409,
+                "conflict",
                 f"the case stays in region {site.name}, and this server shows it to no outsider: "
                 "hand over its ZIP file, or sign in at the region and share it there",
-            )  # fmt: skip
+            )
         answer = await self._calls.call(caller, site, own, given, headers=key_header(caller))
         return _central_case(site.name, answer) if isinstance(answer, CaseOut) else answer
 

@@ -54,11 +54,13 @@ class SiteFootage:
         ranges = merge_spans([*kept, *map(_span, there.ranges)])
         recorded_us = sum(each.end_us - each.start_us for each in ranges)
         coverage = recorded_us / max(1, recorded_us, min(given.end, now_us()) - given.start)
-        return there.model_copy(update={
-            "ranges": [span_out(each) for each in ranges],
-            "gaps": [rest for gap in there.gaps for rest in _uncovered(gap, kept)],
-            "coverage": max(there.coverage, round(coverage, 6)),
-        })  # fmt: skip
+        return there.model_copy(
+            update={
+                "ranges": [span_out(each) for each in ranges],
+                "gaps": [rest for gap in there.gaps for rest in _uncovered(gap, kept)],
+                "coverage": max(there.coverage, round(coverage, 6)),
+            }
+        )
 
     async def streams(
         self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: Any

@@ -94,9 +94,12 @@ class SiteSegments:
 
     async def _serve(self, request: Request, key: CameraKey, masks: str, path: str) -> Response:
         role = Role.OPERATOR if masks == UNMASKED_VIEW.masks else Role.VIEWER
-        caller = Caller(tenant=key.tenant, principal=Principal(
-            tenant=key.tenant, role=role, subject="link/media", cameras=frozenset({key.camera})
-        ))  # fmt: skip
+        caller = Caller(
+            tenant=key.tenant,
+            principal=Principal(
+                tenant=key.tenant, role=role, subject="link/media", cameras=frozenset({key.camera})
+            ),
+        )
         site = await self._calls.site_of(caller, key.camera)
         _, view = await self._cameras.view(caller, key.camera)
         if site is None or (role is Role.VIEWER and view.masks != masks):

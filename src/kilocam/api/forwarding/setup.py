@@ -145,9 +145,10 @@ def need_admin(site: LinkedSite) -> None:
     """Raise 403 unless the site allows set-up."""
     if site.allow != "admin":
         raise Problem(
-            403, "forbidden",
+            403,
+            "forbidden",
             f'site {site.name} allows no set-up from here: set edge.allow = "admin" at the site',
-        )  # fmt: skip
+        )
 
 
 def _only(given: ChangeCamera, fields: set[str]) -> ChangeCamera:

@@ -65,9 +65,16 @@ class _Response:
 def site_request(operation: AnyOperation, given: BaseModel, site: LinkedSite) -> SiteRequest:
     """The input as REST has it. A query has no defaults, which an older site may not know."""
     in_query = operation.method in {"GET", "DELETE"}
-    values = to_site(given.model_dump(
-        mode="json", by_alias=True, exclude={"site"}, exclude_unset=True, exclude_defaults=in_query
-    ), site)  # fmt: skip
+    values = to_site(
+        given.model_dump(
+            mode="json",
+            by_alias=True,
+            exclude={"site"},
+            exclude_unset=True,
+            exclude_defaults=in_query,
+        ),
+        site,
+    )
     values |= {n: format_time(v) for n, v in values.items() if n in _MOMENTS and isinstance(v, int)}
     if operation.path.startswith("/v1/cameras/{id}"):
         values["id"] = site_camera_id(values["id"], site)
@@ -144,9 +151,11 @@ class SiteCalls:
             return SizedBody(size=int(size[1]), etag=etag, read=read)
 
         return BinaryAnswer(
-            content_type=head.media_type, headers=passed_headers(head.headers), sized=sized,
+            content_type=head.media_type,
+            headers=passed_headers(head.headers),
+            sized=sized,
             body=self.stream(caller, site, request, _MAX_FILE_BYTES),
-        )  # fmt: skip
+        )
 
     async def stream(
         self, caller: Caller, site: LinkedSite, request: SiteRequest, max_bytes: int
@@ -184,10 +193,17 @@ class SiteCalls:
     ) -> AsyncIterator[_Response]:
         async with AsyncExitStack() as stack:
             async with site_deadline(site):
-                sent = await stack.enter_async_context(self.links.request(
-                    caller, site, request.method, request.path, params=request.params,
-                    headers=request.headers, content=request.content,
-                ))  # fmt: skip
+                sent = await stack.enter_async_context(
+                    self.links.request(
+                        caller,
+                        site,
+                        request.method,
+                        request.path,
+                        params=request.params,
+                        headers=request.headers,
+                        content=request.content,
+                    )
+                )
             # Raw bytes: a compressed body could grow beyond any limit in one step.
             response = _Response(sent.status_code, sent.headers, sent.aiter_raw())
             if not sent.is_success and request.method != "HEAD":

@@ -28,10 +28,16 @@ _TERM = timedelta(days=730)
 _TERMS = 10
 """Certificates of one authority; each begins a term after the one before."""
 _SIGNS_CERTIFICATES = x509.KeyUsage(
-    digital_signature=False, content_commitment=False, key_encipherment=False,
-    data_encipherment=False, key_agreement=False, key_cert_sign=True, crl_sign=True,
-    encipher_only=False, decipher_only=False,
-)  # fmt: skip
+    digital_signature=False,
+    content_commitment=False,
+    key_encipherment=False,
+    data_encipherment=False,
+    key_agreement=False,
+    key_cert_sign=True,
+    crl_sign=True,
+    encipher_only=False,
+    decipher_only=False,
+)
 
 
 def find_own_address() -> str | None:
@@ -116,10 +122,13 @@ def _issue(host: str, now: datetime) -> tuple[list[bytes], bytes]:
         name: str, owner: ec.EllipticCurvePrivateKey, terms: range, *more: x509.ExtensionType
     ) -> bytes:
         builder = x509.CertificateBuilder(
-            _common_name(issuer), _common_name(name), owner.public_key(),
+            _common_name(issuer),
+            _common_name(name),
+            owner.public_key(),
             x509.random_serial_number(),
-            begin + terms[0] * _TERM, begin + terms[-1] * _TERM + _LIFETIME,
-        )  # fmt: skip
+            begin + terms[0] * _TERM,
+            begin + terms[-1] * _TERM + _LIFETIME,
+        )
         for each in (
             x509.SubjectKeyIdentifier.from_public_key(owner.public_key()),
             x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.public_key()),

@@ -104,9 +104,12 @@ class HttpsListener:
     async def _open(self, port: HttpsPort, protocol: Callable[[], asyncio.Protocol]) -> None:
         try:
             self._server = await asyncio.get_running_loop().create_server(
-                protocol, *split_address(port.listen), ssl=port.context,
-                ssl_handshake_timeout=_HANDSHAKE_S, reuse_port=self._shares_port,
-            )  # fmt: skip
+                protocol,
+                *split_address(port.listen),
+                ssl=port.context,
+                ssl_handshake_timeout=_HANDSHAKE_S,
+                reuse_port=self._shares_port,
+            )
         except OSError as error:
             cause = os.strerror(error.errno) if error.errno else error
             raise ConfigError(f"cannot listen at {port.listen}: {cause}; choose another") from None

@@ -129,11 +129,18 @@ class RegionEvidence:
         shown = {each.id: each for each in visible}
         judged = (each.event for each in page.fits if each.verdict is not None)
         clear = {e.id for e in judged if await self._cameras.shows_picture(caller, e.camera, e.box)}
-        return replace(page, fits=[
-            Fit(shown[each.event.id], each.times, each.verdict if each.event.id in clear else None)
-            for each in page.fits
-            if may_know(condition, each.event, shown.get(each.event.id))
-        ])  # fmt: skip
+        return replace(
+            page,
+            fits=[
+                Fit(
+                    shown[each.event.id],
+                    each.times,
+                    each.verdict if each.event.id in clear else None,
+                )
+                for each in page.fits
+                if may_know(condition, each.event, shown.get(each.event.id))
+            ],
+        )
 
     async def _own_blind(self, caller: Caller, given: _Question) -> _Blind:
         condition, cameras = _parse(caller, given)

@@ -56,9 +56,13 @@ class RegionFollower:
     """Each region has tasks of its own, so that a silent one delays nothing else."""
 
     def __init__(
-        self, service: NotificationService, faults: CameraFaultStore, cameras: CameraLookup,
-        regions: Regions, conditions: RegionConditions,
-    ) -> None:  # fmt: skip
+        self,
+        service: NotificationService,
+        faults: CameraFaultStore,
+        cameras: CameraLookup,
+        regions: Regions,
+        conditions: RegionConditions,
+    ) -> None:
         self._service = service
         self._fault_store = faults
         self._cameras = cameras

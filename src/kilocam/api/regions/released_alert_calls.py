@@ -106,8 +106,10 @@ class ReleasedCalls:
                 if each.kind == "event"
             ],
             faults=[each for each in news.occurrences if each.is_fault],
-            alerts=news.alerts, after=news.after, has_more=news.has_more,
-        )  # fmt: skip
+            alerts=news.alerts,
+            after=news.after,
+            has_more=news.has_more,
+        )
 
     async def send_searches(
         self, caller: Caller, site: LinkedSite, plan: RegionPlan, present_hash: str = ""
@@ -131,9 +133,11 @@ class ReleasedCalls:
         copies = await self._copies.list_searches(caller.tenant)
         return _News(
             occurrences=[*(_as_moving(each.occurrence) for each in news.matches), *news.faults],
-            alerts=news.alerts, after=news.after, has_more=news.has_more,
+            alerts=news.alerts,
+            after=news.after,
+            has_more=news.has_more,
             searches_hash=_hash([released_part(each) for each in copies]),
-        )  # fmt: skip
+        )
 
     async def _store(self, caller: Caller, given: _Searches) -> Nothing:
         for each in given.items:

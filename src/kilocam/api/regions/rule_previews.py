@@ -90,10 +90,13 @@ class RulePreviews:
         rule = NotificationRule(**known_fields(given.rule, NotificationRule.model_fields))
         searches = self._service.searches
         trial = RuleTrial(
-            self._service, searches.of_central if caller.is_forwarded else searches,
-            caller.principal, find_timezone(given.timezone), caller.narrow(given.cameras),
+            self._service,
+            searches.of_central if caller.is_forwarded else searches,
+            caller.principal,
+            find_timezone(given.timezone),
+            caller.narrow(given.cameras),
             given.drawn_us,
-        )  # fmt: skip
+        )
         found, since_us = await trial.run(rule.replace(**any_list(rule)))
         visible = await self._cameras.redact_events(caller, [e.event for e in found if e.event])
         is_mixed = len(rule.classes) != 1 or rule.classes[0] in CAMERA_GROUPS

@@ -66,9 +66,13 @@ class AlertStreamRoute:
     def mount(self, app: FastAPI) -> None:
         """Add the route."""
         add_sse_route(
-            app, "/v1/alerts/stream", self.stream, FollowAlerts,
-            name="stream_alerts", summary="Follow alerts (server-sent events).",
-        )  # fmt: skip
+            app,
+            "/v1/alerts/stream",
+            self.stream,
+            FollowAlerts,
+            name="stream_alerts",
+            summary="Follow alerts (server-sent events).",
+        )
 
     async def stream(self, request: Request) -> Response:
         """Server-sent events (WHATWG HTML, section 9.2)."""

@@ -51,9 +51,13 @@ class EventHookRoutes:
         for path, route in (("", self.hook_with_password), ("/{secret:text}", self.hook)):
             for method in ("GET", "POST"):
                 app.add_api_route(
-                    HOOK_PATH + path, route, methods=[method], response_class=PlainTextResponse,
-                    operation_id=f"{method.lower()}_{route.__name__}", summary=route.__doc__,
-                )  # fmt: skip
+                    HOOK_PATH + path,
+                    route,
+                    methods=[method],
+                    response_class=PlainTextResponse,
+                    operation_id=f"{method.lower()}_{route.__name__}",
+                    summary=route.__doc__,
+                )
 
     async def hook_with_password(self, request: Request) -> Response:
         """Add the event of an event address; its secret is the Basic password."""
@@ -68,9 +72,12 @@ class EventHookRoutes:
             raise Problem(401, "unauthenticated", detail, headers=_CHALLENGE)
         tenant, address = found
         device = Principal(
-            tenant=tenant, role=Role.OPERATOR, subject=f"address/{address.id}", name=address.name,
+            tenant=tenant,
+            role=Role.OPERATOR,
+            subject=f"address/{address.id}",
+            name=address.name,
             cameras=frozenset({address.camera}),
-        )  # fmt: skip
+        )
         request.state.actor = device.subject
         if IS_HEAD not in request.scope:  # a check of the link rings no bell
             self._events.take(f"{tenant} {address.id}")

@@ -109,9 +109,13 @@ class EventStreamRoutes:
         """Add the routes, before `/v1/events/{id}`, which would take them for ids."""
         app.add_api_websocket_route(SOCKET, self.socket, name="events_socket")
         add_sse_route(
-            app, STREAM, self.stream, _StreamQuery,
-            name="stream_events", summary="Follow events (server-sent events).",
-        )  # fmt: skip
+            app,
+            STREAM,
+            self.stream,
+            _StreamQuery,
+            name="stream_events",
+            summary="Follow events (server-sent events).",
+        )
         routes = app.router.routes
         routes.insert(0, routes.pop())
 

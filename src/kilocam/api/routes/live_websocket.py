@@ -109,10 +109,15 @@ class LiveWebSocket:
                 options["stream"] = "auto"  # the sub stream spares the link
             pictures = self._sites.watch(caller, site, camera, view, options)
         else:
-            stream, shown = await self._cameras.stream(StreamRequest(
-                key=key, view=params.shown(view), stream=params.stream, with_sound=sound,
-                takes_h265=params.h265 == "yes",
-            ))  # fmt: skip
+            stream, shown = await self._cameras.stream(
+                StreamRequest(
+                    key=key,
+                    view=params.shown(view),
+                    stream=params.stream,
+                    with_sound=sound,
+                    takes_h265=params.h265 == "yes",
+                )
+            )
             pictures = self._playback.live(stream, shown, sound=sound)
         await send_until_disconnect(socket, _send(socket, pictures), check_access)
 

@@ -90,9 +90,13 @@ class ShareLinkRoutes:
         """Add the routes."""
         limit = [Depends(self.identity.admit_anonymous)]
         app.add_api_route(
-            _PATH, self.open_share_link, methods=["POST"], dependencies=limit,
-            operation_id="open_share_link", summary=self.open_share_link.__doc__,
-        )  # fmt: skip
+            _PATH,
+            self.open_share_link,
+            methods=["POST"],
+            dependencies=limit,
+            operation_id="open_share_link",
+            summary=self.open_share_link.__doc__,
+        )
         for path, route, media_type in (
             ("/{link}/clips/{clip}", self.get_shared_clip, "video/mp4"),
             ("/{link}/export", self.export_shared_case, "application/zip"),
@@ -101,10 +105,14 @@ class ShareLinkRoutes:
                 media_type: {"schema": {"type": "string", "format": "binary"}}
             }
             app.add_api_route(
-                _PATH + path, route, dependencies=limit, response_class=Response,
-                operation_id=route.__name__, summary=route.__doc__,
+                _PATH + path,
+                route,
+                dependencies=limit,
+                response_class=Response,
+                operation_id=route.__name__,
+                summary=route.__doc__,
                 responses={200: {"content": content}},
-            )  # fmt: skip
+            )
 
     async def open_share_link(
         self, body: OpenShareLink, request: Request, response: Response
@@ -141,9 +149,13 @@ class ShareLinkRoutes:
         shared = await self._opened(request, link)
         out = self._out(shared)
         handover = Handover(
-            tenant=shared.tenant, case=shared.case, description=out.model_dump_json(indent=2),
-            zone=self.zone_of(shared.tenant), language=language, sender=out.sender,
-        )  # fmt: skip
+            tenant=shared.tenant,
+            case=shared.case,
+            description=out.model_dump_json(indent=2),
+            zone=self.zone_of(shared.tenant),
+            language=language,
+            sender=out.sender,
+        )
         self._audit(request, shared, "export_shared_case")
         return await self._send(request, link, zip_answer(self.exporter, handover))
 
@@ -178,9 +190,12 @@ class ShareLinkRoutes:
 
     def _audit(self, request: Request, shared: _Shared, action: str, camera: str = "") -> None:
         receiver = Principal(
-            tenant=shared.tenant, role=Role.VIEWER, subject=f"share/{shared.link.id}",
-            name=shared.link.name, cameras=frozenset(),
-        )  # fmt: skip
+            tenant=shared.tenant,
+            role=Role.VIEWER,
+            subject=f"share/{shared.link.id}",
+            name=shared.link.name,
+            cameras=frozenset(),
+        )
         self.identity.caller_for(request, receiver).audit(action, camera, shared.case.name)
 
     def _out(self, shared: _Shared) -> SharedOut:

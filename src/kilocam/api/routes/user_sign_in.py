@@ -92,9 +92,13 @@ class UserSignInRoutes:
             ("PUT", "invitation", self.accept_invitation),
         ):
             app.add_api_route(
-                f"/v1/session/{path}", route, methods=[method], dependencies=limit,
-                operation_id=route.__name__, summary=route.__doc__,
-            )  # fmt: skip
+                f"/v1/session/{path}",
+                route,
+                methods=[method],
+                dependencies=limit,
+                operation_id=route.__name__,
+                summary=route.__doc__,
+            )
         for path, redirect in (("", self._begin), ("/callback", self._finish), ("/end", self._end)):
             app.add_api_route(_OIDC + path, redirect, dependencies=limit, include_in_schema=False)
 

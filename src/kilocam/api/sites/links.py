@@ -33,9 +33,9 @@ _WITHOUT_EVENTS = re.compile(
     r"(live|talk|ptz|hls|footage|streams|controls|presets|\w+\.(jpg|mp4))"
 )
 """These need no privacy switches, so they work while the database is away."""
-_DROPPED_HEADERS = frozenset({
-    CALLER_HEADER, "authorization", "cookie", "content-length", "transfer-encoding", "expect",
-})  # fmt: skip
+_DROPPED_HEADERS = frozenset(
+    {CALLER_HEADER, "authorization", "cookie", "content-length", "transfer-encoding", "expect"}
+)
 
 
 class SiteLinks:
@@ -82,10 +82,16 @@ class SiteLinks:
 
     @asynccontextmanager
     async def request(
-        self, caller: Caller, site: LinkedSite, method: str, path: str, *,
+        self,
+        caller: Caller,
+        site: LinkedSite,
+        method: str,
+        path: str,
+        *,
         params: Mapping[str, str] | Sequence[tuple[str, str]] | None = None,
-        headers: Mapping[str, str] | None = None, content: bytes | str | None = None,
-    ) -> AsyncIterator[httpx2.Response]:  # fmt: skip
+        headers: Mapping[str, str] | None = None,
+        content: bytes | str | None = None,
+    ) -> AsyncIterator[httpx2.Response]:
         """The streamed answer of the site's API to `caller`; ids are those of the site.
 
         Raises:
@@ -96,9 +102,12 @@ class SiteLinks:
         passed += (await self._introduce(caller, site, path)).headers()
         query = tuple(params.items() if isinstance(params, Mapping) else params or ())
         request = httpx2.Request(
-            method, f"http://site{path}", params=query or None, content=content,
+            method,
+            f"http://site{path}",
+            params=query or None,
+            content=content,
             headers=[(name.encode(), value.encode("latin-1", "replace")) for name, value in passed],
-        )  # fmt: skip
+        )
         with closing(await self._open(site, is_live=False)) as stream:
             yield await HttpExchange(site.name, stream).send(request)
 
@@ -129,13 +138,16 @@ class SiteLinks:
             return frozenset(id_.removeprefix(prefix) for id_ in cameras.intersection(ids))
 
         return CentralCaller(
-            role=principal.role, subject=principal.subject, name=" ".join(principal.name.split()),
-            address=caller.address, live_only=principal.live_only,
+            role=principal.role,
+            subject=principal.subject,
+            name=" ".join(principal.name.split()),
+            address=caller.address,
+            live_only=principal.live_only,
             cameras=None if principal.cameras is None else at_site(principal.cameras),
             operated=at_site(principal.operated),
             masks={id_.removeprefix(prefix): hidden for id_, hidden in masks.items() if hidden},
             switched_off=await self._switched_off(site.tenant, path),
-        )  # fmt: skip
+        )
 
     async def _switched_off(self, tenant: str, path: str) -> frozenset[str]:
         if _WITHOUT_EVENTS.match(path):

@@ -163,9 +163,13 @@ class RegionCall(Generic[In, Out]):
 
     async def _exchange(self, caller: Caller, site: LinkedSite, body: str) -> bytes:
         request = self.regions.links.request(
-            caller, site, "POST", CALL_PATH + self.name, content=body.encode(),
+            caller,
+            site,
+            "POST",
+            CALL_PATH + self.name,
+            content=body.encode(),
             headers={"Content-Type": "application/json"},
-        )  # fmt: skip
+        )
         received, now = bytearray(), asyncio.get_running_loop().time
         end = now() + self.longest_s
         try:

@@ -97,9 +97,16 @@ async def _shake_hands(
 ) -> ClientConnection:
     try:
         return await connect(
-            f"ws://site{path}", sock=near, additional_headers=headers, proxy=None, compression=None,
-            ping_interval=None, close_timeout=1, max_size=_MAX_MESSAGE_BYTES, max_queue=4,
-        )  # fmt: skip
+            f"ws://site{path}",
+            sock=near,
+            additional_headers=headers,
+            proxy=None,
+            compression=None,
+            ping_interval=None,
+            close_timeout=1,
+            max_size=_MAX_MESSAGE_BYTES,
+            max_queue=4,
+        )
     except InvalidStatus as error:
         if error.response.status_code != 403:
             raise SiteSilent(site) from None

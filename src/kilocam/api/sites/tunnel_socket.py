@@ -107,10 +107,16 @@ async def serve_tunnel_socket(
         yield
         return
     config = uvicorn.Config(
-        _TunnelGate(app, settings), log_config=None, access_log=False, proxy_headers=False,
-        ws="websockets-sansio", ws_max_size=64 << 10, ws_per_message_deflate=False,
-        ws_ping_interval=None, h11_max_incomplete_event_size=_MAX_HEAD_BYTES,
-    )  # fmt: skip
+        _TunnelGate(app, settings),
+        log_config=None,
+        access_log=False,
+        proxy_headers=False,
+        ws="websockets-sansio",
+        ws_max_size=64 << 10,
+        ws_per_message_deflate=False,
+        ws_ping_interval=None,
+        h11_max_incomplete_event_size=_MAX_HEAD_BYTES,
+    )
     config.load()
     state = ServerState()
     server = await asyncio.get_running_loop().create_unix_server(

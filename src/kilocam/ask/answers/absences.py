@@ -56,9 +56,11 @@ async def answer_absence(finder: EventFinder, plan: QuestionPlan, _limit_s: floa
     is_yes_or_no = plan.intent is Intent.ANY
     if not quiet:
         text = translate(
-            "{things!c} were never absent{where}{when} {limit}.", things=things, limit=limit,
+            "{things!c} were never absent{where}{when} {limit}.",
+            things=things,
+            limit=limit,
             **describe_scope(found),
-        )  # fmt: skip
+        )
         text = join_parts(translate("No.") if is_yes_or_no else "", text)
         return divided_reply(finder, found, found.events, headline=text, verdict="no")
     unclear = await _find_unclear(finder, found, quiet)
@@ -70,19 +72,30 @@ async def answer_absence(finder: EventFinder, plan: QuestionPlan, _limit_s: floa
     if not seen:
         text = translate(
             "I can't tell: no {things} were found{where}, but not all was seen ({times}).",
-            things=things, where=describe_scope(found)["where"],
+            things=things,
+            where=describe_scope(found)["where"],
             times=name_times([Occasion(each, ()) for each in quiet]),
-        )  # fmt: skip
+        )
         return divided_reply(
-            finder, found, unclear, headline=text, doubt=doubt, details=details,
+            finder,
+            found,
+            unclear,
+            headline=text,
+            doubt=doubt,
+            details=details,
             verdict="cannot tell",
-        )  # fmt: skip
+        )
     what = translate("no {things} {limit}", things=things, limit=limit)
     text, cited = describe_occasions(found, what, [_with_bounds(each, busy) for each in seen])
     return divided_reply(
-        finder, found, cited, headline=join_parts(translate("Yes.") if is_yes_or_no else "", text),
-        doubt="" if seen == quiet else doubt, details=details, verdict="yes",
-    )  # fmt: skip
+        finder,
+        found,
+        cited,
+        headline=join_parts(translate("Yes.") if is_yes_or_no else "", text),
+        doubt="" if seen == quiet else doubt,
+        details=details,
+        verdict="yes",
+    )
 
 
 def _searched_time(finder: EventFinder, plan: QuestionPlan, timetable: Timetable) -> Span:
@@ -93,10 +106,12 @@ def _searched_time(finder: EventFinder, plan: QuestionPlan, timetable: Timetable
     searched = Span(start_us=from_us or 0, end_us=min(to_us, finder.now_us))
     if timetable.whole_absences((), searched):
         return searched
-    raise UnsupportedQuestion(translate(
-        "No absence {limit} fits into that period so far. Name a longer or an earlier one.",
-        limit=_describe_limit(plan),
-    ))  # fmt: skip
+    raise UnsupportedQuestion(
+        translate(
+            "No absence {limit} fits into that period so far. Name a longer or an earlier one.",
+            limit=_describe_limit(plan),
+        )
+    )
 
 
 async def _find(
@@ -128,10 +143,14 @@ async def _find_unclear(
 ) -> list[Event]:
     """Faults, unknown things and unread plates within the absences: they may hide a match."""
     plan = found.plan
-    events, has_all = await finder.data.events(EventFilter(
-        cameras=plan.cameras, from_us=quiet[0].start_us, to_us=quiet[-1].end_us,
-        labels=(*HIDING_FAULTS, UNKNOWN, *(sorted(PLATE_LABELS) if plan.plates else ())),
-    ))  # fmt: skip
+    events, has_all = await finder.data.events(
+        EventFilter(
+            cameras=plan.cameras,
+            from_us=quiet[0].start_us,
+            to_us=quiet[-1].end_us,
+            labels=(*HIDING_FAULTS, UNKNOWN, *(sorted(PLATE_LABELS) if plan.plates else ())),
+        )
+    )
     if not has_all:
         raise UnsupportedQuestion(translate(TOO_MANY))
     return [

@@ -63,9 +63,10 @@ async def describe_action(
         )
         caption = await finder.data.caption_action(event, request)
     reply = Reply(
-        answer=_describe_facts(event, facts), citations=finder.data.cite([event]),
+        answer=_describe_facts(event, facts),
+        citations=finder.data.cite([event]),
         coverage=translate("Only stored events were looked up."),
-    )  # fmt: skip
+    )
     if not (words := translate_caption(caption.text, caption.language).rstrip(".")):
         text = join_parts(reply.answer, mark_doubt(Doubt.READING, _describe_problem(caption)))
         missing = VISION_MODEL if caption.problem == "missing" else ""

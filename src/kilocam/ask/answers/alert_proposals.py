@@ -52,11 +52,14 @@ async def propose_alert(finder: EventFinder, plan: QuestionPlan, limit_s: float)
     shown = replace(plan, words=(), labels=plan.candidate_labels) if plan.description else plan
     parts = [describe_proposal(shown, condition), mark_doubt(Doubt.READING, reading.note)]
     if plan.description:
-        parts.insert(1, translate(
-            "{model} checks each picture for {description}.",
-            model=(await finder.data.picture_models()).vision,
-            description=quote_description(plan.description),
-        ))  # fmt: skip
+        parts.insert(
+            1,
+            translate(
+                "{model} checks each picture for {description}.",
+                model=(await finder.data.picture_models()).vision,
+                description=quote_description(plan.description),
+            ),
+        )
     if plan.further == NO_CONDITION:
         trial = await _try_yesterday(finder, plan, limit_s)
     else:
@@ -72,9 +75,10 @@ async def _try_last_week(finder: EventFinder, condition: Condition) -> Reply:
         return Reply(answer="", coverage=translate("Nothing was checked."))
     count, is_whole = found
     text = translate_count(
-        count, "In the last week it would have sent {count} message.",
+        count,
+        "In the last week it would have sent {count} message.",
         "In the last week it would have sent {count} messages.",
-    )  # fmt: skip
+    )
     if not is_whole or finder.is_partial:
         text = translate(
             "In the last week it would have sent at least {count} messages.", count=count

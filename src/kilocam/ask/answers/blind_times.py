@@ -22,9 +22,11 @@ async def with_blind_times(finder: EventFinder, found: PlanResult) -> PlanResult
         return found
     from_us, to_us = found.checked_us
     wanted = EventFilter(
-        cameras=tuple(each.camera for each in found.coverage), labels=BLINDING_FAULTS,
-        from_us=from_us, to_us=to_us,
-    )  # fmt: skip
+        cameras=tuple(each.camera for each in found.coverage),
+        labels=BLINDING_FAULTS,
+        from_us=from_us,
+        to_us=to_us,
+    )
     faults, _ = await finder.data.events(wanted)
     return replace(found, coverage=tuple(_add_faults(each, faults) for each in found.coverage))
 

@@ -155,14 +155,16 @@ class ClassCheck:
     def _deny(self, found: PlanResult, model: str) -> Reply:
         reason = translate(
             "The detector reported {matches}, but {model} sees something else there.",
-            matches=describe_matches(found, len(found.events)), model=model,
-        )  # fmt: skip
+            matches=describe_matches(found, len(found.events)),
+            model=model,
+        )
         headline = join_parts(found.blind_text or translate("Probably not."), reason)
         text = join_parts(
             headline,
             mark_doubt(Doubt.MODEL, translate("Either may be wrong, so see for yourself.")),
-            list_events(found.events), found.missing_text,
-        )  # fmt: skip
+            list_events(found.events),
+            found.missing_text,
+        )
         return replace(
             self._finder.make_reply(found, text, found.events), by=model, headline=headline
         )

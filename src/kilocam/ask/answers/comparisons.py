@@ -201,12 +201,14 @@ async def _count_parts(
     """Return the count of each part that is asked for: times in order, or cameras by count."""
     plan, by_camera = found.plan, found.plan.unit == "camera"
     spans = [Span(start_us=start_us, end_us=end_us) for start_us, end_us in pairwise(bounds)]
-    totals = Counter({
-        (camera, part): 0
-        for camera in ((plan.cameras or finder.names) if by_camera else [""])
-        for part, span in enumerate(spans)
-        if plan.hours is None or active_parts(plan.hours, span, finder.zone)
-    })  # fmt: skip
+    totals = Counter(
+        {
+            (camera, part): 0
+            for camera in ((plan.cameras or finder.names) if by_camera else [""])
+            for part, span in enumerate(spans)
+            if plan.hours is None or active_parts(plan.hours, span, finder.zone)
+        }
+    )
     # As in a plain count, what began earlier and was still there counts too.
     for each in await count_events(finder, found, [0, *bounds[1:]] if found.has_all else bounds):
         totals.update({(each.camera * by_camera, part): n for part, n in each.by_part.items()})

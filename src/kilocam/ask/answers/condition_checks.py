@@ -145,10 +145,14 @@ class ConditionChecks:
         has_all = True
         if plan.further.with_classes:
             first_us = max(searched.start_us, min(each.event.start_us for each in fits))
-            companions, has_all = await self._data.events(EventFilter(
-                cameras=plan.cameras, labels=plan.further.with_classes,
-                from_us=first_us - STILL_US, to_us=searched.end_us,
-            ))  # fmt: skip
+            companions, has_all = await self._data.events(
+                EventFilter(
+                    cameras=plan.cameras,
+                    labels=plan.further.with_classes,
+                    from_us=first_us - STILL_US,
+                    to_us=searched.end_us,
+                )
+            )
         by_camera = defaultdict[str, list[Event]](list)
         for each in ({e.id: e for e in companions} | counted).values():
             by_camera[each.camera].append(each)
@@ -224,10 +228,15 @@ class ConditionChecks:
         # The other event begins so long after a match, at the earliest and at the latest.
         first_us, last_us = (-within_us, -1) if is_after else (1, within_us)
         own = [each.event.start_us for each in fits]
-        read, has_all = await self._data.events(EventFilter(
-            cameras=other.cameras, labels=other.class_names, zones=other.zones,
-            from_us=min(own) + first_us, to_us=max(own) + last_us + 1,
-        ))  # fmt: skip
+        read, has_all = await self._data.events(
+            EventFilter(
+                cameras=other.cameras,
+                labels=other.class_names,
+                zones=other.zones,
+                from_us=min(own) + first_us,
+                to_us=max(own) + last_us + 1,
+            )
+        )
         others = sorted(filter(other.matches_event, read), key=lambda each: each.start_us)
         starts = [each.start_us for each in others]
         kept = []

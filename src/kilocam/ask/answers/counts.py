@@ -34,9 +34,14 @@ def are_hits_countable(plan: QuestionPlan) -> bool:
 
 def _needs_no_events(plan: QuestionPlan) -> bool:
     return not (
-        plan.filters_after_reading or plan.text or plan.plates or {TEXT, CYCLIST} & set(plan.labels)
-        or plan.related or needs_neighbours(plan) or plan.is_recognised
-    )  # fmt: skip
+        plan.filters_after_reading
+        or plan.text
+        or plan.plates
+        or {TEXT, CYCLIST} & set(plan.labels)
+        or plan.related
+        or needs_neighbours(plan)
+        or plan.is_recognised
+    )
 
 
 async def count_events(

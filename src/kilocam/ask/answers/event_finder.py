@@ -104,10 +104,16 @@ class EventFinder:
         if self.imported.is_whole(self.cameras_of(plan), from_us or 0, analysed_us):
             when = translate("in the imported footage")
         return PlanResult(
-            plan=plan, events=events, has_all=has_all, where=describe_place(plan),
-            when=when, unanalysed_audio=unanalysed,
-            from_us=from_us, to_us=to_us, is_partial=self.is_partial,
-        )  # fmt: skip
+            plan=plan,
+            events=events,
+            has_all=has_all,
+            where=describe_place(plan),
+            when=when,
+            unanalysed_audio=unanalysed,
+            from_us=from_us,
+            to_us=to_us,
+            is_partial=self.is_partial,
+        )
 
     async def find_again(self, found: PlanResult, plan: QuestionPlan) -> PlanResult:
         """Search the same time with a changed plan."""
@@ -146,9 +152,13 @@ class EventFinder:
         return self.covered_reply(answer, cited, found.coverage, cameras, found.checked_us)
 
     def covered_reply(
-        self, answer: str, cited: Sequence[Event], coverage: tuple[CameraCoverage, ...],
-        cameras: int, checked_us: tuple[int, int],
-    ) -> Reply:  # fmt: skip
+        self,
+        answer: str,
+        cited: Sequence[Event],
+        coverage: tuple[CameraCoverage, ...],
+        cameras: int,
+        checked_us: tuple[int, int],
+    ) -> Reply:
         """Return a reply with this coverage of so many cameras."""
         return Reply(
             answer=answer,
@@ -222,10 +232,14 @@ class EventFinder:
         self, plan: QuestionPlan, from_us: int | None, to_us: int
     ) -> tuple[list[Event], bool]:
         wanted = EventFilter(
-            cameras=plan.cameras, labels=plan.class_names, zones=tuple(sorted(plan.zones)),
+            cameras=plan.cameras,
+            labels=plan.class_names,
+            zones=tuple(sorted(plan.zones)),
             text=plan.full_text,
-            from_us=from_us, to_us=to_us, plates=plan.plates,
-        )  # fmt: skip
+            from_us=from_us,
+            to_us=to_us,
+            plates=plan.plates,
+        )
         if plan.now and from_us is not None:
             wanted = replace(wanted, from_us=from_us - STILL_EXTRA_US)
         is_filtered = plan.filters_after_reading or has_conditions(plan)
@@ -251,9 +265,12 @@ class EventFinder:
         self, plan: QuestionPlan, events: Sequence[Event], from_us: int
     ) -> list[Event]:
         condition = StayCondition(
-            zones=plan.zones, min_seconds=plan.min_seconds, hours=plan.hours, timezone=self.zone,
+            zones=plan.zones,
+            min_seconds=plan.min_seconds,
+            hours=plan.hours,
+            timezone=self.zone,
             since_us=from_us,
-        )  # fmt: skip
+        )
         visits = await self.data.zone_visits(events) if plan.zones else {}
         return [
             each

@@ -65,9 +65,13 @@ async def add_misheard_speech(
     text = translate("Perhaps. {answer}", answer=text) if plan.intent is Intent.ANY else text
     answer = join_parts(text, note, reply.answer if is_about_objects and not cited else "")
     return Reply(
-        answer=answer, headline=text, doubt=note, citations=finder.data.cite(shown),
-        coverage=reply.coverage, cameras=reply.cameras,
-    )  # fmt: skip
+        answer=answer,
+        headline=text,
+        doubt=note,
+        citations=finder.data.cite(shown),
+        coverage=reply.coverage,
+        cameras=reply.cameras,
+    )
 
 
 async def find_as_speech(finder: EventFinder, sentence: str) -> Reply | None:
@@ -86,9 +90,13 @@ async def find_as_speech(finder: EventFinder, sentence: str) -> Reply | None:
     shown, note = _choose(near)
     text = describe_speech(shown)
     return Reply(
-        answer=join_parts(text, note), headline=text, doubt=note, citations=finder.data.cite(shown),
-        coverage=translate("Only stored events were looked up."), language=current_language(),
-    )  # fmt: skip
+        answer=join_parts(text, note),
+        headline=text,
+        doubt=note,
+        citations=finder.data.cite(shown),
+        coverage=translate("Only stored events were looked up."),
+        language=current_language(),
+    )
 
 
 def _read_spoken_words(plan: QuestionPlan, sentence: str) -> SpokenWords:

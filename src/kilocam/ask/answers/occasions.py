@@ -41,15 +41,23 @@ class Occasion:
 
 
 def divided_reply(
-    finder: EventFinder, found: PlanResult, cited: Sequence[Event], *, headline: str,
-    doubt: str = "", details: str = "", verdict: Literal["", "yes", "no", "cannot tell"] = "",
-) -> Reply:  # fmt: skip
+    finder: EventFinder,
+    found: PlanResult,
+    cited: Sequence[Event],
+    *,
+    headline: str,
+    doubt: str = "",
+    details: str = "",
+    verdict: Literal["", "yes", "no", "cannot tell"] = "",
+) -> Reply:
     """Return a reply of these parts; only a question for yes or no gets the verdict."""
     text = join_parts(headline, doubt, details, *describe_word_limits(found.plan))
     return replace(
-        finder.make_reply(found, text, cited), headline=headline, doubt=doubt,
+        finder.make_reply(found, text, cited),
+        headline=headline,
+        doubt=doubt,
         verdict=verdict if found.plan.intent is Intent.ANY else "",
-    )  # fmt: skip
+    )
 
 
 async def answer_occasions(finder: EventFinder, plan: QuestionPlan, _limit_s: float) -> Reply:
@@ -89,14 +97,19 @@ def describe_occasions(
     elif intent is Intent.HOW_LONG:
         spans = merge_spans(each.span for each in occasions)
         text = translate(
-            "{what!c}, {length} altogether: {times}.", what=what, times=name_times(occasions),
+            "{what!c}, {length} altogether: {times}.",
+            what=what,
+            times=name_times(occasions),
             length=format_length(sum(each.end_us - each.start_us for each in spans)),
-        )  # fmt: skip
+        )
     else:
         text = translate_count(
-            len(occasions), "{what!c}, once: {times}.", "{what!c}, {count} times: {times}.",
-            what=what, times=name_times(occasions),
-        )  # fmt: skip
+            len(occasions),
+            "{what!c}, once: {times}.",
+            "{what!c}, {count} times: {times}.",
+            what=what,
+            times=name_times(occasions),
+        )
     return text, list({e.id: e for each in occasions for e in each.events}.values())
 
 

@@ -132,12 +132,16 @@ async def check_pictures(
         finder.report_step(Step(did="look", given=given, came=f"{count} of {checked} show it"))
 
     request = PictureRequest(
-        events=_in_order(plan, events), description=plan.description,
-        is_english=not plan.is_foreign, limit_s=limit_s, enough=1 if _needs_one(plan) else None,
+        events=_in_order(plan, events),
+        description=plan.description,
+        is_english=not plan.is_foreign,
+        limit_s=limit_s,
+        enough=1 if _needs_one(plan) else None,
         in_order=_needs_one(plan) and plan.intent is not Intent.ANY,
-        spent_tokens=finder.spent_tokens, sent_count=finder.sent_count,
+        spent_tokens=finder.spent_tokens,
+        sent_count=finder.sent_count,
         is_for_alert=plan.intent is Intent.ALERT,
-    )  # fmt: skip
+    )
     result = await finder.data.check_pictures(request, report)
     finder.sent_count += result.sent_count
     finder.spent_tokens += result.sent_count * estimate_further_tokens(plan.description)
@@ -270,9 +274,10 @@ def _describe_no_match(judged: JudgedEvents) -> str:
             "I can't tell: I found {matches}, but could not confirm what you asked for.",
             matches=describe_matches(found, len(found.events)),
         ),
-        mark_doubt(Doubt.UNCHECKED, reason), list_events(events),
+        mark_doubt(Doubt.UNCHECKED, reason),
+        list_events(events),
         rejected if result.rejected_count else "",
-    )  # fmt: skip
+    )
 
 
 def _list_matches(judged: JudgedEvents) -> str:
@@ -359,8 +364,9 @@ async def look_now(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> R
         return replace(shown, answer=text)
     checked = translate(
         "Only the picture of {camera} at {time} was checked.",
-        camera=format_camera(camera), time=format_clock(at_us),
-    )  # fmt: skip
+        camera=format_camera(camera),
+        time=format_clock(at_us),
+    )
     return Reply(
         answer=join_parts(describe_verdict(model, is_so=is_so), mark_doubt(Doubt.MODEL, checked)),
         coverage=checked,

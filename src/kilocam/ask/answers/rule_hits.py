@@ -149,9 +149,13 @@ async def count_hits(finder: EventFinder, plan: QuestionPlan, limit_s: float) ->
         text = translate("Yes. {answer}", answer=text)
     has_repeats = ways.total() > 1 and None not in ways
     reply = divided_reply(
-        finder, found, found.events, headline=text, doubt=found.missing_text,
+        finder,
+        found,
+        found.events,
+        headline=text,
+        doubt=found.missing_text,
         details=translate("Each crossing counts, also a repeated one.") if has_repeats else "",
-    )  # fmt: skip
+    )
     return await ClassCheck(finder, limit_s).check_yes(found, reply)
 
 
@@ -164,24 +168,33 @@ def _describe_hits(
     if any(each.kind != "line" for each in rules):
         rest = replace(rest, labels=rest.labels or tuple({each.label for each in found.events}))
         return translate_count(
-            count, "{count} hit of the rule {rules}{where}{when}: {things}.",
+            count,
+            "{count} hit of the rule {rules}{where}{when}: {things}.",
             "{count} hits of the rule {rules}{where}{when}: {things}.",
-            rules=names, things=describe_subject(rest, 2), **describe_scope(found),
-        )  # fmt: skip
+            rules=names,
+            things=describe_subject(rest, 2),
+            **describe_scope(found),
+        )
     amount = f"{count} {describe_subject(rest, count)}"
     if len(plan.class_names) != 1:
         parts = ((replace(rest, labels=(label,)), many) for label, many in labels.most_common())
         amount = join_words([f"{many} {describe_subject(each, many)}" for each, many in parts])
     text = translate_count(
-        count, *_CROSSINGS[plan.further.direction], amount=amount, amounts=amount, rules=names,
+        count,
+        *_CROSSINGS[plan.further.direction],
+        amount=amount,
+        amounts=amount,
+        rules=names,
         **describe_scope(found),
-    )  # fmt: skip
+    )
     if plan.further.direction:
         return f"{text}."
     return translate(
-        "{crossings}: {inward} in, {outward} out.", crossings=text, inward=ways["left_to_right"],
+        "{crossings}: {inward} in, {outward} out.",
+        crossings=text,
+        inward=ways["left_to_right"],
         outward=ways["right_to_left"],
-    )  # fmt: skip
+    )
 
 
 async def _fetch_rules(data: CallerData, camera: str) -> Sequence[CameraRule]:

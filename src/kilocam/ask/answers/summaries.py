@@ -54,9 +54,12 @@ async def summarise(finder: EventFinder, plan: QuestionPlan) -> Reply:
     """Gaps first, then the unusual, alerts, speech, totals and the rarest incidents."""
     found = await finder.with_coverage(await finder.find(plan))
     wanted = EventFilter(
-        cameras=plan.cameras, labels=plan.class_names, zones=plan.zones,
-        from_us=found.from_us, to_us=found.to_us,
-    )  # fmt: skip
+        cameras=plan.cameras,
+        labels=plan.class_names,
+        zones=plan.zones,
+        from_us=found.from_us,
+        to_us=found.to_us,
+    )
     counts = await count_events(finder, found, (found.from_us or 0, found.to_us))
     totals = _describe_totals(found, counts)
     doubts = await add_unknown_things(finder, found, finder.make_reply(found, totals.text, ()))
@@ -74,9 +77,11 @@ async def summarise(finder: EventFinder, plan: QuestionPlan) -> Reply:
     reply = finder.make_reply(found, "\n".join(each.text for each in sections), ())
     citations = finder.data.cite(sort_by_time(list(cited.values()), found.from_us or 0))
     return replace(
-        reply, sections=sections, citations=(*citations, *doubts.citations),
+        reply,
+        sections=sections,
+        citations=(*citations, *doubts.citations),
         unknown_things=doubts.unknown_things,
-    )  # fmt: skip
+    )
 
 
 async def _find_gaps(
@@ -167,11 +172,14 @@ async def _find_alerts(
     shown = list(by_name.items())[:_SHOWN]
     listed = "; ".join(
         translate_count(
-            len(events), "{name}: {event}", "{name} {count} times, last: {event}",
-            name=quote(name), event=describe_event(events[0]),
+            len(events),
+            "{name}: {event}",
+            "{name} {count} times, last: {event}",
+            name=quote(name),
+            event=describe_event(events[0]),
         )
         for name, events in shown
-    )  # fmt: skip
+    )
     text = join_parts(
         translate("Alerts: {list}.", list=listed),
         _more(len(by_name)),

@@ -31,9 +31,13 @@ async def add_unknown_things(
     if reply.refused or not labels or not (doubted := _doubted_time(found)):
         return reply
     plan = QuestionPlan(
-        intent=Intent.FIND, labels=labels, cameras=found.plan.cameras, hours=found.plan.hours,
-        zones=found.plan.zones, now=found.plan.now,
-    )  # fmt: skip
+        intent=Intent.FIND,
+        labels=labels,
+        cameras=found.plan.cameras,
+        hours=found.plan.hours,
+        zones=found.plan.zones,
+        now=found.plan.now,
+    )
     from_us, to_us = doubted
     others = await finder.find_again(replace(found, from_us=from_us, to_us=to_us), plan)
     things = [e for e in others.events if e.label in labels and e.source is EventSource.ANALYSIS]
@@ -57,9 +61,10 @@ async def add_unknown_things(
         )
         reply = replace(reply, answer=join_parts(note, rest), headline="", verdict="")
     return replace(
-        reply, citations=(*reply.citations, *finder.data.cite(shown)),
+        reply,
+        citations=(*reply.citations, *finder.data.cite(shown)),
         unknown_things=tuple(each.id for each in shown),
-    )  # fmt: skip
+    )
 
 
 def _vague_labels(plan: QuestionPlan) -> tuple[str, ...]:

@@ -36,41 +36,65 @@ _ONLY_STRANGERS = re.compile(
 )
 """Otherwise "tell me about" asks for the past."""
 _REQUESTS = compile_replacements(
-    (r"^(?:going forward|from now on),? |^(?=(?:tell|let|report).*\bfrom now on\b)",
-     "from now on "),
+    (
+        r"^(?:going forward|from now on),? |^(?=(?:tell|let|report).*\bfrom now on\b)",
+        "from now on ",
+    ),
     (r"^(?:new (?:alert|notification)|notifications?) (?=for|on)", "alert me "),
     (r"\bi (?:want|need|wanna)(?: to)? (?:hear about it|telling|know about it)\b", "tell me"),
-    (r"^(?:from now on|in (?:the )?future),? (?:tell me|let me know|(?:alert|notify|warn) me)\b",
-     "alert me"),
+    (
+        r"^(?:from now on|in (?:the )?future),? (?:tell me|let me know|(?:alert|notify|warn) me)\b",
+        "alert me",
+    ),
     (r"^(?:notify|alert|warn) (?:the )?(?:security|staff|guards?|team|everyone)\b", "alert me"),
-    (r"^(?:(?:from now on|in (?:the )?future),? report|flag(?: up)?(?! it| if| when)"
-     r"|(?:new |add |create )?(?:alert|rule|notification):|(?:alert|warn) (?:me|us) to"
-     r"|listen (?:out )?for) (?:every )?", "alert me about "),
-    (r"^(?!if|when|once|should|as soon|next|watch|alert|look|keep)(.+?)(?:[,?]| ->"
-     r"| =)(?: then)? (?:alert|notify|ping|warn|text) (?:me|us)\W*$",
-     r"alert me when \1"),
-    (r"^(.+) should (?:trigger|send|raise|give)(?: me)? an? (?:alert|notification)\W*$",
-     r"alert me when \1"),
+    (
+        r"^(?:(?:from now on|in (?:the )?future),? report|flag(?: up)?(?! it| if| when)"
+        r"|(?:new |add |create )?(?:alert|rule|notification):|(?:alert|warn) (?:me|us) to"
+        r"|listen (?:out )?for) (?:every )?",
+        "alert me about ",
+    ),
+    (
+        r"^(?!if|when|once|should|as soon|next|watch|alert|look|keep)(.+?)(?:[,?]| ->"
+        r"| =)(?: then)? (?:alert|notify|ping|warn|text) (?:me|us)\W*$",
+        r"alert me when \1",
+    ),
+    (
+        r"^(.+) should (?:trigger|send|raise|give)(?: me)? an? (?:alert|notification)\W*$",
+        r"alert me when \1",
+    ),
     (r"(?<=\w),? i (?:want|need) an? (?:alert|notification|message)\W*$", " alert me"),
     (r"^(?:put|add) (.+) (?:on|to) (?:the |my |a )?watch(?: ?list)?\W*$", r"alert me about \1"),
     (r"^should (?!i|we)|^in the event (?:of|that) ", "if "),
     (r"^(?:from now on|in (?:the )?future),? (?=i\b)", ""),
-    (rf"^((?:alert|watch|look out|keep an eye out) (?:for|me) .+?)(?:,"
-     rf"| and) {_TELL}(?: know)?\W*$", r"\1"),
+    (
+        rf"^((?:alert|watch|look out|keep an eye out) (?:for|me) .+?)(?:,"
+        rf"| and) {_TELL}(?: know)?\W*$",
+        r"\1",
+    ),
     (r"^let (?:me|us) know (?=(?:about|of) any)", "alert me "),
     (rf"^((?:watch|monitor) .+ for .+?),? and {_TELL}(?: know)?\W*$", r"\1"),
-    (r"^(?:watch|monitor|keep an eye on) ((?:the|my|our) .{1,60}?) for (?!more|over|\d)(.+)",
-     r"watch for \2 at \1"),
+    (
+        r"^(?:watch|monitor|keep an eye on) ((?:the|my|our) .{1,60}?) for (?!more|over|\d)(.+)",
+        r"watch for \2 at \1",
+    ),
     (rf"^(?:watch|monitor|keep an eye on) (.{{1,60}}?),? and ({_TELL}.+)", r"\2 at \1"),
-    (rf"^((?:at|after|between|on|from|during|tonight|overnight|week\w+)\b.{{0,40}}?),? ({_TELL}.+)",
-     r"\2 \1"),
+    (
+        rf"^((?:at|after|between|on|from|during|tonight|overnight|week\w+)\b.{{0,40}}?),? "
+        rf"({_TELL}.+)",
+        r"\2 \1",
+    ),
     (r"^(?:make|turn|save) (?:that|this|it) (?:into |as )?an alert\b", "alert me about that"),
-    (rf"^({_TELL}(?: know)? (?:if|when) (?:the|my|our|it) .{{0,40}}?)(?:has|is) been "
-     r"(?=(?:left )?\w+ (?:for|more than|longer than|over) )", r"\1is "),
+    (
+        rf"^({_TELL}(?: know)? (?:if|when) (?:the|my|our|it) .{{0,40}}?)(?:has|is) been "
+        r"(?=(?:left )?\w+ (?:for|more than|longer than|over) )",
+        r"\1is ",
+    ),
     (rf"^({_TELL}(?: know)?) only\b", r"\1"),
-    (r"^(?:i|we)(?: want| need|'d like| would like) (?=(?:an? )?(?:alert|notification|ping))",
-     "send "),
-)  # fmt: skip
+    (
+        r"^(?:i|we)(?: want| need|'d like| would like) (?=(?:an? )?(?:alert|notification|ping))",
+        "send ",
+    ),
+)
 _REFERS_BACK = re.compile(
     r"^(?:that|this|it|he|she|they|those|these|them|one)\b|\banother(?: one)?\b|^\W*$"
 )
@@ -158,10 +182,13 @@ def _with_previous(plan: QuestionPlan, condition: str, context: QuestionContext)
     if before.intent in (*FOOTAGE_INTENTS, Intent.LOOK_NOW):
         raise refusal(translatable("Please say what the alert waits for."))
     base = QuestionPlan(
-        intent=Intent.ALERT, labels=before.together[0] if before.together else before.labels,
-        remainder=before.remainder, colours=before.colours, plate_words=before.plate_words,
+        intent=Intent.ALERT,
+        labels=before.together[0] if before.together else before.labels,
+        remainder=before.remainder,
+        colours=before.colours,
+        plate_words=before.plate_words,
         further=before.further if plan.further == NO_CONDITION else plan.further,
-    )  # fmt: skip
+    )
     base = merge_parts(base, replace(before, from_us=None, away=False))
     return _with_class(merge_subject(merge_parts(base, plan), plan, condition))
 

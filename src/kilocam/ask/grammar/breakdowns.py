@@ -23,9 +23,10 @@ _WHICH = re.compile(
     rf"|(?:show|list)(?: me)?(?: the)?|) ?(?:of (?:the|my|our) )?{_UNIT}s?\b(?P<rest>.*)"
 )
 _NONE = compile_replacements(
-    (r"\b(?:nobody|no[ -]?one)\b", "people"), (r"\bnothing\b", "events"),
+    (r"\b(?:nobody|no[ -]?one)\b", "people"),
+    (r"\bnothing\b", "events"),
     (r"\b(?:with )?(?:no|zero)\b|\bwithout\b|\b(?:not|never)\b", ""),
-)  # fmt: skip
+)
 _NO_MEANING = re.compile(r"\b(?:at all|(?:a )?single|when|where|that|(?:on |in )?which)\b")
 _OF_CAMERAS = re.compile(
     r"\b(?:not (?:record|work|online|connect|run|respond|avail)\w*\W*(?:$|today|yest|now|last|this"

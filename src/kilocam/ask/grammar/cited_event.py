@@ -31,14 +31,22 @@ _POINTER = re.compile(
 _WEATHER = re.compile(r"\bit (?:still )?(?:rain|snow|dark|light|fog|sunny|wet|icy|cloudy)")
 _Route = Literal["", "after", "before"]
 _ROUTES: tuple[tuple[str, _Route], ...] = (
-    (r"^(?:where|which (?:way|direction))\b.*\b(?:go|went|head\w*|next|after\w*|end up|then)\b"
-     r"|\b(?:c[ao]me back|been back|return\w*|again|since|later)\b", "after"),
-    (r"\bc[ao]me from\b|^(?:where|ha[sd]|have|was|did)\b.*\b(?:before|earlier|previously)\b",
-     "before"),
-    (r"\b(?:similar|(?<!look )like|(?:where|when) else|anywhere else|elsewhere"
-     r"|other (?:cam|sight)\w*|^follow|^track|route|path|more of)\b"
-     r"|^find (?:him|her|this|that)\b", ""),
-)  # fmt: skip
+    (
+        r"^(?:where|which (?:way|direction))\b.*\b(?:go|went|head\w*|next|after\w*|end up|then)\b"
+        r"|\b(?:c[ao]me back|been back|return\w*|again|since|later)\b",
+        "after",
+    ),
+    (
+        r"\bc[ao]me from\b|^(?:where|ha[sd]|have|was|did)\b.*\b(?:before|earlier|previously)\b",
+        "before",
+    ),
+    (
+        r"\b(?:similar|(?<!look )like|(?:where|when) else|anywhere else|elsewhere"
+        r"|other (?:cam|sight)\w*|^follow|^track|route|path|more of)\b"
+        r"|^find (?:him|her|this|that)\b",
+        "",
+    ),
+)
 _SIMILAR = re.compile(r"(?:(?:find|show|me|any|anything|anyone|more) )*similar(?: \w+)?\W*$")
 _DETAILS = re.compile(
     r"^(?:tell (?:me|us) more|(?:(?:give|show) me |any )?(?:more |the )?(?:details?|info\w*)"
@@ -68,15 +76,28 @@ def read_neighbour(text: str, context: QuestionContext) -> QuestionPlan | None:
     if found["who"] or (found["what"] and not found["same"]):
         labels = ("person",) if found["who"] else ()
         plan = QuestionPlan(
-            intent=plan.intent, labels=labels, cameras=plan.cameras, groups=plan.groups,
-            places=plan.places, event=plan.event, route=route,
-        )  # fmt: skip
+            intent=plan.intent,
+            labels=labels,
+            cameras=plan.cameras,
+            groups=plan.groups,
+            places=plan.places,
+            event=plan.event,
+            route=route,
+        )
     elif asked.intent is Intent.SIMILAR:
         return replace(plan, intent=Intent.SIMILAR)  # "where did he go? And then?"
     return replace(
-        plan, intent=Intent.LAST if found["before"] else Intent.FIRST, asks_who=bool(found["who"]),
-        from_us=None, to_us=None, now=False, away=False, present=False, newest=False, one=False,
-    )  # fmt: skip
+        plan,
+        intent=Intent.LAST if found["before"] else Intent.FIRST,
+        asks_who=bool(found["who"]),
+        from_us=None,
+        to_us=None,
+        now=False,
+        away=False,
+        present=False,
+        newest=False,
+        one=False,
+    )
 
 
 def _cited_id(context: QuestionContext) -> str:

@@ -25,21 +25,33 @@ _HOUR_MINUTE = r"([01]\d|2[0-4])([0-5]\d)"
 _NTH = r"(?:st|nd|rd|th)"
 _TO = r" ?(?:-|to|through|thru|until|till) ?"
 _SHORT_FORMS = compile_replacements(
-    (rf"(?<![\w-]){_HOUR_MINUTE}(?:{_TO}|( and )){_HOUR_MINUTE}(?: ?h(?:ou)?rs| ?h)?(?![\w-])",
-     r"\1:\2 to \4:\5"),
-    (rf"\b(at|around|about|after|before|since|until|by|approx) {_HOUR_MINUTE}(?: ?h(?:ou)?rs)?\b"
-     r"(?!-)", r"\1 \2:\3"),
+    (
+        rf"(?<![\w-]){_HOUR_MINUTE}(?:{_TO}|( and )){_HOUR_MINUTE}(?: ?h(?:ou)?rs| ?h)?(?![\w-])",
+        r"\1:\2 to \4:\5",
+    ),
+    (
+        rf"\b(at|around|about|after|before|since|until|by|approx) {_HOUR_MINUTE}(?: ?h(?:ou)?rs)?\b"
+        r"(?!-)",
+        r"\1 \2:\3",
+    ),
     (rf"\b{_HOUR_MINUTE} ?hrs\b", r"\1:\2"),
     (r"\b(\d{1,2})([0-5]\d) ?([ap]m)\b", r"\1:\2 \3"),
     (r"(?<![\w.])(\d{1,2}(?::\d\d)?)([ap])(?=-\d|\W*$| to )", r"\1 \2m"),
     (r"\b(at|around|about|after|before|by) (\d{1,2})\.([0-5]\d)\b(?![./]\d)", r"\1 \2:\3"),
-    (rf"\b({_DAY}) a\.?m\b", r"\1 morning"), (rf"\b({_DAY}) (?:p\.?m|arvo|aft)\b", r"\1 afternoon"),
-    (rf"\b({_DAY}) eve\b", r"\1 evening"), (rf"\b({_DAY}) morn\b", r"\1 morning"),
+    (rf"\b({_DAY}) a\.?m\b", r"\1 morning"),
+    (rf"\b({_DAY}) (?:p\.?m|arvo|aft)\b", r"\1 afternoon"),
+    (rf"\b({_DAY}) eve\b", r"\1 evening"),
+    (rf"\b({_DAY}) morn\b", r"\1 morning"),
     (rf"\b({_DAY}) (\d{{1,2}}) ?- ?(\d{{1,2}})(?=\W*$| ~)", r"\1 between \2 and \3"),
-    (rf"(?<![\w.])(\d{{1,2}})\.([0-5]\d)({_TO}| and )(\d{{1,2}})\.([0-5][05])\b(?!\.)",
-     r"\1:\2\3\4:\5"),
-    (r"\b(between|from) (\d{1,2}) (?:in the evening|at night) (and|to|until|till) (\d{1,2}) in the "
-     r"morning", r"\1 \2 pm \3 \4 am"),
+    (
+        rf"(?<![\w.])(\d{{1,2}})\.([0-5]\d)({_TO}| and )(\d{{1,2}})\.([0-5][05])\b(?!\.)",
+        r"\1:\2\3\4:\5",
+    ),
+    (
+        r"\b(between|from) (\d{1,2}) (?:in the evening|at night) (and|to|until|till) (\d{1,2}) in "
+        r"the morning",
+        r"\1 \2 pm \3 \4 am",
+    ),
     (rf"\bof the day (?=on |{_DAY})", ""),
     (r"\b(\d{1,2})h([0-5]\d)\b", r"\1:\2"),
     (rf"\b(\d{{1,2}})h?({_TO}| and )(\d{{1,2}})h\b", r"\1:00\2\3:00"),
@@ -47,23 +59,37 @@ _SHORT_FORMS = compile_replacements(
     (r"(?<=\d[05] )nightly\b|(?<=[ap]m )nightly\b", ""),
     (r"(?<=[ap]m )(?:each|every) (?:day|night)\b(?= (?:this|last|since))", ""),
     (rf"^(?=(?:{_PART})\W*$)", "in the "),
-    (rf"^(?!.*\b(?:{MONTH_PATTERN})\b)(.*\w{{3}}(?<!the)(?<!since)(?<!from)"
-     rf"(?<!and)) (\d\d{_NTH})$", r"\1 on \2"),
-    (r"\bxmas\b", "christmas"), (r"\bapprox\b\.?", "around"),
-    (r"\b(last|past) (\d+) ?d\b", r"\1 \2 days"), (r"\b(last|past) (\d+) ?m\b", r"\1 \2 minutes"),
-    (r"\b(last|past) fortnight\b", r"\1 14 days"), (r"\b(last|past) couple(?: of)? ", r"\1 2 "),
+    (
+        rf"^(?!.*\b(?:{MONTH_PATTERN})\b)(.*\w{{3}}(?<!the)(?<!since)(?<!from)"
+        rf"(?<!and)) (\d\d{_NTH})$",
+        r"\1 on \2",
+    ),
+    (r"\bxmas\b", "christmas"),
+    (r"\bapprox\b\.?", "around"),
+    (r"\b(last|past) (\d+) ?d\b", r"\1 \2 days"),
+    (r"\b(last|past) (\d+) ?m\b", r"\1 \2 minutes"),
+    (r"\b(last|past) fortnight\b", r"\1 14 days"),
+    (r"\b(last|past) couple(?: of)? ", r"\1 2 "),
     (r"(?<=hour) or so\b|(?<=day) just gone\b", ""),
     (rf"\bthis (?:past )?(?={_WEEKDAY})", ""),
-    (rf"\b(?:on )?(?:{_WEEKDAY}),? (?=(?:the )?\d{{1,2}}{_NTH}|(?:{MONTH_PATTERN}) \d"
-     rf"|\d{{1,2}}(?:/\d| (?:{MONTH_PATTERN})\b))", "on "),
+    (
+        rf"\b(?:on )?(?:{_WEEKDAY}),? (?=(?:the )?\d{{1,2}}{_NTH}|(?:{MONTH_PATTERN}) \d"
+        rf"|\d{{1,2}}(?:/\d| (?:{MONTH_PATTERN})\b))",
+        "on ",
+    ),
     (rf"\b({MONTH_PATTERN})(?:\.? the |\. ?|)(?=\d)", r"\1 "),
     (rf"(?<=\d)(?=(?:{MONTH_PATTERN})\b)", " "),
-    (rf"\b(?:from )?({MONTH_PATTERN}) (\d{{1,2}}){_NTH}?{_TO}(\d{{1,2}}){_NTH}?\b(?!:| ?[ap]m)",
-     r"from \1 \2 to \1 \3"),
-    (rf"\b(?:from |between )?(?:the )?(?<![:-])(\d{{1,2}}){_NTH}?(?:{_TO}| and )(?:the )?"
-     rf"(\d{{1,2}}){_NTH}?(?: of)? ({MONTH_PATTERN})\b", r"from \1 \3 to \2 \3"),
+    (
+        rf"\b(?:from )?({MONTH_PATTERN}) (\d{{1,2}}){_NTH}?{_TO}(\d{{1,2}}){_NTH}?\b(?!:| ?[ap]m)",
+        r"from \1 \2 to \1 \3",
+    ),
+    (
+        rf"\b(?:from |between )?(?:the )?(?<![:-])(\d{{1,2}}){_NTH}?(?:{_TO}| and )(?:the )?"
+        rf"(\d{{1,2}}){_NTH}?(?: of)? ({MONTH_PATTERN})\b",
+        r"from \1 \3 to \2 \3",
+    ),
     (rf"\b(?:from )?({_WEEKDAY}){_TO}({_WEEKDAY})\b", r"from \1 to \2"),
-)  # fmt: skip
+)
 _QUARTER = re.compile(
     rf"\b(half(?: past)?|(?:a )?quarter (?:past|after|to)) (1[0-2]|[1-9]|"
     rf"{'|'.join(word for word, number in NUMBERS.items() if number <= 12)})\b(?! (?:hour|min|day))"

@@ -68,11 +68,13 @@ def describe(words: Sequence[str]) -> str:
     ):
         return ""
     plain = [
-        _subject_noun(word) if at in subjects
-        else lexicon.VISIBLE_VERBS.get(word, word) if is_verb(words, at)
+        _subject_noun(word)
+        if at in subjects
+        else lexicon.VISIBLE_VERBS.get(word, word)
+        if is_verb(words, at)
         else word
         for at, word in enumerate(words)
-    ]  # fmt: skip
+    ]
     phrases = split_phrases(plain)
     text = " ".join(word for n, each in enumerate(phrases) for word in _indefinite(each, n == 0))
     return text.replace(" ,", ",")

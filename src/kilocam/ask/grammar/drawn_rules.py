@@ -49,7 +49,7 @@ _DIRECTIONS = {
     "right_to_left": r"\b(?:from )?right to left\b|\bout(?:wards?|bound)\b|\bon the way out\b"
     rf"|(?<={_MARK}) out{_ENDS}"
     rf"|\b(?:{_GO} out(?:side| of)?|exit(?:s|ing)|leav(?:es?|ing))(?:{_ENDS}|(?= the ))",
-}  # fmt: skip
+}
 _MAY_BE_PLAIN = re.compile(r"(?!go(?:es|ing)?\b)(?:" + _GO + r" |enter|exit|leav)")
 """Without a line, these words for a direction only say that something is there."""
 _RULE_WORDS = re.compile(
@@ -95,9 +95,12 @@ def find_rule_mention(text: str, context: QuestionContext) -> RuleMention | None
     if not kind and not named:
         return None
     return RuleMention(
-        rest=" ".join(_RULE_WORDS.sub(" ", rest).split()), kind=kind, named=named,
-        direction=direction, is_optional=is_optional and not named,
-    )  # fmt: skip
+        rest=" ".join(_RULE_WORDS.sub(" ", rest).split()),
+        kind=kind,
+        named=named,
+        direction=direction,
+        is_optional=is_optional and not named,
+    )
 
 
 def add_rules(
@@ -110,10 +113,13 @@ def add_rules(
     """
     here = [each for each in rules if not plan.cameras or each.camera in plan.cameras]
     chosen = [
-        each for each in here
-        if mention.kind in ("", each.kind) and (not mention.named or each in mention.named)
-        and (not plan.zones or each.zone in ("", *plan.zones)) and _counts(each, plan)
-    ]  # fmt: skip
+        each
+        for each in here
+        if mention.kind in ("", each.kind)
+        and (not mention.named or each in mention.named)
+        and (not plan.zones or each.zone in ("", *plan.zones))
+        and _counts(each, plan)
+    ]
     is_plain = not (plan.unseen or plan.min_seconds or (mention.direction and plan.description))
     if mention.is_optional and not (chosen and is_plain):
         return None
@@ -171,8 +177,9 @@ def _spell(name: str) -> str:
 def _describe_missing(kind: str, rules: Sequence[CameraZone]) -> str:
     text = translate(
         "This alert needs a drawn rule ({kind}), and there is none for this place and object. "
-        'Open the camera and choose "Add a rule".', kind=translate_term("rule", kind),
-    )  # fmt: skip
+        'Open the camera and choose "Add a rule".',
+        kind=translate_term("rule", kind),
+    )
     if others := sorted({each.title or each.name for each in rules if each.kind == kind}):
         return f"{text} {translate('Or name {rules}.', rules=join_first(others, _MAX_SHOWN))}"
     return text

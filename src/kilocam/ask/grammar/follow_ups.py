@@ -163,9 +163,16 @@ def read_fragment(clause: Clause, context: QuestionContext, sentence: str) -> Qu
         intent = Intent.QUOTE
     if intent is not None:
         plan = replace(
-            plan, intent=intent, unit=own.unit, fewest=own.fewest, unusual=own.unusual,
-            asks_who=own.asks_who, versus=None, newest=False, per="",
-        )  # fmt: skip
+            plan,
+            intent=intent,
+            unit=own.unit,
+            fewest=own.fewest,
+            unusual=own.unusual,
+            asks_who=own.asks_who,
+            versus=None,
+            newest=False,
+            per="",
+        )
     if plan.intent is Intent.ALERT and own.from_us is not None:
         raise refusal(NO_DATE)
     if _ADDS.search(sentence) or (

@@ -29,15 +29,24 @@ def merge_parts(plan: QuestionPlan, own: QuestionPlan) -> QuestionPlan:
     """Replace the places and times that `own` has."""
     if own.cameras or own.zones:
         plan = replace(
-            plan, cameras=own.cameras, groups=own.groups, places=own.places,
-            place_words=own.place_words, zones=own.zones,
-        )  # fmt: skip
+            plan,
+            cameras=own.cameras,
+            groups=own.groups,
+            places=own.places,
+            place_words=own.place_words,
+            zones=own.zones,
+        )
     if own.from_us is not None or own.away:
         intent = Intent.COUNT if plan.now and plan.intent is Intent.PEAK else plan.intent
         plan = replace(
-            plan, intent=intent, from_us=own.from_us, to_us=own.to_us, now=own.now, away=own.away,
+            plan,
+            intent=intent,
+            from_us=own.from_us,
+            to_us=own.to_us,
+            now=own.now,
+            away=own.away,
             present=False,
-        )  # fmt: skip
+        )
     hours = own.hours or plan.hours
     if own.hours and plan.hours:
         hours = change_times(plan.hours, own.hours)
@@ -61,9 +70,15 @@ def merge_subject(plan: QuestionPlan, own: QuestionPlan, text: str) -> QuestionP
                 ]
             ),
         )
-    is_attribute = bool(new) and not any(map(kind_of, split_words(text.partition(new[0])[0]))) and (
-        new[0] in lexicon.LINKS or new[0] in lexicon.VISIBLE_VERBS or new[0] in lexicon.UNSEEN_VERBS
-    )  # fmt: skip
+    is_attribute = (
+        bool(new)
+        and not any(map(kind_of, split_words(text.partition(new[0])[0])))
+        and (
+            new[0] in lexicon.LINKS
+            or new[0] in lexicon.VISIBLE_VERBS
+            or new[0] in lexicon.UNSEEN_VERBS
+        )
+    )
     labels, words = plan.labels, old
     if is_attribute:
         first = split_phrases(old)[0] if old and old[0] not in lexicon.LINKS else []

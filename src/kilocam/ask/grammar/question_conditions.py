@@ -22,10 +22,11 @@ _OF_RULES = re.compile(
 )
 _PRESENT = compile_replacements(
     (r"\b(?:went|gone|got|go)(?= (?:in|into|inside|out|outside)\b)", "comes"),
-    (r"\bentered\b", "enters"), (r"\bexit(?:ed)?\b(?<!the exit)", "exits"),
+    (r"\bentered\b", "enters"),
+    (r"\bexit(?:ed)?\b(?<!the exit)", "exits"),
     (r"^(how many(?: \w+)?(?: have| has)?) left\b", r"\1 leaves"),
     (r"^(how many) (?=(?:have )?(?:c[ao]me|enter|exit|leave|cross|walk))", r"\1 events "),
-)  # fmt: skip
+)
 _INTO_PLACE = re.compile(
     r"\b(?:enters?|(?:c[ao]mes?|walked) into|(leaves|exits)) ((?:the|my|our) [\w-]+)"
 )
@@ -33,11 +34,14 @@ _BUILDING = re.compile(r"(?:shop|store|building|house|office|premises)$")
 _DOOR = re.compile(r"door|entr(?:y|ance|ada)|gate|eingang|tür|puerta", re.IGNORECASE)
 _PAUSE = re.compile(r"\b(?:for|than) (?:[\w ]{1,20} )?(?:min(?:ute)?|hour)s?\b")
 _ABSENT = compile_replacements(
-    (r"^((?:when )?(?:was|were)|has|have) ((?!an? |there )\w.+?)(?: ever| been| left)* "
-     r"(?:unattended|unmanned|unstaffed|deserted|empty)\b", r"\1 somebody at \2"),
+    (
+        r"^((?:when )?(?:was|were)|has|have) ((?!an? |there )\w.+?)(?: ever| been| left)* "
+        r"(?:unattended|unmanned|unstaffed|deserted|empty)\b",
+        r"\1 somebody at \2",
+    ),
     (r"^((?:when )?(?:was|were))(?: there)?(?: ever)? (?:nobody|no[ -]?one)\b", r"\1 somebody"),
     (r"^((?:when )?(?:was|were)) there(?: ever)? no\b", r"\1 there any"),
-)  # fmt: skip
+)
 
 
 def may_name_rule(text: str) -> bool:

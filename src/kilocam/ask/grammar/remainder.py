@@ -63,10 +63,23 @@ def apply_remainder(plan: QuestionPlan, remainder: Sequence[str]) -> QuestionPla
     text = " ".join(remainder).replace("\0", " ")
     words = split_words(QUOTED.sub(" ", text))
     plan = replace(
-        plan, remainder=tuple(remainder), phrases=tuple(QUOTED.findall(text)), words=(), colours=(),
-        any_colour=False, looks=(), motion=(), together=(), class_words=(), description="",
-        body_styles=(), unseen="", rules=False, direction="", labels=tuple(sorted(plan.labels)),
-    )  # fmt: skip
+        plan,
+        remainder=tuple(remainder),
+        phrases=tuple(QUOTED.findall(text)),
+        words=(),
+        colours=(),
+        any_colour=False,
+        looks=(),
+        motion=(),
+        together=(),
+        class_words=(),
+        description="",
+        body_styles=(),
+        unseen="",
+        rules=False,
+        direction="",
+        labels=tuple(sorted(plan.labels)),
+    )
     if plan.is_foreign and not plan.labels:  # the words have no English meaning
         searched = tuple(word for word in words if word not in LINKS)
         return replace(plan, description=text, words=searched[:MAX_SEARCH_WORDS])
@@ -113,9 +126,10 @@ def _apply_to_objects(plan: QuestionPlan, words: list[str]) -> QuestionPlan:
     colours = tuple(dict.fromkeys(_own_colours(seen))) if plan.labels or _are_colours(seen) else ()
     nouns = [word for word in whole if _is_class_word(word, plan)]
     searched = [
-        word for word in (whole if rules else [*seen, *places])
+        word
+        for word in (whole if rules else [*seen, *places])
         if word in words and word not in nouns and word not in _NOT_SEARCHED
-    ]  # fmt: skip
+    ]
     is_text = rules or plan.is_name or plan.searches_text or re.search(r"\d\d", text)
     return replace(
         plan,
@@ -154,10 +168,13 @@ def _with_subject(words: list[str], plan: QuestionPlan) -> list[str]:
         if named == {"person"} or named.intersection(similar_labels(plan.labels[0])):
             return [*words[:at], *nouns, *words[at + 1 :]]  # the class was changed
     at = next(
-        (n for n, word in enumerate(words)
-         if word in lexicon.PREPOSITIONS or is_verb([nouns[0], *words], n + 1)),
+        (
+            n
+            for n, word in enumerate(words)
+            if word in lexicon.PREPOSITIONS or is_verb([nouns[0], *words], n + 1)
+        ),
         len(words),
-    )  # fmt: skip
+    )
     if at and singular(words[at - 1]) in lexicon.GARMENTS:
         return [*nouns, "wearing", *words]
     if at and words[at - 1] != "delivery" and (subjects or lexicon.is_thing(words[at - 1])):

@@ -58,10 +58,14 @@ def read_sequence(
     order: Literal["after", "before"] = "before" if link["before"] else "after"
     within_s = min(max(read_seconds(within), 1), MAX_STAY_S) if within else RELATED_WITHIN_S
     return replace(
-        plan, from_us=timed[0].from_us, to_us=timed[0].to_us, hours=timed[0].hours,
-        away=timed[0].away, present=False,
+        plan,
+        from_us=timed[0].from_us,
+        to_us=timed[0].to_us,
+        hours=timed[0].hours,
+        away=timed[0].away,
+        present=False,
         related=RelatedEvent.of(other, order, within_s),
-    )  # fmt: skip
+    )
 
 
 def _begins_with_class(words: str) -> bool:

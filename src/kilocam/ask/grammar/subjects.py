@@ -164,9 +164,12 @@ def _subject_first(words: list[str]) -> list[str]:
         )
     if noun and is_place(rest[0]) and PREPOSITIONS.intersection(links):
         return [*_subject_first(rest[1:]), *links, rest[0]]
-    if noun and rest[0] in lexicon.UNSEEN_VERBS and ARTICLES.issuperset(rest[1:noun]) and (
-        kind_of(rest[noun]) == "person" or rest[0] == "entered"
-    ):  # fmt: skip
+    if (
+        noun
+        and rest[0] in lexicon.UNSEEN_VERBS
+        and ARTICLES.issuperset(rest[1:noun])
+        and (kind_of(rest[noun]) == "person" or rest[0] == "entered")
+    ):
         return [rest[noun], rest[0], *rest[noun + 1 :]]  # the order of words in other languages
     return words if "without" in links else rest
 
@@ -243,10 +246,11 @@ def _labels(words: Sequence[str], positions: Sequence[int]) -> tuple[str, ...]:
 def _without_plain_nouns(words: Sequence[str], plan: QuestionPlan) -> list[str]:
     """Remove the nouns that only repeat the classes; a text search needs them as they are typed."""
     plain = [
-        at for at in find_subjects(words)
+        at
+        for at in find_subjects(words)
         if singular(words[at]) not in lexicon.BODY_STYLES
         and (not plan.words or words[at] in CLASS_GROUPS or kind_of(words[at]) == "person")
-    ]  # fmt: skip
+    ]
     if not plain:
         return list(words)
     return trim_links([*words[: plain[0]], *words[plain[-1] + 1 :]])
@@ -277,9 +281,10 @@ def _read_text(
         *(word for word in query.words if word in (COLOURS | MOTION_WORDS) & used),
     ]
     words = [
-        word for word in query.words
+        word
+        for word in query.words
         if word not in looks and word not in IGNORED_WORDS and (word in topics or is_content(word))
-    ]  # fmt: skip
+    ]
     if "speech" in labels and (speaker := _SPEAKER.search(text)) and speaker[1] in words:
         reason = translatable("I can't tell who somebody is, so not who spoke.")
         raise refusal(reason, ImpossibleQuestion)

@@ -46,26 +46,34 @@ _PLAIN_TIMES = compile_replacements(
     (r"(?<!for )\b(\d+)\+ ?(?=min|hour|hr|sec)", r"for \1 "),
     (r"^(week|month) (?=summary)", r"this \1 "),
     (r"\b(yesterday|today|(?<=last )night)s\b", r"\1"),
-    (rf"\b(?:on )?any ({_PART})\b", r"in the \1"), (r"\b(?:on )?any day\b|\bat any point\b", ""),
+    (rf"\b(?:on )?any ({_PART})\b", r"in the \1"),
+    (r"\b(?:on )?any day\b|\bat any point\b", ""),
     (r"\b(?:on )?any week(day|end)\b", r"on week\1s"),
     (r",? (?:but )?(?:only|just) (?=between|after|before|from|(?:on |at )?(?:week|night))", " "),
-    (r"\b(weekends|\w+days|nights|[ap]m) only\b", r"\1"), (r"\ball (week|month)\b", r"this \1"),
+    (r"\b(weekends|\w+days|nights|[ap]m) only\b", r"\1"),
+    (r"\ball (week|month)\b", r"this \1"),
     (r"\b(\d{1,2})\.(\d\d)(?= ?[ap]\.?m\b)", r"\1:\2"),
     (r"\b(?:at )?(?:around|about|approximately|roughly|like) (?=\d|noon|mid)", "around "),
     (r"\b(?:at |around )?(\d{1,2}(?: ?[ap]m)?)[ -]?ish\b", r"around \1"),
     (r"\b(?:just|shortly|right|some ?time) (?=after|before|between|around|this|last|yest)", ""),
     (r"\bat (?=\d{1,2} ?(?:[ap]\.?m\b|o'?clock)|noon|midday|midnight)", "around "),
-    (r"\b(?:at|around|during|over) lunch(?: ?time)?\b|(?<=day )lunchtime\b",
-     "between 11:30 am and 2 pm"),
+    (
+        r"\b(?:at|around|during|over) lunch(?: ?time)?\b|(?<=day )lunchtime\b",
+        "between 11:30 am and 2 pm",
+    ),
     (r"\b(since|after|before) lunch(?: ?time)?\b", r"\1 noon"),
     (r"\b(?:at|around|during) (?:dinner|supper)(?: ?time)?\b", "between 5 pm and 9 pm"),
-    (r"\b(?:during|in) the day(?: ?time)?\b(?! before)|\b(?:during|in) day(?:light|time)\b",
-     "between 6 am and 6 pm"),
+    (
+        r"\b(?:during|in) the day(?: ?time)?\b(?! before)|\b(?:during|in) day(?:light|time)\b",
+        "between 6 am and 6 pm",
+    ),
     (r"\b(?:during|in) (?:business|office|work(?:ing)?) hours\b", "between 9 am and 5 pm"),
-    (r"\boutside (?:of )?(?:business|office|work(?:ing)?) hours\b|\b(?:after|out of)[ -]hours\b"
-     r"|\bafter (?:dark|sunset)\b|\b(?:at|during the) night[ -]?time\b|\bwhen it is dark\b"
-     r"|\bwh(?:ile|en) (?:i|we) (?:(?:was|were|am|are) (?:asleep|sleeping)|slept|sleep)\b",
-     "at night"),
+    (
+        r"\boutside (?:of )?(?:business|office|work(?:ing)?) hours\b|\b(?:after|out of)[ -]hours\b"
+        r"|\bafter (?:dark|sunset)\b|\b(?:at|during the) night[ -]?time\b|\bwhen it is dark\b"
+        r"|\bwh(?:ile|en) (?:i|we) (?:(?:was|were|am|are) (?:asleep|sleeping)|slept|sleep)\b",
+        "at night",
+    ),
     (r"\bat night (last night)\b|\b(last night) at night\b", r"\1\2"),
     (r"\blate (last|at) night\b|\bin the middle of the night\b", "at night after 10 pm"),
     (r"\bearly ((?:this|yesterday|in the) morning)\b", r"\1 before 8 am"),
@@ -83,11 +91,16 @@ _PLAIN_TIMES = compile_replacements(
     (r"\bjust now\b|\b(?:just )?a (?:moment|minute) ago\b", "in the last 5 minutes"),
     (r"\ba (?:few|couple of) minutes ago\b", "in the last 15 minutes"),
     (r"\bcouple (?=(?:minute|hour|day|week)s)", "couple of "),
-    (r"\ba quarter of an hour\b", "15 minutes"), (r"(min\w*|hours?) straight\b", r"\1"),
-    (r"\bhalf an hour\b", "30 minutes"), (r"\bhalf a minute\b", "30 seconds"),
-    (r"\b((?:stay|wait|remain|stand|park|linger|loiter|open)(?:s|ed|ing)?) "
-     r"(?=\w+ (?:second|minute|min|hour)s?\b(?! ago))", r"\1 for "),
-)  # fmt: skip
+    (r"\ba quarter of an hour\b", "15 minutes"),
+    (r"(min\w*|hours?) straight\b", r"\1"),
+    (r"\bhalf an hour\b", "30 minutes"),
+    (r"\bhalf a minute\b", "30 seconds"),
+    (
+        r"\b((?:stay|wait|remain|stand|park|linger|loiter|open)(?:s|ed|ing)?) "
+        r"(?=\w+ (?:second|minute|min|hour)s?\b(?! ago))",
+        r"\1 for ",
+    ),
+)
 _HOUR_WORD = re.compile(
     rf"\b(at|around|after|before|between|from|and|to) ({_HOUR_WORDS})"
     rf"(?:(?= ?(?:[ap]\.?m\b|o'?clock)| (?:and|to) )|{_NUMBER_ENDS})"

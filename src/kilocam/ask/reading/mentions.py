@@ -64,11 +64,14 @@ def find_mentions(text: str, context: QuestionContext, *, is_alert: bool = False
     words = split_words(rest)
     labels = {label for word in words for label in labels_of(word)}
     return Mentions(
-        cameras=frozenset(cameras), zones=frozenset(zones), timing=timing, words=words,
+        cameras=frozenset(cameras),
+        zones=frozenset(zones),
+        timing=timing,
+        words=words,
         time_words=frozenset(each.removesuffix("s") for each in every if each in _TIME_WORDS),
         numbers=frozenset(int(e) if e.isdigit() else NUMBERS.get(e, 0) for e in every) - {0, 1},
         labels=frozenset(labels | ({"person"} if re.search(r"\bwho\b", text.lower()) else set())),
-    )  # fmt: skip
+    )
 
 
 def find_time_words(text: str, context: QuestionContext) -> str:

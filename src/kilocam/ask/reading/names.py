@@ -42,10 +42,11 @@ def find_enrolled_names(
     if not people.names or _OF_TEXTS.search(sentence.english.lower()):
         return []
     hidden = [
-        range(*found.span()) for name in other_names
+        range(*found.span())
+        for name in other_names
         if " " in name and name.lower() in typed.lower()
         for found in re.finditer(re.escape(name), typed, re.IGNORECASE)
-    ]  # fmt: skip
+    ]
     words = [e for e in _WORD.finditer(typed) if not any(e.start() in each for each in hidden)]
     spans: list[tuple[int, int]] = []
     for at, first in enumerate(words):

@@ -118,9 +118,12 @@ async def try_rewording(chat: TextModel) -> str:
 
 
 def check_support(
-    plan: QuestionPlan, sentence: str, typed: Sequence[str], context: QuestionContext,
+    plan: QuestionPlan,
+    sentence: str,
+    typed: Sequence[str],
+    context: QuestionContext,
     untranslated: Sequence[str] = (),
-) -> None:  # fmt: skip
+) -> None:
     """Reject a model's sentence that adds to the user's words, or loses a part of the request.
 
     Args:
@@ -224,12 +227,14 @@ def _objects(found: Mentions) -> frozenset[str]:
 
 def _details(found: Mentions) -> set[str]:
     return {
-        word for word in found.words
-        if word in COLOURS | SOUND_WORDS | lexicon.BRANDS or lexicon.is_thing(word)
+        word
+        for word in found.words
+        if word in COLOURS | SOUND_WORDS | lexicon.BRANDS
+        or lexicon.is_thing(word)
         or is_place(word)
         or lexicon.singular(word) in lexicon.BODY_STYLES
         or (word in lexicon.VISIBLE_VERBS and word.endswith("ing"))
-    }  # fmt: skip
+    }
 
 
 def _stems(words: set[str]) -> set[str]:

@@ -158,10 +158,16 @@ class SentenceParser:
             raise UnsupportedQuestion(sentence.refusal)
         context, text = self.context, sentence.english
         parse = partial(
-            parse_question, cameras=context.cameras, now_us=context.now_us, zone=context.zone,
-            previous=context.previous, zone_names=context.zone_names, rules=context.rules,
-            is_alert=self._is_alert, setup=context.setup,
-        )  # fmt: skip
+            parse_question,
+            cameras=context.cameras,
+            now_us=context.now_us,
+            zone=context.zone,
+            previous=context.previous,
+            zone_names=context.zone_names,
+            rules=context.rules,
+            is_alert=self._is_alert,
+            setup=context.setup,
+        )
         parse_once = cache(parse)
         plan = await plan_for_plates(text, self._data, parse_once) or parse_once(text)
         if not self._is_alert:

@@ -244,11 +244,18 @@ def _goes_on(clause: str, context: QuestionContext) -> bool:
 
 def _names_something(clause: str, context: QuestionContext) -> bool:
     found = find_mentions(clause, context)
-    return bool(found.cameras or found.zones or found.labels or found.timing) or any(
-        word in COLOURS | SOUND_WORDS or lexicon.is_thing(word) or is_place(word)
-        or re.search(r"\d|ing$", word) or (word in TIME_WORDS and len(found.words) > 1)
-        for word in found.words
-    ) or '"' in clause  # fmt: skip
+    return (
+        bool(found.cameras or found.zones or found.labels or found.timing)
+        or any(
+            word in COLOURS | SOUND_WORDS
+            or lexicon.is_thing(word)
+            or is_place(word)
+            or re.search(r"\d|ing$", word)
+            or (word in TIME_WORDS and len(found.words) > 1)
+            for word in found.words
+        )
+        or '"' in clause
+    )
 
 
 def _find_subjects(words: Sequence[str]) -> list[str]:

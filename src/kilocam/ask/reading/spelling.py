@@ -25,27 +25,42 @@ _MIN_LETTERS, _MAX_LETTERS = 3, 24
 _TWO_ERRORS_LETTERS = 7
 # The costs of errors, by how often people make them. Two cost more than any single one.
 _SWAPPED, _OMITTED, _ADDED, _REPLACED = 6, 7, 8, 9
-_CONFUSED = tuple((re.compile(pattern, re.IGNORECASE), right) for pattern, right in (
-    (r"\b(was|were|is|are) (?:their|ther|thier)(?= (?:an?|any\w*|some\w*|more)\b)", r"\1 there"),
-    (r"\b(this|last|past) weak\b", r"\1 week"), (r"\blast (?:knight|nigh|might)\b", "last night"),
-    (r"\b(?:lat|las|lst|lash) (?=ni|week|hour)", "last "), (r"\bthis mourning\b", "this morning"),
-    (r"\b(?:let me|lemme) (?:no|now|know)\b(?= (?:if|wh?en))", "let me know"),
-    (r"\b(did|do|can|if|when) (?:you|u) here\b", r"\1 you hear"),
-    (r"\b(can|could|did|do|if|when|have) (?:u|ya)\b", r"\1 you"),
-    (r"\b(?:how|hw|ho|hoe|who) (?:many|may|man|meny|mny|any)\b(?<!how many)", "how many"),
-    (r"^(?:witch|wich)\b", "which"), (r"^(?:shoe|sow|sho) (?=me\b)", "show "),
-    (r"\bsliver (?=car|van|truck|suv)", "silver "),
-    (r"\b(?-i:ben) (?=here|at|in|to|on)\b(?<!as ben )", "been "),
-    (r"\b(?:form|fro) (?=yesterday|today|last|this|the|\w+day)", "from "),
-    (r"\b(more|less|fewer|longer|busier) then\b", r"\1 than"),
-    (r"\b(at|in|on|to) (?:th|te|he|da)\b", r"\1 the"), (r"\bb4\b", "before"),
-    (r"\bhw\b", "how"), (r" com (?=by|to|in|home)", " come "),
-    (r"(?<!you )\b(last|been|was|one|body) hear\b(?=\W*$| \w+day)", r"\1 here"),
-    (r" ?@ ?", " at "), (r"(?<=[a-z]) \+ (?=[a-z])", " and "),
-    (r"\b(some|any)(one|body)s (?=in|at|on)", r"\1\2 is "), (r"\bwhat'?d\b", "what did"),
-    (r"\bover ?ni(?:te|ght)\b(?<!overnight)", "overnight"), (r"^ws\b", "was"), (r"^dd\b", "did"),
-    (r"\b(cars?|trucks?|people|any\w+|some\w+) (?:cam|com|cum)\b", r"\1 came"),
-))  # fmt: skip
+_CONFUSED = tuple(
+    (re.compile(pattern, re.IGNORECASE), right)
+    for pattern, right in (
+        (
+            r"\b(was|were|is|are) (?:their|ther|thier)(?= (?:an?|any\w*|some\w*|more)\b)",
+            r"\1 there",
+        ),
+        (r"\b(this|last|past) weak\b", r"\1 week"),
+        (r"\blast (?:knight|nigh|might)\b", "last night"),
+        (r"\b(?:lat|las|lst|lash) (?=ni|week|hour)", "last "),
+        (r"\bthis mourning\b", "this morning"),
+        (r"\b(?:let me|lemme) (?:no|now|know)\b(?= (?:if|wh?en))", "let me know"),
+        (r"\b(did|do|can|if|when) (?:you|u) here\b", r"\1 you hear"),
+        (r"\b(can|could|did|do|if|when|have) (?:u|ya)\b", r"\1 you"),
+        (r"\b(?:how|hw|ho|hoe|who) (?:many|may|man|meny|mny|any)\b(?<!how many)", "how many"),
+        (r"^(?:witch|wich)\b", "which"),
+        (r"^(?:shoe|sow|sho) (?=me\b)", "show "),
+        (r"\bsliver (?=car|van|truck|suv)", "silver "),
+        (r"\b(?-i:ben) (?=here|at|in|to|on)\b(?<!as ben )", "been "),
+        (r"\b(?:form|fro) (?=yesterday|today|last|this|the|\w+day)", "from "),
+        (r"\b(more|less|fewer|longer|busier) then\b", r"\1 than"),
+        (r"\b(at|in|on|to) (?:th|te|he|da)\b", r"\1 the"),
+        (r"\bb4\b", "before"),
+        (r"\bhw\b", "how"),
+        (r" com (?=by|to|in|home)", " come "),
+        (r"(?<!you )\b(last|been|was|one|body) hear\b(?=\W*$| \w+day)", r"\1 here"),
+        (r" ?@ ?", " at "),
+        (r"(?<=[a-z]) \+ (?=[a-z])", " and "),
+        (r"\b(some|any)(one|body)s (?=in|at|on)", r"\1\2 is "),
+        (r"\bwhat'?d\b", "what did"),
+        (r"\bover ?ni(?:te|ght)\b(?<!overnight)", "overnight"),
+        (r"^ws\b", "was"),
+        (r"^dd\b", "did"),
+        (r"\b(cars?|trucks?|people|any\w+|some\w+) (?:cam|com|cum)\b", r"\1 came"),
+    )
+)
 """Errors that give another English word, and so show only beside their neighbours."""
 
 

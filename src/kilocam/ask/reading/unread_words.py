@@ -47,10 +47,15 @@ def find_unread_words(plan: QuestionPlan, sentence: TranslatedQuestion) -> list[
             return [found[0]]
     if left and _has_false_subject(plan, left):
         return left[:1]
-    unread = [] if _is_lone_thing(plan, words, left) else [
-        word for word in left
-        if word in _NO_DESCRIPTION or not _describes(words, words.index(word), left)
-    ]  # fmt: skip
+    unread = (
+        []
+        if _is_lone_thing(plan, words, left)
+        else [
+            word
+            for word in left
+            if word in _NO_DESCRIPTION or not _describes(words, words.index(word), left)
+        ]
+    )
     return unread or _find_foreign_subject(plan, sentence, words)
 
 
@@ -109,10 +114,12 @@ def _find_foreign_subject(
     if plan.labels or len(sentence.words) < 2 or not plan.description:
         return []
     return [
-        word for before, word in pairwise(["", *words])
-        if word in sentence.unknown_words and word == plan.remainder[0]
+        word
+        for before, word in pairwise(["", *words])
+        if word in sentence.unknown_words
+        and word == plan.remainder[0]
         and before not in ARTICLES | {"me", "many"}
-    ]  # fmt: skip
+    ]
 
 
 def _describes(words: Sequence[str], at: int, left: Sequence[str]) -> bool:

@@ -15,24 +15,35 @@ TIME_WORDS = word_set("""
 """).union(
     WEEKDAYS, (f"{each}s" for each in WEEKDAYS), (name.lower() for name in calendar.month_name[1:])
 )
-CORE_WORDS = TIME_WORDS | COLOURS | word_set("""
+CORE_WORDS = (
+    TIME_WORDS
+    | COLOURS
+    | word_set("""
     how many much long when what which where who was were did has there the this last first any
     anyone anybody anything someone somebody show find me alert notify tell know summary happened
     person people car cars truck trucks compare busiest notification van lorry gate dock please
     vehicle vehicles dog cat animal animals bike bicycle camera door yard front back with without
     since between after before around from come came time times open at in on man woman package
-""")  # fmt: skip
+""")
+)
 """Most questions consist of these, so a typo is most likely one of them."""
 CONTENT_WORDS = lexicon.ALL_WORDS.union(
-    vocabulary.SOUND_WORDS, vocabulary.SOUND_VERBS, vocabulary.EVENT_WORDS, PLACE_WORDS,
+    vocabulary.SOUND_WORDS,
+    vocabulary.SOUND_VERBS,
+    vocabulary.EVENT_WORDS,
+    PLACE_WORDS,
     word_set("""
         big small little large huge tiny tall short old young elderly bald blond blonde thin fat
         heavy dirty wet naked armed masked hooded gold golden tan beige cream wild electric school
         sports food ice tow security service emergency loud broken glass barefoot asleep shutter
         known familiar barrier detector smash shatter occupied
     """),
-)  # fmt: skip
-KNOWN_WORDS = CONTENT_WORDS.union(CORE_WORDS, NUMBERS, vocabulary.STOP_WORDS, word_set("""
+)
+KNOWN_WORDS = CONTENT_WORDS.union(
+    CORE_WORDS,
+    NUMBERS,
+    vocabulary.STOP_WORDS,
+    word_set("""
     busiest busier busy quietest quieter compare compared versus than more fewer less least except
     excluding not nobody nothing until during while again once same only unusual suspicious
     important notification message warn send let want need recap motion movement licence license
@@ -41,7 +52,8 @@ KNOWN_WORDS = CONTENT_WORDS.union(CORE_WORDS, NUMBERS, vocabulary.STOP_WORDS, wo
     thurs fri sat sun jan feb apr jun jul aug sep sept oct nov dec min mins sec secs hrs xmas ish
     approx arvo lol ugh omg hmm btw idk fyi asap cctv wifi app reg mum why eve easter halloween
     boxing thanksgiving whereabouts inform vis viz ping dm but per longer recognise tyre kerb centre
-"""))  # fmt: skip
+"""),
+)
 """The words of questions in English."""
 CHATTY, USUAL, RARE = _MIN_COUNTS = 10_000, 500, 0
 """Counts in the lists of pyspellchecker, as those of "whatever", "forklift" and "tody"."""

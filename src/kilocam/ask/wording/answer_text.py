@@ -133,8 +133,9 @@ def format_pending_answer(found: PlanResult) -> tuple[str, list[Event]]:
     text = translate(
         "The last {thing} is not known yet. {missing} Ask again in a minute, or for everything "
         "so far.",
-        thing=describe_one(found), missing=found.missing_text,
-    )  # fmt: skip
+        thing=describe_one(found),
+        missing=found.missing_text,
+    )
     return text, []
 
 
@@ -167,10 +168,12 @@ def _answer_none(found: PlanResult) -> str:
         doubts.append(translate("I checked back to {time}, so this is not proven.", time=start))
     plan = replace(found.plan, looks=(), body_styles=())  # nothing was there to recognise
     return join_parts(
-        found.blind_text, text, found.missing_text,
+        found.blind_text,
+        text,
+        found.missing_text,
         *(mark_doubt(Doubt.COVERAGE, each) for each in doubts),
         *describe_word_limits(plan, has_matches=False),
-    )  # fmt: skip
+    )
 
 
 def _is_doubted(found: PlanResult, events: Sequence[Event]) -> bool:
@@ -272,9 +275,13 @@ def _describe_presence(found: PlanResult) -> str:
     what = describe_subject(found.plan, many)
     one = translate("an {thing}" if what[0] in "aeiou" else "a {thing}", thing=what)
     text = translate_count(
-        many, *_PRESENCE[detection_verb(found)], one=one, things=what,
-        cameras=join_words(cameras), range=format_range(first.start_us, last.end_us),
-    )  # fmt: skip
+        many,
+        *_PRESENCE[detection_verb(found)],
+        one=one,
+        things=what,
+        cameras=join_words(cameras),
+        range=format_range(first.start_us, last.end_us),
+    )
     count = _count_sightings(many)
     if found.is_partial:
         count = translate("at least {amount}", amount=count)
@@ -302,9 +309,12 @@ def _describe_extent(found: PlanResult) -> str:
         return translate("{what}, from {range}", what=matches, range=times) + "."
     return translate(
         "{matches}, the first from {start} at {first_camera}, the last until {end} at {camera}.",
-        matches=matches, start=format_clock(first.start_us), end=format_clock(last.end_us),
-        first_camera=format_camera(first.camera), camera=format_camera(last.camera),
-    )  # fmt: skip
+        matches=matches,
+        start=format_clock(first.start_us),
+        end=format_clock(last.end_us),
+        first_camera=format_camera(first.camera),
+        camera=format_camera(last.camera),
+    )
 
 
 def _describe_time(event: Event) -> str:
@@ -357,9 +367,11 @@ def _answer_how_long(found: PlanResult) -> tuple[str, list[Event]]:
         text = translate(
             "{total} altogether, with at least one in view: {matches}. The longest stayed "
             "{length}: {event}.",
-            total=format_length(all_us), matches=describe_matches(found, len(found.events)),
-            length=format_length(longest_us), event=describe_event(longest),
-        )  # fmt: skip
+            total=format_length(all_us),
+            matches=describe_matches(found, len(found.events)),
+            length=format_length(longest_us),
+            event=describe_event(longest),
+        )
     note = mark_doubt(
         Doubt.METHOD, translate("That is from the first to the last picture that shows it.")
     )

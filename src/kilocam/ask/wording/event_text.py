@@ -71,9 +71,11 @@ def describe_classes(plan: QuestionPlan, many: int = 2) -> NounPhrase:
         return add_colours(_name_recognised(plan, many), plan.colours, worn=True)
     nouns = [name_class(kind, many) for kind in plan.class_names or ("event",)]
     return add_colours(
-        NounPhrase(join_all(nouns, either=True), nouns[0].form), plan.colours,
-        worn=plan.class_names == ("person",), either=plan.any_colour,
-    )  # fmt: skip
+        NounPhrase(join_all(nouns, either=True), nouns[0].form),
+        plan.colours,
+        worn=plan.class_names == ("person",),
+        either=plan.any_colour,
+    )
 
 
 def _name_recognised(plan: QuestionPlan, many: int) -> NounPhrase:
@@ -95,8 +97,9 @@ def _name_state(box: str, states: Sequence[str], is_change: bool = False) -> str
         return translate("changes of {box}", box=quote(box)) if is_change else quote(box)
     return translate(
         "{box} changing to {state}" if is_change else "{box} in the state {state}",
-        box=quote(box), state=quote_all(states),
-    )  # fmt: skip
+        box=quote(box),
+        state=quote_all(states),
+    )
 
 
 def _name_value(value: str, many: int = 1) -> NounPhrase:

@@ -28,9 +28,16 @@ def add_silent_regions(
         advice = translate("Ask again later, or name other cameras.") if may_answer else ""
         text = join_parts(translate("I can't tell."), note, advice)
         return replace(
-            reply, answer=text, refused=True, sections=(), citations=(), unknown_things=(),
-            headline="", doubt="", verdict="",
-        )  # fmt: skip
+            reply,
+            answer=text,
+            refused=True,
+            sections=(),
+            citations=(),
+            unknown_things=(),
+            headline="",
+            doubt="",
+            verdict="",
+        )
     if not reply.sections:
         return replace(reply, answer=join_parts(reply.answer, note))
     gaps = join_parts(note, *(each.text for each in reply.sections if each.kind == "gaps"))

@@ -30,16 +30,26 @@ def activity_section(
         moving, still = pooled.setdefault(scene.sensor, ([], []))
         still += quiet
         figures.append(
-            Measure(name=f"{where}: quiet windows that pass", value=_share(quiet), of=len(quiet),
-                   reference=_share(_of(scene, plain, "")), reference_is=_SIZE)
-        )  # fmt: skip
+            Measure(
+                name=f"{where}: quiet windows that pass",
+                value=_share(quiet),
+                of=len(quiet),
+                reference=_share(_of(scene, plain, "")),
+                reference_is=_SIZE,
+            )
+        )
         for part in dict.fromkeys(shown.part for shown in scene.shown if shown.moving):
             some = _of(scene, passed, part)
             moving += some
             figures.append(
-                Measure(name=f"{where}, {part}: missed", value=1 - _share(some), of=len(some),
-                       reference=1 - _share(_of(scene, plain, part)), reference_is=_SIZE)
-            )  # fmt: skip
+                Measure(
+                    name=f"{where}, {part}: missed",
+                    value=1 - _share(some),
+                    of=len(some),
+                    reference=1 - _share(_of(scene, plain, part)),
+                    reference_is=_SIZE,
+                )
+            )
             total += 1
             reached += _share(some) >= TARGET_OBJECTS and _share(quiet) <= TARGET_QUIET
     return MeasureSection(

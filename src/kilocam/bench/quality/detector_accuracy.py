@@ -49,9 +49,11 @@ _FAR = 0.1
 _EDGE = 0.005
 _BEFORE = {
     ("vtest.avi", "person"): (
-        0.95, 0.85, "74 other people of this campus, labelled before this code was written"
+        0.95,
+        0.85,
+        "74 other people of this campus, labelled before this code was written",
     )
-}  # fmt: skip
+}
 """Precision and recall from an independent measurement."""
 _COCO = "COCO mAP .5:.95, 80 classes, as published (Sandler 2018); not comparable: other pictures"
 _IOU = "IOU tracker (Bochinski 2017), the same boxes"
@@ -130,18 +132,33 @@ def detector_section(model: Model, spans: Sequence[DetectedSpan]) -> MeasureSect
             count = count_detections(judged, kind)
             before = _BEFORE.get((some[0].labels.film, kind), (None, None, ""))
             figures += [
-                Measure(name=f"{name}, {kind}: precision", value=count.precision,
-                       of=count.right + count.wrong, reference=before[0], reference_is=before[2]),
-                Measure(name=f"{name}, {kind}: recall", value=count.recall, of=count.labelled,
-                       reference=before[1], reference_is=before[2]),
-            ]  # fmt: skip
+                Measure(
+                    name=f"{name}, {kind}: precision",
+                    value=count.precision,
+                    of=count.right + count.wrong,
+                    reference=before[0],
+                    reference_is=before[2],
+                ),
+                Measure(
+                    name=f"{name}, {kind}: recall",
+                    value=count.recall,
+                    of=count.labelled,
+                    reference=before[1],
+                    reference_is=before[2],
+                ),
+            ]
         everything = [each for one in some for each in judge(one, MIN_SCORE)]
         people = count_detections(everything, "person").labelled
         ap = average_precision(everything, "person")
         figures.append(
-            Measure(name=f"{name}, person: AP .5", value=ap, of=people, reference=0.22,
-                   reference_is=_COCO)
-        )  # fmt: skip
+            Measure(
+                name=f"{name}, person: AP .5",
+                value=ap,
+                of=people,
+                reference=0.22,
+                reference_is=_COCO,
+            )
+        )
     every = [(one.labels, each) for one in spans for each in judge(one, THRESHOLD)]
     return MeasureSection(
         name="detector",

@@ -41,9 +41,13 @@ def decode_track(video: FileTrack) -> Iterator[DecodedPicture]:
         raise ConfigError("the footage has no parameter sets that can be read; fetch it again")
     samples = (
         Sample(
-            track=1, pts=each.pts, dts=each.dts, duration=0, key=each.key,
+            track=1,
+            pts=each.pts,
+            dts=each.dts,
+            duration=0,
+            key=each.key,
             data=join_avcc(each.units),
         )
         for each in video.samples
-    )  # fmt: skip
+    )
     return decode_all(samples, (form,))

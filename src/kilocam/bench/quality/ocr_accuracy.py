@@ -57,14 +57,16 @@ def ocr_section(model: Model, cache: Path, signs: Sequence[str] = SIGNS) -> Meas
         figures=tuple(
             Measure(
                 name=f"letters of {size} pixels, {way}: character error",
-                value=_share(wrong[size, way]), of=sum(of for _, of in wrong[size, way]),
-                reference=_share(raw[size, way]), reference_is="the same, not encoded",
+                value=_share(wrong[size, way]),
+                of=sum(of for _, of in wrong[size, way]),
+                reference=_share(raw[size, way]),
+                reference_is="the same, not encoded",
             )
             for size in SIZES
             for way in WAYS
         ),
         notes=("drawn signs, encoded at 256 kbit/s with noise of sigma 2; photographs are harder",),
-    )  # fmt: skip
+    )
 
 
 class _Drawn:
@@ -124,11 +126,14 @@ def _coded(cache: Path, drawn: list[tuple[int, str, str, PictureArray]]) -> Iter
 
     what = [each[:3] for each in drawn]
     film = encode_media(
-        "signs", shown(), cache=cache / "footage", cache_key=f"signs 1 {what}",
+        "signs",
+        shown(),
+        cache=cache / "footage",
+        cache_key=f"signs 1 {what}",
         encoding=VideoEncoding(
             width=WIDTH, height=HEIGHT, fps=Fraction(FPS), bitrate_kbps=256, key_interval_s=2.0
         ),
-    )  # fmt: skip
+    )
     if film.video is None:
         raise ConfigError("the drawn signs have no pictures; run it again")
     for picture in islice(decode_track(film.video), 0, None, _EACH):

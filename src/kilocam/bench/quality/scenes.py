@@ -141,15 +141,21 @@ def scenes(
     height, width = background.shape[:2]
     for sensor in SENSORS:
         encoding = codec(
-            width=width, height=height, fps=Fraction(labels.fps, place.every),
-            key_interval_s=WINDOW_S, bitrate_kbps=sensor.bitrate_kbps,
+            width=width,
+            height=height,
+            fps=Fraction(labels.fps, place.every),
+            key_interval_s=WINDOW_S,
+            bitrate_kbps=sensor.bitrate_kbps,
             strict_cbr=sensor.bitrate_kbps is not None,
-        )  # fmt: skip
+        )
         clean = _clean(place, plan, take, background, length)
         video = encode_media(
-            place.name, noisy(clean, sensor.sigma), encoding=encoding, cache=cache / "footage",
+            place.name,
+            noisy(clean, sensor.sigma),
+            encoding=encoding,
+            cache=cache / "footage",
             cache_key=f"scene {QUIET_FIRST} {place} {sensor}",
-        ).video  # fmt: skip
+        ).video
         if video is None:
             raise ConfigError(f"{labels.film}: no pictures; delete it and run kilocam setup")
         yield LabelledScene(place=place.name, sensor=sensor.name, video=video, shown=tuple(shown))
@@ -221,8 +227,9 @@ def noisy(clean: Iterator[PictureArray], sigma: float) -> Iterator[PictureArray]
     for picture in clean:
         if not fields:
             shape = (*picture.shape[:2], 1)
-            fields = [random.normal(0, sigma, shape).round().astype(np.int16)
-                      for _ in range(_FIELDS)]  # fmt: skip
+            fields = [
+                random.normal(0, sigma, shape).round().astype(np.int16) for _ in range(_FIELDS)
+            ]
         field = np.roll(
             fields[random.integers(_FIELDS)],
             tuple(random.integers(picture.shape[:2])),

@@ -34,9 +34,12 @@ def place_in_large_picture(labels: Labels, cache: Path) -> tuple[Labels, Iterato
     encoding = VideoEncoding(width=SIZE[0], height=SIZE[1], fps=Fraction(labels.fps))
     last = max(picture.number for span in labels.spans for picture in span.pictures)
     video = encode_media(
-        labels.film, _drawn(labels.film, cache, last), encoding=encoding, cache=cache / "footage",
+        labels.film,
+        _drawn(labels.film, cache, last),
+        encoding=encoding,
+        cache=cache / "footage",
         cache_key=f"placed {labels.film} {AT} {last}",
-    ).video  # fmt: skip
+    ).video
     if video is None:
         raise ConfigError(f"{labels.film}: no pictures; delete it and run kilocam setup")
     width, height = next(clip_pictures(labels.film, cache)).display_size

@@ -98,9 +98,12 @@ def _figure(
     wrong = sum(edit_distance(each.words, _transcribe(listener, each.pcm)) for each in spoken)
     words = sum(len(each.words) for each in spoken)
     return Measure(
-        name=f"{name}: word error", value=wrong / words, of=words,
-        reference=reference, reference_is=reference_is,
-    )  # fmt: skip
+        name=f"{name}: word error",
+        value=wrong / words,
+        of=words,
+        reference=reference,
+        reference_is=reference_is,
+    )
 
 
 def _transcribe(listener: WhisperRecogniser, pcm: Waveform) -> list[str]:

@@ -233,15 +233,21 @@ def _figures(fleet: SyntheticFleet, state: LoadState, asked: _Asked, used: _Used
         spans[f"{((wanted.to_us or 0) - (wanted.from_us or 0)) / 86_400e6:.2g}"].append(ms)
     every = [ms for _, ms in asked.times]
     return SearchFigures(
-        events=state.events, vectors=state.vectors,
-        cameras=sum(len(t.cameras) for t in fleet.members), tenants=len(fleet.members), days=DAYS,
+        events=state.events,
+        vectors=state.vectors,
+        cameras=sum(len(t.cameras) for t in fleet.members),
+        tenants=len(fleet.members),
+        days=DAYS,
         ingest_events_per_s=round(state.kept / state.load_s, 1),
         ingest_last_day_events_per_s=round(state.last_day_events_per_s, 1),
         ingest_cpu_us_per_event=round(1e6 * state.load_cpu_s / state.kept, 1),
         vector_ms=round(1000 * state.vectors_s / max(1, state.vectors), 3),
-        close_days_s=round(state.close_s, 1), vector_indexes=state.vector_indexes,
+        close_days_s=round(state.close_s, 1),
+        vector_indexes=state.vector_indexes,
         questions=len(asked.times),
-        search_p50_ms=_at(every, 50), search_p95_ms=_at(every, 95), search_p99_ms=_at(every, 99),
+        search_p50_ms=_at(every, 50),
+        search_p95_ms=_at(every, 95),
+        search_p99_ms=_at(every, 99),
         search_max_ms=round(max(every), 1),
         search_first_p95_ms=_at([ms for _, ms in asked.first], 95),
         search_cpu_ms=round(1000 * asked.cpu_s / len(asked.times), 1),
@@ -251,12 +257,14 @@ def _figures(fleet: SyntheticFleet, state: LoadState, asked: _Asked, used: _Used
             k: (_at(v, 50), _at(v, 95)) for k, v in sorted(spans.items(), key=lambda i: float(i[0]))
         },
         similar_p50_p95_ms=(_at(asked.similar, 50), _at(asked.similar, 95)),
-        recall_at_10_least=min(asked.recalls.values()), recall_at_10_by_tenant=asked.recalls,
-        postgres_rss_mb=round(used.rss_mb, 1), postgres_pss_mb=round(used.pss_mb, 1),
+        recall_at_10_least=min(asked.recalls.values()),
+        recall_at_10_by_tenant=asked.recalls,
+        postgres_rss_mb=round(used.rss_mb, 1),
+        postgres_pss_mb=round(used.pss_mb, 1),
         disk_mb=round(used.disk_mb, 1),
         tables_mb={n: round(rows / 1e6, 1) for n, (rows, _) in used.sizes.items() if rows > 1e5},
         indexes_mb={n: round(of / 1e6, 1) for n, (_, of) in used.sizes.items() if of > 1e5},
-    )  # fmt: skip
+    )
 
 
 def _at(values: Iterable[float], percentile: float) -> float:

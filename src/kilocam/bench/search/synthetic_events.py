@@ -145,22 +145,29 @@ class SyntheticFleet:
             x, y, w, h = map(float, boxes[n])
             at = [start_us, start_us + int(durations_us[n] / 2), start_us + int(durations_us[n])]
             seen = Contribution(
-                event_id=event_id(key, start_us, 0), opens=True, label=label, still=False,
+                event_id=event_id(key, start_us, 0),
+                opens=True,
+                label=label,
+                still=False,
                 boxes=tuple(
                     TimedBox(at_us=us, box=(x + i / 100, y, w, h), score=float(scores[n]) - i / 20)
                     for i, us in enumerate(at)
                 ),
                 colours=_named(colours[n]) if label in _SEEN else (),
                 text=_make_text(random, label, tenant.number),
-            )  # fmt: skip
+            )
             results.append(
                 WindowResult(
-                    window=window, version=VERSION, partition=key.partition,
-                    position=StreamPosition(1, start_us // 1000), looked_us=start_us + 3_000_000,
-                    objects=(seen,), changed=(x, y, w, h),
+                    window=window,
+                    version=VERSION,
+                    partition=key.partition,
+                    position=StreamPosition(1, start_us // 1000),
+                    looked_us=start_us + 3_000_000,
+                    objects=(seen,),
+                    changed=(x, y, w, h),
                     stages={"detector": StageCount(seen=1, passed=1, cost_us=20_000)},
                 )
-            )  # fmt: skip
+            )
             if labels[n] < len(_SEEN):
                 known[n] = seen
         return results, self._embeddings(tenant, day, results, known)
@@ -179,11 +186,15 @@ class SyntheticFleet:
         vectors = _vectors(random, tenant, np.array(kinds, dtype=np.int64))
         return [
             ObjectEmbedding(
-                window=results[n].window, event_id=seen[n].event_id, label=seen[n].label,
-                at_us=seen[n].boxes[0].at_us, vector=vector.tolist(), model=MODEL,
+                window=results[n].window,
+                event_id=seen[n].event_id,
+                label=seen[n].label,
+                at_us=seen[n].boxes[0].at_us,
+                vector=vector.tolist(),
+                model=MODEL,
             )
             for n, vector in zip(chosen, vectors, strict=True)
-        ]  # fmt: skip
+        ]
 
     def query_vectors(self, tenant: SyntheticTenant, count: int) -> Floats:
         """Query vectors with shape (count, LENGTH), similar to objects of the tenant."""
@@ -221,10 +232,12 @@ class SyntheticFleet:
                 text = f"{label} carrying an umbrella"
         kinds = np.array([_SEEN.index(label)])
         return SearchQuestion(
-            kind=kind, tenant=tenant.id, text=text,
+            kind=kind,
+            tenant=tenant.id,
+            text=text,
             wanted=EventFilter(cameras=cameras, from_us=max(_FIRST_US, to_us - span), to_us=to_us),
             vector=_vectors(random, tenant, kinds)[0].tolist(),
-        )  # fmt: skip
+        )
 
 
 ALL_TIME = EventFilter(from_us=_FIRST_US, to_us=NOW_US)

@@ -68,9 +68,13 @@ def listen_in_turns(recogniser: SoundRecogniser, pcm: Waveform) -> Iterator[Audi
     while from_us < end_us:
         to_us = min(from_us + SOUND_OPTIONS.queue.interval_us, end_us)
         task = AudioTask(
-            key=_CAMERA, from_us=from_us, to_us=to_us, last=to_us == end_us, floor_db=floor_db,
+            key=_CAMERA,
+            from_us=from_us,
+            to_us=to_us,
+            last=to_us == end_us,
+            floor_db=floor_db,
             footage=(),
-        )  # fmt: skip
+        )
         yield (outcome := recogniser.listen(task, read))
         floor_db, from_us = outcome.floor_db, outcome.until_us
 
@@ -90,9 +94,11 @@ def _score(
         seconds += len(pcm) / SAMPLE_RATE
     recalls = {label: fmean(hits[label]) for label in sorted(labels)}
     return {
-        "recall": fmean(recalls.values()), **recalls, "false": fmean(hits[_OTHER]),
+        "recall": fmean(recalls.values()),
+        **recalls,
+        "false": fmean(hits[_OTHER]),
         "ms": cost_us / 1000 / seconds,
-    }  # fmt: skip
+    }
 
 
 def _surround(pcm: Waveform, name: str) -> Waveform:

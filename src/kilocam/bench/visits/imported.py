@@ -59,10 +59,16 @@ def write_film(path: Path, film: CutFilm, due_s: Sequence[float], length_s: floa
     ends = [*(each.dts for each in video.samples[1:]), video.samples[0].dts + video.duration]
     with Mp4Writer(path, [MediaTrack(id=1, timescale=video.clock_rate, formats=(entry,))]) as file:
         for each, end in zip(video.samples, ends, strict=True):
-            file.write(Sample(
-                track=1, pts=each.pts, dts=each.dts, duration=end - each.dts, key=each.key,
-                data=b"".join(len(unit).to_bytes(4) + unit for unit in each.units),
-            ))  # fmt: skip
+            file.write(
+                Sample(
+                    track=1,
+                    pts=each.pts,
+                    dts=each.dts,
+                    duration=end - each.dts,
+                    key=each.key,
+                    data=b"".join(len(unit).to_bytes(4) + unit for unit in each.units),
+                )
+            )
     return film.played(START_S, starts_s)
 
 

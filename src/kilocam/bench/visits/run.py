@@ -165,8 +165,18 @@ def running_server() -> Iterator[BenchServer]:
         folder.chmod(0o755)  # started by root, Postgres runs as another user
         config, data, messages = folder / "kilocam.toml", DataDir(folder / "data"), folder / "log"
         config.touch()
-        argv = [sys.executable, "-m", "kilocam", "up", "--config", str(config),
-                "--data", str(data.root), "--http", "127.0.0.1:0"]  # fmt: skip
+        argv = [
+            sys.executable,
+            "-m",
+            "kilocam",
+            "up",
+            "--config",
+            str(config),
+            "--data",
+            str(data.root),
+            "--http",
+            "127.0.0.1:0",
+        ]
         with (
             messages.open("wb") as log,
             process(argv, stdout=subprocess.DEVNULL, stderr=log, env=environment) as running,

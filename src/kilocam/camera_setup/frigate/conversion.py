@@ -80,9 +80,12 @@ def _convert_camera(
     if unused := _unused_keys(camera):
         notes.append(f"left out: {', '.join(unused)}")
     return FrigateCamera(
-        id=convert_id(name), fields=fields, retention_us=retention_us, rules=rules,
+        id=convert_id(name),
+        fields=fields,
+        retention_us=retention_us,
+        rules=rules,
         notes=tuple(dict.fromkeys(notes)),
-    )  # fmt: skip
+    )
 
 
 def _convert_retention(camera: Setting, notes: list[str]) -> dict[str, int]:

@@ -48,9 +48,14 @@ def backup(
     if HOME in without_shard:
         raise click.UsageError("the other shards are of no use without home: use --no-database")
     made = make_backup(
-        installation, folder, config=config, footage=footage, own_database=not no_database,
-        without_shards=without_shard, say=lambda line: click.echo(line, err=True),
-    )  # fmt: skip
+        installation,
+        folder,
+        config=config,
+        footage=footage,
+        own_database=not no_database,
+        without_shards=without_shard,
+        say=lambda line: click.echo(line, err=True),
+    )
     for name in sorted({*without_shard, *(each.name for each in settings.database.shard)}):
         summary = made.shards.get(name)
         state = f"in this backup ({summary})" if summary else "not in this backup"

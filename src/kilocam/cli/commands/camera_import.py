@@ -45,9 +45,15 @@ _PLATE_LISTS, _LIST_ID, _LIST_NAME = "/v1/plate-lists", "frigate", "Frigate"
 @tenant_option
 @client_options
 def import_(
-    file: Path, *, dry_run: bool, env_file: Path | None, shorten_retention: bool,
-    site: str, tenant: str | None, client: ApiClient,
-) -> None:  # fmt: skip
+    file: Path,
+    *,
+    dry_run: bool,
+    env_file: Path | None,
+    shorten_retention: bool,
+    site: str,
+    tenant: str | None,
+    client: ApiClient,
+) -> None:
     """Add the cameras of FILE: Frigate's settings file (YAML or JSON), or a CSV list.
 
     From Frigate come streams, groups, zones, masks, retention and known plates; the command lists
@@ -189,12 +195,19 @@ class _Importer:
         if not self._dry_run:
             self._call("POST", "/v1/cameras", body={"id": camera.id, **fields})
         self._report(
-            camera.id, "added", redact_camera_url(str(fields["url"])),
+            camera.id,
+            "added",
+            redact_camera_url(str(fields["url"])),
             "" if fields["enabled"] else "switched off",
-            *(f"{name}: {redact_camera_url(str(fields[name]))}"
-              for name in ("detect_url", "onvif_url") if fields[name]),
-            *self._store(camera.id, retention_us, camera.rules), *kept, *camera.notes,
-        )  # fmt: skip
+            *(
+                f"{name}: {redact_camera_url(str(fields[name]))}"
+                for name in ("detect_url", "onvif_url")
+                if fields[name]
+            ),
+            *self._store(camera.id, retention_us, camera.rules),
+            *kept,
+            *camera.notes,
+        )
 
     def _complete(self, id_: str, camera: "FrigateCamera", present: Mapping[str, str]) -> None:
         """Add what an existing camera lacks; its settings and its rules stay."""

@@ -57,12 +57,16 @@ def _machine_table(groups: tuple[MachineGroup, ...]) -> list[str]:
     rows = [("machines", "for", "each: cores", "memory", "network", "disks", "processes, at most")]
     rows += [
         (
-            f"{group.count}", group.task, f"{group.cores}", f"{group.memory_gb} GB",
-            f"{group.network_gbit:g} Gbit/s", f"{group.disks or '-'}",
+            f"{group.count}",
+            group.task,
+            f"{group.cores}",
+            f"{group.memory_gb} GB",
+            f"{group.network_gbit:g} Gbit/s",
+            f"{group.disks or '-'}",
             _processes(group),
         )
         for group in groups
-    ]  # fmt: skip
+    ]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
 

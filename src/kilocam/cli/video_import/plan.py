@@ -168,9 +168,14 @@ class ImportPlan:
         end_us = min(now_us(), status.st_mtime_ns // 1000)
         by_date = StartCandidate((end_us - duration_us) // SECOND_US * SECOND_US, "file")
         file = PlannedFile(
-            path=path, name=name, camera=camera, size_bytes=status.st_size, duration_us=duration_us,
-            hidden_us=hidden_us, candidates=found.candidates or (by_date,),
-        )  # fmt: skip
+            path=path,
+            name=name,
+            camera=camera,
+            size_bytes=status.st_size,
+            duration_us=duration_us,
+            hidden_us=hidden_us,
+            candidates=found.candidates or (by_date,),
+        )
         best = [each for each in found.candidates if each.start_us == found.start_us]
         return file.beginning_at(best[0]) if best else file
 

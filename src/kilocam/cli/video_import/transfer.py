@@ -94,9 +94,13 @@ class ImportTransfer:
                 return None
             headers = {"Prefer": "respond-async", "Idempotency-Key": secrets.token_hex(16)}
             order = partial(
-                self.client.call, "POST", f"/v1/cameras/{batch[0].camera}/imports",
-                query=self._query, body={"files": sent}, headers=headers,
-            )  # fmt: skip
+                self.client.call,
+                "POST",
+                f"/v1/cameras/{batch[0].camera}/imports",
+                query=self._query,
+                body={"files": sent},
+                headers=headers,
+            )
             return dict(call_patiently(order))
         except (KilocamError, KeyboardInterrupt):
             with suppress(ServerError):  # the rest expires
@@ -122,11 +126,16 @@ class ImportTransfer:
 
         def upload(file: PlannedFile) -> Any:
             return self.client.call(
-                "POST", "/v1/uploads", content=chunks(file), wait_s=_UPLOAD_WAIT_S,
+                "POST",
+                "/v1/uploads",
+                content=chunks(file),
+                wait_s=_UPLOAD_WAIT_S,
                 query={**self._query, "name": file.name[-_MAX_NAME:], "fps": self.plan.fps},
-                headers={"Content-Type": "application/octet-stream",
-                         "Content-Length": str(file.size_bytes)},
-            )  # fmt: skip
+                headers={
+                    "Content-Type": "application/octet-stream",
+                    "Content-Length": str(file.size_bytes),
+                },
+            )
 
         with ProgressLine() as line:
             for file in batch:

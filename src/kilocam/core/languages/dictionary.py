@@ -65,11 +65,13 @@ def split_words(text: str) -> list[QuestionWord]:
     """Return the words, numbers and marks of a text; all words are still `UNKNOWN`."""
     return [
         QuestionWord(
-            english=each[0].lower(), typed=each[0].lower(), kind=each.lastgroup or UNKNOWN,
+            english=each[0].lower(),
+            typed=each[0].lower(),
+            kind=each.lastgroup or UNKNOWN,
             source="" if each.lastgroup == LITERAL else fold_name(each[0]) or each[0],
         )
         for each in _TOKEN.finditer(text.lower() if text.isupper() else text)
-    ]  # fmt: skip
+    ]
 
 
 def find_name(words: Words, names: Mapping[str, str]) -> tuple[int, str]:

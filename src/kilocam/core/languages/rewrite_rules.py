@@ -52,10 +52,12 @@ def join_english(words: Words) -> str:
 
 def _merge(words: Words, kind: str) -> QuestionWord:
     return QuestionWord(
-        english=join_english(words), kind=kind, parts=tuple(words),
+        english=join_english(words),
+        kind=kind,
+        parts=tuple(words),
         typed=" ".join(each.typed for each in words if each.typed),
         base=" ".join(filter(None, (each.base or each.english for each in words))),
-    )  # fmt: skip
+    )
 
 
 def _numbers(word: QuestionWord) -> list[int]:

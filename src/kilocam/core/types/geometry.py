@@ -160,20 +160,32 @@ def _from_square(quad: Sequence[Point]) -> _Matrix:
     g = (dx3 * dy2 - dx2 * dy3) / whole
     h = (dx1 * dy3 - dx3 * dy1) / whole
     return (
-        x1 - x0 + g * x1, x3 - x0 + h * x3, x0,
-        y1 - y0 + g * y1, y3 - y0 + h * y3, y0,
-        g, h, 1.0,
-    )  # fmt: skip
+        x1 - x0 + g * x1,
+        x3 - x0 + h * x3,
+        x0,
+        y1 - y0 + g * y1,
+        y3 - y0 + h * y3,
+        y0,
+        g,
+        h,
+        1.0,
+    )
 
 
 def _inverse(m: _Matrix) -> _Matrix:
     """The inverse times a factor, which has no effect on a homography."""
     a, b, c, d, e, f, g, h, i = m
     return (
-        e * i - f * h, c * h - b * i, b * f - c * e,
-        f * g - d * i, a * i - c * g, c * d - a * f,
-        d * h - e * g, b * g - a * h, a * e - b * d,
-    )  # fmt: skip
+        e * i - f * h,
+        c * h - b * i,
+        b * f - c * e,
+        f * g - d * i,
+        a * i - c * g,
+        c * d - a * f,
+        d * h - e * g,
+        b * g - a * h,
+        a * e - b * d,
+    )
 
 
 def _product(m: _Matrix, n: _Matrix) -> _Matrix:

@@ -19,9 +19,16 @@ __all__ = [
 ]
 
 FaultLabel = Literal[
-    "offline", "frozen", "black", "covered", "moved", "out_of_focus", "wrong_clock",
-    "low_frame_rate", "low_bit_rate",
-]  # fmt: skip
+    "offline",
+    "frozen",
+    "black",
+    "covered",
+    "moved",
+    "out_of_focus",
+    "wrong_clock",
+    "low_frame_rate",
+    "low_bit_rate",
+]
 FAULT_LABELS: tuple[FaultLabel, ...] = get_args(FaultLabel)
 """Labels of the source `HEALTH`."""
 SIGNAL_LABELS = ("motion", "line", "input", "doorbell", "package")

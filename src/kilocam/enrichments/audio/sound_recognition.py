@@ -89,14 +89,17 @@ class SoundRecogniser:
             for end, scores in zip(ends, found, strict=True)
         )
         return AudioOutcome(
-            until_us=until_us, transcripts=(), floor_db=floor_db, loud=bool(ends),
+            until_us=until_us,
+            transcripts=(),
+            floor_db=floor_db,
+            loud=bool(ends),
             sounds=sounds,
             spent_us={
                 "decode": (decoded_ns - begun_ns) // 1000,
                 "sounds": (time.process_time_ns() - decoded_ns) // 1000,
             },
             heard_us={"sounds": len(ends) * HOP_US},
-        )  # fmt: skip
+        )
 
 
 def _complete_until(task: AudioTask, parts: Sequence[AudioSegment]) -> int:

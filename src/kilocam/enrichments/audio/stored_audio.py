@@ -43,9 +43,13 @@ async def find_loud_parts(
                 service.footage, key, from_us - LEAD_US, to_us + LATE_US, TIMEOUT_S
             )
             task = LoudnessTask(
-                key=key, from_us=from_us, to_us=to_us, last=False, floor_db=floor_db,
+                key=key,
+                from_us=from_us,
+                to_us=to_us,
+                last=False,
+                floor_db=floor_db,
                 footage=footage,
-            )  # fmt: skip
+            )
             outcome = await replay.in_turn(partial(service.compute, workers, task))
             if outcome.loud is not None:
                 found.append(LoudPart(outcome.loud, floor_db, outcome.loud.end_us <= to_us))

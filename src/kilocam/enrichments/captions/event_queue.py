@@ -112,9 +112,13 @@ class CaptionQueue:
             self._counts["crowded"] += 1
             return
         event = _NewEvent(
-            key=key, event_id=contribution.event_id, first_seen_us=now_us,
-            label=contribution.label, first=contribution.boxes[0], best=contribution.best,
-        )  # fmt: skip
+            key=key,
+            event_id=contribution.event_id,
+            first_seen_us=now_us,
+            label=contribution.label,
+            first=contribution.boxes[0],
+            best=contribution.best,
+        )
         event.add(contribution)
         self._new.put(event, now_us)
 
@@ -155,9 +159,13 @@ class CaptionQueue:
             self._new.remove(event, "" if is_selected else "unmoved")
             if is_selected:
                 request = CaptionRequest(
-                    key=event.key, event_id=event.event_id, label=event.label, best=event.best,
-                    queued_us=now_us, first_seen_us=event.first_seen_us,
-                )  # fmt: skip
+                    key=event.key,
+                    event_id=event.event_id,
+                    label=event.label,
+                    best=event.best,
+                    queued_us=now_us,
+                    first_seen_us=event.first_seen_us,
+                )
                 self._waiting.put(request, event.first_seen_us)
         oldest_us = now_us - self._options.max_wait_us
         self._waiting.remove_where(lambda each: each.queued_us < oldest_us, "stale")

@@ -65,11 +65,17 @@ class FaceDetector:
             for at in np.flatnonzero(scores >= _MIN_SCORE):
                 cell = complex(at % (columns // stride), at // (columns // stride))
                 x, y, w, h = boxes[at].tolist()
-                found.append(FoundFace(
-                    middle=(cell + complex(x, y)) * step, score=float(scores[at]),
-                    width=math.exp(w) * step, height=math.exp(h) * step,
-                    points=tuple((cell + complex(*p)) * step for p in points[at].reshape(-1, 2)),
-                ))  # fmt: skip
+                found.append(
+                    FoundFace(
+                        middle=(cell + complex(x, y)) * step,
+                        score=float(scores[at]),
+                        width=math.exp(w) * step,
+                        height=math.exp(h) * step,
+                        points=tuple(
+                            (cell + complex(*p)) * step for p in points[at].reshape(-1, 2)
+                        ),
+                    )
+                )
         faces: list[FoundFace] = []
         for each in sorted(found, key=lambda face: -face.score):
             if all(iou(each.box, other.box) < _SAME_FACE for other in faces):

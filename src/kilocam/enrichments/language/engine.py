@@ -96,10 +96,15 @@ class LanguageEngine:
     def _advance(self, start: int, ids: Sequence[int], count: int) -> list[int]:
         """Read tokens from a position on; returns the best successors of the last `count`."""
         length = start + len(ids)
-        scores = self._network.run_in_place({
-            "ids": np.array([ids], np.int64), "wanted": np.arange(-count, 0, dtype=np.int64),
-            "last": np.array([length - 1], np.int32), "length": np.array(length, np.int32),
-        }, {(f"past{n}", f"present{n}"): each for n, each in enumerate(self._memory)})  # fmt: skip
+        scores = self._network.run_in_place(
+            {
+                "ids": np.array([ids], np.int64),
+                "wanted": np.arange(-count, 0, dtype=np.int64),
+                "last": np.array([length - 1], np.int32),
+                "length": np.array(length, np.int32),
+            },
+            {(f"past{n}", f"present{n}"): each for n, each in enumerate(self._memory)},
+        )
         return [int(each) for each in scores[0].argmax(axis=-1)]
 
     def _load_memory(self, ids: Sequence[int]) -> bool:

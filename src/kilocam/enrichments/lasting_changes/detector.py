@@ -156,10 +156,15 @@ class LastingChangeDetector:
             left = left & ~place
             before_us, earlier = self._last_clear(cells)
             change = LastingChange(
-                box=region.box, cells=cells, before_us=before_us,
-                since_us=int(self._moved_us[cells].max()), at_us=self.at_us,
-                before=self._scene, after=now, earlier=earlier,
-            )  # fmt: skip
+                box=region.box,
+                cells=cells,
+                before_us=before_us,
+                since_us=int(self._moved_us[cells].max()),
+                at_us=self.at_us,
+                before=self._scene,
+                after=now,
+                earlier=earlier,
+            )
             changes.append(change)
         return changes
 

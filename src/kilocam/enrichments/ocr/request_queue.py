@@ -149,14 +149,21 @@ class OcrQueue(WorkQueue[OcrRequest]):
         for each in reversed(chosen):
             at_us, camera = each.window.start_us, self._state(stored.key, now_us())
             summary = AnalysisSummary(
-                key=stored.key, window=each.window, gop_us=at_us, changed=each.changed,
-                has_moving_object=True, grey=None, has_audio=False,
-            )  # fmt: skip
+                key=stored.key,
+                window=each.window,
+                gop_us=at_us,
+                changed=each.changed,
+                has_moving_object=True,
+                grey=None,
+                has_audio=False,
+            )
             request = OcrRequest(
-                summary=summary, region=region_around(each.changed, self._options),
-                requested_us=now_us(), is_late=True,
+                summary=summary,
+                region=region_around(each.changed, self._options),
+                requested_us=now_us(),
+                is_late=True,
                 vehicles=VehiclePlaces().update(objects, at_us) + camera.vehicles.update((), at_us),
-            )  # fmt: skip
+            )
             self._add_request(request)
             yield
 
@@ -177,9 +184,13 @@ class OcrQueue(WorkQueue[OcrRequest]):
             camera.unread = summary
             if checked is not None:
                 check = OcrRequest(
-                    summary=summary, region=checked, requested_us=now_us, vehicles=vehicles,
-                    background=camera.background, is_check=True,
-                )  # fmt: skip
+                    summary=summary,
+                    region=checked,
+                    requested_us=now_us,
+                    vehicles=vehicles,
+                    background=camera.background,
+                    is_check=True,
+                )
                 self._add_request(check)
                 camera.unread = None
             return has_request or checked is not None
@@ -324,18 +335,22 @@ class OcrQueue(WorkQueue[OcrRequest]):
         """What `resume` needs beside the stored texts, as JSON."""
         camera = self._states[key]
         return {
-            "whole_us": camera.whole_us, "absent_us": camera.absent_us,
+            "whole_us": camera.whole_us,
+            "absent_us": camera.absent_us,
             "clocks": [[list(box), at_us] for box, at_us in camera.clocks.places],
-        }  # fmt: skip
+        }
 
     def resume(
         self, key: CameraKey, texts: Sequence[Contribution], memory: Mapping[str, Any]
     ) -> None:
         """Go on where another queue with the same clock has ended."""
         self._states[key] = _Camera(
-            TextTracker(key), 0, whole_us=memory.get("whole_us"), absent_us=memory.get("absent_us"),
+            TextTracker(key),
+            0,
+            whole_us=memory.get("whole_us"),
+            absent_us=memory.get("absent_us"),
             clocks=CameraClocks([(tuple(box), at_us) for box, at_us in memory.get("clocks", ())]),
-        )  # fmt: skip
+        )
         self.adopt(key, texts)
 
     def failed(self, request: OcrRequest, now_us: int) -> None:

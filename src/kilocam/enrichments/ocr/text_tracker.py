@@ -168,9 +168,14 @@ class TextTracker:
         """Continue stored events; each has a box at its start and at its end."""
         for each in stored:
             known = _KnownText(
-                event_id=each.event_id, text=each.text, box=each.best.box, score=each.score,
-                since_us=each.first_us, at_us=each.last_us, reported_us=each.last_us,
-            )  # fmt: skip
+                event_id=each.event_id,
+                text=each.text,
+                box=each.best.box,
+                score=each.score,
+                since_us=each.first_us,
+                at_us=each.last_us,
+                reported_us=each.last_us,
+            )
             if not known.is_settled:  # it may have been a visitor's
                 known.appeared, known.vacated_us = True, each.last_us + SETTLED_US
             self._known.append(known)
@@ -244,9 +249,13 @@ class TextTracker:
             vehicles: The boxes of vehicles in the picture.
         """
         view = _View(
-            at_us=at_us, region=region, changed=changed, grey=grey, background=background,
+            at_us=at_us,
+            region=region,
+            changed=changed,
+            grey=grey,
+            background=background,
             vehicles=vehicles,
-        )  # fmt: skip
+        )
         self._known = [each for each in self._known if at_us - each.at_us <= MAX_AGE_US]
         lines = sorted(lines, key=lambda each: -each.score)
         matches, present = self._match(lines, view)
@@ -296,10 +305,16 @@ class TextTracker:
 
 def _open_text(id_: str, line: TextLine, view: _View) -> _KnownText:
     return _KnownText(
-        event_id=id_, text=line.text, box=line.box, score=line.score, view=view,
-        since_us=view.at_us, at_us=view.at_us, appeared=view.has_brought(line.box),
+        event_id=id_,
+        text=line.text,
+        box=line.box,
+        score=line.score,
+        view=view,
+        since_us=view.at_us,
+        at_us=view.at_us,
+        appeared=view.has_brought(line.box),
         travels=view.has_vehicle_at(line.box),
-    )  # fmt: skip
+    )
 
 
 def _contribute(known: _KnownText, line: TextLine, *, opens: bool) -> Contribution:

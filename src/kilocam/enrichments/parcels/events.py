@@ -30,9 +30,14 @@ def parcel_contribution(
     ]
     return Contribution(
         event_id=event_id(key, boxes[0].at_us, int(place.cells.argmax()), verdict.state),
-        opens=True, label=PACKAGE, still=False, boxes=boxes, state=verdict.state,
-        person_event=person_event, found_by=DESCRIPTION_MODEL,
-    )  # fmt: skip
+        opens=True,
+        label=PACKAGE,
+        still=False,
+        boxes=boxes,
+        state=verdict.state,
+        person_event=person_event,
+        found_by=DESCRIPTION_MODEL,
+    )
 
 
 def find_person(place: LastingChange, objects: Iterable[Contribution]) -> str:

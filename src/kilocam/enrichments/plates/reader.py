@@ -147,9 +147,11 @@ class PlateReader:
         def box_of(row: _Row) -> Box:
             (left, top), (right, bottom) = row.corners.min(0).tolist(), row.corners.max(0).tolist()
             return (
-                (columns.start + left) / width, (rows.start + top) / height,
-                (right - left) / width, (bottom - top) / height,
-            )  # fmt: skip
+                (columns.start + left) / width,
+                (rows.start + top) / height,
+                (right - left) / width,
+                (bottom - top) / height,
+            )
 
         def is_readable(row: _Row) -> bool:
             left, right = row.corners[:, 0].min(), row.corners[:, 0].max()

@@ -47,8 +47,10 @@ class BoxReader:
         self._recent.append((look, verdict))
         if verdict.is_doubtful:
             doubt = StateDoubt(
-                at_us=seen.at_us, guess=verdict.likeliest, model=self.model,
+                at_us=seen.at_us,
+                guess=verdict.likeliest,
+                model=self.model,
                 appearance=appearance.to_bytes(),
-            )  # fmt: skip
+            )
             self.doubts.append(doubt)
         return verdict

@@ -92,10 +92,12 @@ class BoxWatch:
         has_changed = bool(np.abs(cells - self._looked_cells).max() > MIN_STEP)
         if own or self._is_look_due(is_settled=is_settled, has_changed=has_changed):
             look = BoxLook(
-                at_us=at_us, since_us=max(own, default=at_us), before_us=self._clear_us,
+                at_us=at_us,
+                since_us=max(own, default=at_us),
+                before_us=self._clear_us,
                 is_check=not (is_settled and (own or self._needs_look)),
                 is_correction=self._is_retaught and not own,
-            )  # fmt: skip
+            )
             self.looks.append(look)
             self._looked_us, self._looked_cells = at_us, cells
             self._needs_look = self._is_covered = self._is_retaught = False
@@ -145,9 +147,12 @@ class BoxWatch:
             self._check_us = MIN_CHECK_US
         self._end_span(PresentState(state=state, since_us=since_us))
         self._span = StateSpan(
-            state=state, start_us=since_us, end_us=look.at_us, score=verdict.score,
+            state=state,
+            start_us=since_us,
+            end_us=look.at_us,
+            score=verdict.score,
             is_correction=look.is_correction,
-        )  # fmt: skip
+        )
 
     def suspend(self, reason: str) -> None:
         """The box cannot be read now; it is tried again after `MIN_CHECK_US`."""

@@ -118,11 +118,15 @@ class VisionEngine:
     ) -> Sequence[Floats]:
         """Read words, then tokens of a picture; returns answers, the new `past` and the state."""
         length = past[0].shape[2] + len(ids) + picture.shape[1]
-        return self._text_network.run_inputs({
-            "ids": np.array([ids], np.int64), "picture": picture,
-            "last": np.array([length - 1], np.int32), "length": np.array(length, np.int32),
-            **{f"past{number}": each for number, each in enumerate(past)},
-        })  # fmt: skip
+        return self._text_network.run_inputs(
+            {
+                "ids": np.array([ids], np.int64),
+                "picture": picture,
+                "last": np.array([length - 1], np.int32),
+                "length": np.array(length, np.int32),
+                **{f"past{number}": each for number, each in enumerate(past)},
+            }
+        )
 
     def _encode(self, text: str) -> list[int]:
         valid = text.encode(errors="replace").decode()  # JSON can hold half a surrogate pair

@@ -76,12 +76,13 @@ class DisabledClassLog:
         try:
             async with self._database.for_tenant(tenant) as transaction:
                 await transaction.execute(
-                    _SQL["record_disabled_classes"], tenant,
+                    _SQL["record_disabled_classes"],
+                    tenant,
                     [key.camera for key, _ in new],
                     [start_us for _, start_us in new],
                     [key.partition for key, _ in new],
                     sorted(labels),
-                )  # fmt: skip
+                )
         except (UnknownTenant, TenantUnavailable, RowRejected):
             return  # The windows fail for the same reason, and may be passed in again.
         if len(self._noted) > _KNOWN_MOST:

@@ -63,10 +63,16 @@ class ImportAnalysisOrders:
     async def order(self, key: CameraKey, spans: Iterable[Span], import_id: str) -> OperationRecord:
         """Have stored times analysed; the same `import_id` gives the same operation again."""
         times = sorted([each.start_us, each.end_us] for each in spans)
-        record = await self.operations.create(key.tenant, NewOperation(
-            ANALYSE_IMPORT_KIND, {"camera": key.camera, "spans": times}, title=key.camera,
-            cameras=[key.camera], key=f"{ANALYSE_IMPORT_KIND}/{import_id}",
-        ))  # fmt: skip
+        record = await self.operations.create(
+            key.tenant,
+            NewOperation(
+                ANALYSE_IMPORT_KIND,
+                {"camera": key.camera, "spans": times},
+                title=key.camera,
+                cameras=[key.camera],
+                key=f"{ANALYSE_IMPORT_KIND}/{import_id}",
+            ),
+        )
         if self.bus is not None:
             await self.bus.broadcast(ORDER_TOPIC).send(b"")
         return record

@@ -126,9 +126,14 @@ class BackfillQueue:
             new = await self._replace(transaction, backfill_range, result)
             opened = len({each.event_id for _, each in new if each.opens})
             await transaction.execute(
-                _SQL["add_progress"], key.tenant, backfill_range.backfill, result.looked,
-                result.unreadable, opened, result.cost_us,
-            )  # fmt: skip
+                _SQL["add_progress"],
+                key.tenant,
+                backfill_range.backfill,
+                result.looked,
+                result.unreadable,
+                opened,
+                result.cost_us,
+            )
         return new
 
     async def _replace(
@@ -174,11 +179,12 @@ async def _load_range(
         end_us=end_us,
         labels=frozenset(found["labels"]),
         windows=tuple(
-            Window(tenant=key.tenant, camera=key.camera, start_us=row["start_us"],
-                   end_us=row["end_us"])
+            Window(
+                tenant=key.tenant, camera=key.camera, start_us=row["start_us"], end_us=row["end_us"]
+            )
             for row in rows
         ),
-    )  # fmt: skip
+    )
 
 
 def exclude_known_objects(

@@ -140,17 +140,27 @@ class BackfillRequestStore:
         plan = await self.estimate(tenant, scope)
         # A key's earlier request is compared by its scope, so the fingerprint only names the kind.
         new = NewOperation(
-            BACKFILL_KIND, title=", ".join(scope.labels), cameras=scope.cameras, role="operator",
-            key=key, fingerprint=BACKFILL_KIND,
-        )  # fmt: skip
+            BACKFILL_KIND,
+            title=", ".join(scope.labels),
+            cameras=scope.cameras,
+            role="operator",
+            key=key,
+            fingerprint=BACKFILL_KIND,
+        )
         async with event_transaction(self._database, tenant) as transaction:
             open_count = len(await transaction.fetch(_SQL["open_requests"], tenant))
             id_ = (await insert_operation(transaction, tenant, new)).id
             await transaction.execute(_SQL["delete_old_requests"], tenant)
             is_new = await transaction.fetchval(
-                _SQL["create_request"], tenant, id_, list(scope.cameras), list(scope.labels),
-                scope.from_us, scope.to_us, asdict(plan),
-            )  # fmt: skip
+                _SQL["create_request"],
+                tenant,
+                id_,
+                list(scope.cameras),
+                list(scope.labels),
+                scope.from_us,
+                scope.to_us,
+                asdict(plan),
+            )
             if is_new and not plan.stretches:
                 await transaction.execute(_SQL["end_request"], tenant, id_)
             elif is_new and open_count >= MAX_OPEN_REQUESTS:
@@ -240,9 +250,13 @@ def estimate_cost(
 
 
 _NOTHING = BackfillEstimate(
-    stretches=0, windows=0, looks=0, core_s=0.0, wall_s=0.0,
+    stretches=0,
+    windows=0,
+    looks=0,
+    core_s=0.0,
+    wall_s=0.0,
     basis="all of these classes were analysed in that time already",
-)  # fmt: skip
+)
 
 
 def read_scope(row: Row) -> BackfillScope:
@@ -272,9 +286,17 @@ async def _one(transaction: Transaction, tenant: str, id_: str) -> Backfill:
 
 def _read(row: Row) -> Backfill:
     names = (
-        "id", "stretches", "looked", "unreadable", "events", "cost_us", "created_us", "updated_us",
-        "progress", "error",
-    )  # fmt: skip
+        "id",
+        "stretches",
+        "looked",
+        "unreadable",
+        "events",
+        "cost_us",
+        "created_us",
+        "updated_us",
+        "progress",
+        "error",
+    )
     return Backfill(
         state=OperationState(row["state"]),
         scope=read_scope(row),

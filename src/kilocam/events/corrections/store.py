@@ -112,9 +112,14 @@ class CorrectionStore:
         return row["picture"] if row else None
 
     async def correct(
-        self, key: CameraKey, event_id: str, label: str | None, *, actor: str,
+        self,
+        key: CameraKey,
+        event_id: str,
+        label: str | None,
+        *,
+        actor: str,
         sample: PlaceSample | None = None,
-    ) -> Correction:  # fmt: skip
+    ) -> Correction:
         """Give an event another class, or dismiss it. A second call keeps the first sample.
 
         Raises:
@@ -202,10 +207,12 @@ async def load_event_corrections(
             pattern = PlacePattern(box=tuple(row["box"]), grid=grid, cells=row["pattern"])
         by_camera[row["camera"]].append(
             EventCorrection(
-                event_id=row["event_id"], label=row["label"], made_us=row["made_us"],
+                event_id=row["event_id"],
+                label=row["label"],
+                made_us=row["made_us"],
                 pattern=pattern,
             )
-        )  # fmt: skip
+        )
     return by_camera
 
 

@@ -136,9 +136,13 @@ class PlateSearch:
         return None
 
     async def search_faces(
-        self, text: str, given: EventFilter, known: KnownNames, context: QueryContext,
+        self,
+        text: str,
+        given: EventFilter,
+        known: KnownNames,
+        context: QueryContext,
         to_english: Callable[[str], Awaitable[str]],
-    ) -> PlateResult | None:  # fmt: skip
+    ) -> PlateResult | None:
         """The events of a known person and their vehicles, or of strangers; None for all else.
 
         Raises:
@@ -242,9 +246,12 @@ class PlateSearch:
         if not looks_like_plate(mention.plate) or (wanted.labels and TEXT not in wanted.labels):
             return ()
         answer = await self.events.search(
-            self.tenant, f'"{mention.plate}"', replace(wanted, plates=None), limit=MAX_PAGE_SIZE,
+            self.tenant,
+            f'"{mention.plate}"',
+            replace(wanted, plates=None),
+            limit=MAX_PAGE_SIZE,
             context=context,
-        )  # fmt: skip
+        )
         return await self.access_filter([each.event for each in answer.found])
 
     async def _read(
@@ -252,9 +259,12 @@ class PlateSearch:
     ) -> ResultPage[Event]:
         plates = wanted.plates and wanted.plates.restrict(kind)
         return await self.events.events(
-            self.tenant, replace(wanted, plates=plates), cursor=cursor, limit=limit,
+            self.tenant,
+            replace(wanted, plates=plates),
+            cursor=cursor,
+            limit=limit,
             access_filter=self.access_filter,
-        )  # fmt: skip
+        )
 
 
 def _score(event: Event, colours: frozenset[str]) -> float:

@@ -86,9 +86,13 @@ def _crowds(
         complete = [at for many, at in counts if many >= count]
         if complete:
             yield RuleHit(
-                rule=rule.name, kind=rule.kind, version=rule.version, at_us=complete[0],
-                event=None, value=float(max(many for many, _ in counts)),
-            )  # fmt: skip
+                rule=rule.name,
+                kind=rule.kind,
+                version=rule.version,
+                at_us=complete[0],
+                event=None,
+                value=float(max(many for many, _ in counts)),
+            )
 
 
 def _left_objects(
@@ -104,9 +108,13 @@ def _left_objects(
         for from_us, to_us in _times_alone((run[0].at_us, run[-1].at_us), near):
             if to_us - from_us >= wait_us:
                 yield RuleHit(
-                    rule=rule.name, kind=rule.kind, version=rule.version,
-                    at_us=from_us + wait_us, event=event, label=run[0].label,
-                )  # fmt: skip
+                    rule=rule.name,
+                    kind=rule.kind,
+                    version=rule.version,
+                    at_us=from_us + wait_us,
+                    event=event,
+                    label=run[0].label,
+                )
 
 
 def _times_near(person: ObjectTrack, thing: Sequence[TrackPoint], reach: float) -> Iterator[Visit]:

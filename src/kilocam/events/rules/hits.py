@@ -101,9 +101,16 @@ class RuleHitStore:
         """One evaluation at a time, because each holds a connection while it waits for a lock."""
 
     async def hits(
-        self, tenant: str, camera: str, *, rule: str | None = None, from_us: int | None = None,
-        to_us: int | None = None, cursor: str | None = None, limit: int = 100,
-    ) -> ResultPage[RuleHit]:  # fmt: skip
+        self,
+        tenant: str,
+        camera: str,
+        *,
+        rule: str | None = None,
+        from_us: int | None = None,
+        to_us: int | None = None,
+        cursor: str | None = None,
+        limit: int = 100,
+    ) -> ResultPage[RuleHit]:
         """A page of hits, newest first.
 
         Raises:
@@ -200,9 +207,15 @@ class RuleHitStore:
             async with locked_transaction(self._database, key) as transaction:
                 rule, rules = await self._rule(transaction, key, name)
                 rows = await transaction.fetch(
-                    _SQL["events_between"], key.tenant, key.camera, from_us, to_us, last,
-                    BATCH_EVENTS, since_us,
-                )  # fmt: skip
+                    _SQL["events_between"],
+                    key.tenant,
+                    key.camera,
+                    from_us,
+                    to_us,
+                    last,
+                    BATCH_EVENTS,
+                    since_us,
+                )
                 batch = [row["id"] for row in rows]
                 if batch:
                     await _apply_to_events(transaction, key, [rule], rules, batch)
@@ -263,9 +276,13 @@ async def _apply_to_minutes(
         _SQL["drop_hits_between"], key.tenant, key.camera, rule.name, minutes.start, end
     )
     rows = await transaction.fetch(
-        _SQL["sights_between"], key.tenant, key.camera, minutes.start - before_us, end + after_us,
+        _SQL["sights_between"],
+        key.tenant,
+        key.camera,
+        minutes.start - before_us,
+        end + after_us,
         list(rule_labels(rule)) or None,
-    )  # fmt: skip
+    )
     hits = await asyncio.to_thread(_group_hits, rows, rule, zones_by_name(rules), minutes)
     await _put(transaction, key, hits)
 
@@ -315,11 +332,21 @@ def build_tracks(rows: Iterable[Row]) -> list[ObjectTrack]:
 async def _put(transaction: Transaction, key: CameraKey, hits: Sequence[RuleHit]) -> None:
     rows = [
         (
-            key.tenant, key.camera, hit.rule, hit.at_us, hit.event or _NO_EVENT, hit.ordinal,
-            hit.kind, hit.version, hit.label, hit.direction, hit.value, hit.uncertainty,
+            key.tenant,
+            key.camera,
+            hit.rule,
+            hit.at_us,
+            hit.event or _NO_EVENT,
+            hit.ordinal,
+            hit.kind,
+            hit.version,
+            hit.label,
+            hit.direction,
+            hit.value,
+            hit.uncertainty,
         )
         for hit in hits
-    ]  # fmt: skip
+    ]
     if rows:
         await transaction.execute_many(_SQL["put_hit"], rows)
 

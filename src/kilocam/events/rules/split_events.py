@@ -75,9 +75,14 @@ def _build_chains(events: set[str], links: Iterable[_Link]) -> list[list[str]]:
 
 async def _find_links(transaction: Transaction, key: CameraKey, events: list[str]) -> set[_Link]:
     pairs = await transaction.fetch(
-        _SQL["adjacent_events"], *key, events, earliest_row_us(events),
-        MAX_GAP_S, MAX_STILL_GAP_S, MAX_OVERLAP_S,
-    )  # fmt: skip
+        _SQL["adjacent_events"],
+        *key,
+        events,
+        earliest_row_us(events),
+        MAX_GAP_S,
+        MAX_STILL_GAP_S,
+        MAX_OVERLAP_S,
+    )
     if not pairs:
         return set()
     ends = [((row["earlier"], row["end_us"]), (row["later"], row["start_us"])) for row in pairs]

@@ -112,9 +112,12 @@ def _continued_visits(visit: RuleHit, others: Iterable[ObjectTrack]) -> Iterator
     for part in others:
         if times := [seen.at_us for seen in part.points if visit.at_us <= seen.at_us <= end_us]:
             yield replace(
-                visit, event=part.event, at_us=times[0], ordinal=CONTINUED_VISIT,
+                visit,
+                event=part.event,
+                at_us=times[0],
+                ordinal=CONTINUED_VISIT,
                 value=(times[-1] - times[0]) / 1e6,
-            )  # fmt: skip
+            )
 
 
 def _hits(track: ObjectTrack, rule: Rule, zones: Mapping[str, Zone]) -> Iterator[RuleHit]:
@@ -242,6 +245,13 @@ def _hit(
     uncertainty: float | None = None,
 ) -> RuleHit:
     return RuleHit(
-        rule=rule.name, kind=rule.kind, version=rule.version, at_us=at_us, event=track.event,
-        label=track.label, direction=direction, value=value, uncertainty=uncertainty,
-    )  # fmt: skip
+        rule=rule.name,
+        kind=rule.kind,
+        version=rule.version,
+        at_us=at_us,
+        event=track.event,
+        label=track.label,
+        direction=direction,
+        value=value,
+        uncertainty=uncertainty,
+    )

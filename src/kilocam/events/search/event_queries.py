@@ -116,17 +116,24 @@ class EventQueries(EventSearch):
             access_filter = _only_shown_attributes(wanted, access_filter or pass_all)
         return await _page(
             lambda after, most: self._events(tenant, wanted, after, most),
-            cursor, limit, self._with_cyclist_filter(tenant, wanted, access_filter),
-        )  # fmt: skip
+            cursor,
+            limit,
+            self._with_cyclist_filter(tenant, wanted, access_filter),
+        )
 
     @repeat_on_primary
     async def _events(
         self, tenant: str, wanted: EventFilter, after: PageStart, most: int
     ) -> list[Event]:
         parameters = (
-            tenant, *filter_parameters(wanted), wanted.text or None, *after,
-            list(wanted.zones) or None, most, earliest_event_start(wanted),
-        )  # fmt: skip
+            tenant,
+            *filter_parameters(wanted),
+            wanted.text or None,
+            *after,
+            list(wanted.zones) or None,
+            most,
+            earliest_event_start(wanted),
+        )
         async with custom_plan_transaction(self._database, tenant, replica=True) as transaction:
             if wanted.plates is not None or wanted.attributes.person_ids:
                 return (await fetch_named_events(transaction, wanted, parameters))[:most]
@@ -434,12 +441,19 @@ async def _fetch_in_time_order(
     await use_custom_plans(transaction)
     rows = await transaction.fetch(
         _SEARCH_SQL["in_order"],
-        tenant, cameras, labels, from_us or 0, now_us() if to_us is None else to_us,
-        earliest_event_start(scope.wanted) or 0, scope.words or None,
+        tenant,
+        cameras,
+        labels,
+        from_us or 0,
+        now_us() if to_us is None else to_us,
+        earliest_event_start(scope.wanted) or 0,
+        scope.words or None,
         longest_phrase(scope.phrases).spellings if scope.phrases else None,
-        [each.pattern for each in scope.phrases], *after, most,
+        [each.pattern for each in scope.phrases],
+        *after,
+        most,
         list(scope.wanted.zones) or None,
-    )  # fmt: skip
+    )
     return [event_from_row(row) for row in rows]
 
 

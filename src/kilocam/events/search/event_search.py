@@ -107,11 +107,16 @@ class EventSearch(ABC):
         return query, await self.find_matches(tenant, step) if (step := plan(query)) else ()
 
     async def search(
-        self, tenant: str, text: str, wanted: EventFilter, *, limit: int = 20,
+        self,
+        tenant: str,
+        text: str,
+        wanted: EventFilter,
+        *,
+        limit: int = 20,
         access_filter: AccessFilter[SearchMatch] | None = None,
         on_parsed: Callable[[SearchQuery, EventFilter], None] | None = None,
         context: QueryContext = NO_CONTEXT,
-    ) -> SearchResult:  # fmt: skip
+    ) -> SearchResult:
         """Return the events that match a question best; `wanted` restricts them further.
 
         Only events that pass `access_filter` count. Otherwise missing results would show that
@@ -139,9 +144,12 @@ class EventSearch(ABC):
             found = await access_filter(await self.find_matches(tenant, step))
         best = sorted(found, key=lambda each: (-each.score, -each.event.start_us, each.event.id))
         answer = SearchResult(
-            found=tuple(best[:limit]), words=query.words, phrases=query.phrases, wanted=narrowed,
+            found=tuple(best[:limit]),
+            words=query.words,
+            phrases=query.phrases,
+            wanted=narrowed,
             names_time=query.from_us is not None,
-        )  # fmt: skip
+        )
 
         async def newest(only: EventFilter) -> Sequence[SearchMatch]:
             step = SearchStep(kind="newest", query=query, wanted=only, most=most)

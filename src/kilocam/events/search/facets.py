@@ -52,11 +52,17 @@ async def count_facets(
     await use_custom_plans(transaction)
     rows = await transaction.fetch(
         _SQL["facets"],
-        tenant, *filter_parameters(scope.wanted), earliest_event_start(scope.wanted), words,
+        tenant,
+        *filter_parameters(scope.wanted),
+        earliest_event_start(scope.wanted),
+        words,
         longest_phrase(scope.phrases).spellings if scope.phrases else None,
-        [each.pattern for each in scope.phrases], _MAX_EVENTS, str(zone),
-        list(cameras_without_text), list(scope.wanted.zones) or None,
-    )  # fmt: skip
+        [each.pattern for each in scope.phrases],
+        _MAX_EVENTS,
+        str(zone),
+        list(cameras_without_text),
+        list(scope.wanted.zones) or None,
+    )
     return Facets(
         events=_facet_values("all", rows)[0][1],
         whole=_facet_values("all", rows)[0][1] < _MAX_EVENTS,

@@ -85,9 +85,14 @@ class HybridSearch:
 
         try:
             answer = await self._event_queries.search(
-                tenant, text, wanted, limit=limit, access_filter=access_filter,
-                on_parsed=prepare, context=context or QueryContext(),
-            )  # fmt: skip
+                tenant,
+                text,
+                wanted,
+                limit=limit,
+                access_filter=access_filter,
+                on_parsed=prepare,
+                context=context or QueryContext(),
+            )
         except BaseException:
             if prepared:
                 prepared.cancel()

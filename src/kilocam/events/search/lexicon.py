@@ -120,22 +120,30 @@ LARGE_GARMENTS = word_set("""
     jeans shorts dress skirt suit uniform clothes clothing outfit raincoat blouse overalls tracksuit
 """)
 """Their colour is a main colour of the person; that of a hat is not."""
-GARMENTS = LARGE_GARMENTS | CLOTHING_WORDS | word_set("""
+GARMENTS = (
+    LARGE_GARMENTS
+    | CLOTHING_WORDS
+    | word_set("""
     mask balaclava beanie hardhat goggles sunglasses boots shoes sneakers trainers apron tie hi-vis
     high-vis ppe harness hairnet headphones gear badge lanyard
-""")  # fmt: skip
+""")
+)
 DELIVERED_THINGS = word_set("package parcel box delivery letter envelope newspaper pizza mail")
 WILD_ANIMALS = word_set("""
     raccoon fox deer coyote squirrel rabbit rat mouse skunk possum badger hedgehog boar snake wolf
     bobcat
 """)
-THINGS = DELIVERED_THINGS | WILD_ANIMALS | word_set("""
+THINGS = (
+    DELIVERED_THINGS
+    | WILD_ANIMALS
+    | word_set("""
     ladder umbrella forklift pallet
     trolley cart stroller pram pushchair wheelchair skateboard crate container trailer tractor crane
     excavator mower lawnmower wheelbarrow bin dumpster cone rack door window light tool crowbar
     knife gun weapon torch flashlight phone laptop clipboard bottle cup ball toy cigarette leash
     card logo beard drone spill puddle hose fence wall roof couch sofa costume shipment
-""")  # fmt: skip
+""")
+)
 """Things without a class that people often ask for."""
 MASS_NOUNS = word_set("""
     smoke fire snow rain water ice fog mail post trash garbage rubbish litter graffiti food police
@@ -162,7 +170,7 @@ HANDLING_VERBS = PLACING_VERBS | _forms("""
     taking/take/took/taken stealing/steal/stole/stolen grabbing/grab removing/remove
     delivering/deliver bringing/bring/brought collecting/collect picking/pick swiping/swipe
     emptying/empty/empties/emptied fetching/fetch nicking/nick
-""")  # fmt: skip
+""")
 """A picture only shows somebody with the thing."""
 UNSEEN_VERBS = HANDLING_VERBS | _forms("""
     opening/open closing/close/shut locking/lock unlocking/unlock touching/touch
@@ -172,7 +180,7 @@ UNSEEN_VERBS = HANDLING_VERBS | _forms("""
     speeding/speed/sped reversing/reverse blocking/block chasing/chase following/follow
     tailgating/tailgate vandalising/vandalise vandalizing/vandalize paying/pay/paid
     buying/buy/bought looking/look checking/check shoplifting/shoplift feeding/feed/fed
-""")  # fmt: skip
+""")
 """What no single picture shows."""
 UNSEEN_QUALITIES = word_set("""
     unknown unfamiliar unattended stray strange wrong slowly fast repeatedly group two three four
@@ -180,7 +188,8 @@ UNSEEN_QUALITIES = word_set("""
 """)
 PARTICLES = word_set("up off out away down behind")
 LINGERING_VERBS = _forms("loitering/loiter lingering/linger lurking/lurk prowling/prowl")
-PRESENCE_VERBS = frozenset(_forms("""
+PRESENCE_VERBS = frozenset(
+    _forms("""
     walking/walk driving/drive/drove/driven arriving/arrive approaching/approach stepping/step
     standing/stand/stood staying/stay waiting/wait wandering/wander roaming/roam strolling/stroll
     visiting/visit appearing/appear returning/return heading/head travelling/travel/traveled
@@ -189,7 +198,8 @@ PRESENCE_VERBS = frozenset(_forms("""
     counting/count spending/spend registering/register triggering/trigger reaching/reach
     containing/contain featuring/feature involving/involve sighting/sight catching/catch
     landing/land rolling/roll chilling/chill
-"""))  # fmt: skip
+""")
+)
 """They only say that something is there."""
 FILLERS = word_set("""
     am outside outdoors nearby somewhere home lately approximately roughly possibly even too as well
@@ -219,19 +229,29 @@ _NOUNS = (GARMENTS | THINGS | {CYCLIST}).union(
 )
 
 ALL_WORDS = _KNOWN.union(
-    _NOUNS, _SYNONYMS, _IRREGULAR, LINKS, SHADES, COLOUR_NAMES, BRANDS, PARTICLES, LINGERING_VERBS,
+    _NOUNS,
+    _SYNONYMS,
+    _IRREGULAR,
+    LINKS,
+    SHADES,
+    COLOUR_NAMES,
+    BRANDS,
+    PARTICLES,
+    LINGERING_VERBS,
     (f"{each}s" for each in (*_NOUNS, *_SYNONYMS) if not each.endswith(("s", "ed", "ing", "y"))),
     ("buses", "lorries", "deliveries", "boxes"),
-)  # fmt: skip
+)
 
 
 @lru_cache(maxsize=4096)
 def singular(word: str) -> str:
     """Return the singular of a noun of these lists, and other words as they are."""
     forms = (
-        word.removesuffix("s"), word.removesuffix("es"), re.sub("ies$", "y", word),
+        word.removesuffix("s"),
+        word.removesuffix("es"),
+        re.sub("ies$", "y", word),
         re.sub("men$", "man", word),
-    )  # fmt: skip
+    )
     found = next((each for each in forms if each != word and each in _NOUNS), word)
     return _IRREGULAR.get(word, found)
 

@@ -56,9 +56,12 @@ class AmbiguousPlace(InvalidEventRequest):
 
 
 def add_place_words(
-    places: NamedPlaces, cameras: Sequence[NamedCamera], is_common: _IsCommon, *,
+    places: NamedPlaces,
+    cameras: Sequence[NamedCamera],
+    is_common: _IsCommon,
+    *,
     is_search: bool = False,
-) -> NamedPlaces:  # fmt: skip
+) -> NamedPlaces:
     """Add the cameras that a text names by a part of their name, or by another word for it.
 
     Args:
@@ -98,9 +101,12 @@ def is_place(word: str) -> bool:
 
 
 def _place_before(
-    words: Sequence[re.Match[str]], end: int, cameras: Sequence[NamedCamera], is_common: _IsCommon,
+    words: Sequence[re.Match[str]],
+    end: int,
+    cameras: Sequence[NamedCamera],
+    is_common: _IsCommon,
     is_second: bool,
-) -> tuple[int, list[NamedCamera]]:  # fmt: skip
+) -> tuple[int, list[NamedCamera]]:
     """Return the first word of a place that ends before the word `end`, and its cameras."""
     last, text = words[end - 1], words[0].string
     following = words[end][0] if end < len(words) else ""

@@ -108,13 +108,22 @@ def find_mentions(text: str, known: KnownPlates, is_free: IsFree) -> list[PlateM
 
 
 def _mention(
-    text: str, span: tuple[int, int], wanted: PlateFilter, description: str, *,
-    plate: str = "", is_certain: bool = False,
-) -> PlateMention:  # fmt: skip
+    text: str,
+    span: tuple[int, int],
+    wanted: PlateFilter,
+    description: str,
+    *,
+    plate: str = "",
+    is_certain: bool = False,
+) -> PlateMention:
     return PlateMention(
-        wanted=wanted, before=text[: span[0]], after=text[span[1] :], description=description,
-        plate=plate, is_certain=is_certain,
-    )  # fmt: skip
+        wanted=wanted,
+        before=text[: span[0]],
+        after=text[span[1] :],
+        description=description,
+        plate=plate,
+        is_certain=is_certain,
+    )
 
 
 def _of_plate(text: str, span: tuple[int, int], plate: str) -> PlateMention:

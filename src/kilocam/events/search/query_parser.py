@@ -102,12 +102,14 @@ _TIME_WORDS = (
 _MIN_CORRECTED_LENGTH = 6
 _MIN_SIMILARITY = 0.82
 _CORRECTED_WORD = re.compile(r"(?<![\w/'-])[a-z0-9]+(?:/o?)?(?![\w/'-])")
-_MARKS = str.maketrans({
-    **dict.fromkeys("\u2018\u2019\u201a\u201b\u2032\u2039\u203a\u02bc\u00b4`", "'"),
-    **dict.fromkeys("\u201c\u201d\u201e\u201f\u2033\u00ab\u00bb\u300c\u300d\u300e\u300f", '"'),
-    **dict.fromkeys("\u2010\u2011\u2012\u2013\u2014\u2015\u2212", "-"),
-    **dict.fromkeys("\u00ad\u200b\u200e\u200f\u2060\ufeff"),
-})  # fmt: skip
+_MARKS = str.maketrans(
+    {
+        **dict.fromkeys("\u2018\u2019\u201a\u201b\u2032\u2039\u203a\u02bc\u00b4`", "'"),
+        **dict.fromkeys("\u201c\u201d\u201e\u201f\u2033\u00ab\u00bb\u300c\u300d\u300e\u300f", '"'),
+        **dict.fromkeys("\u2010\u2011\u2012\u2013\u2014\u2015\u2212", "-"),
+        **dict.fromkeys("\u00ad\u200b\u200e\u200f\u2060\ufeff"),
+    }
+)
 """Apostrophes, quotation marks and dashes of phones and word processors; invisible characters."""
 
 

@@ -89,21 +89,41 @@ async def rank_events(
         await transaction.execute(_SQL["plan_once"])
         if await transaction.fetchval(_SQL["has_lasting"], tenant, since_us, wanted.from_us):
             rows += await transaction.fetch(
-                _SQL["search_lasting"], tenant, *bounds, since_us, CANDIDATES, *rank, words,
-                query.has_only_words, zones,
-            )  # fmt: skip
+                _SQL["search_lasting"],
+                tenant,
+                *bounds,
+                since_us,
+                CANDIDATES,
+                *rank,
+                words,
+                query.has_only_words,
+                zones,
+            )
     await use_custom_plans(transaction)
     if words:
         rows += await _fetch_newest(
-            transaction, _SQL["search_words"], (tenant, *bounds), since_us,
-            min(candidates.with_words, CANDIDATES), *rank, words, either, zones,
-        )  # fmt: skip
+            transaction,
+            _SQL["search_words"],
+            (tenant, *bounds),
+            since_us,
+            min(candidates.with_words, CANDIDATES),
+            *rank,
+            words,
+            either,
+            zones,
+        )
     best_without_words = rank[1] / rank[2]  # the highest rank of events without a word
     if not query.has_only_words and sum(row["rank"] >= best_without_words for row in rows) < limit:
         rows += await _fetch_newest(
-            transaction, _SQL["search_others"], (tenant, *bounds), since_us,
-            min(candidates.others, CANDIDATES_WITHOUT_WORDS), *rank, either, zones,
-        )  # fmt: skip
+            transaction,
+            _SQL["search_others"],
+            (tenant, *bounds),
+            since_us,
+            min(candidates.others, CANDIDATES_WITHOUT_WORDS),
+            *rank,
+            either,
+            zones,
+        )
     rows.sort(key=lambda row: (-row["rank"], -row["start_us"], row["id"]))
     return [
         SearchMatch(
@@ -126,10 +146,16 @@ async def find_candidate_starts(
 
     async def fetch(most: int, *, has_word: bool) -> list[int]:
         rows = await _fetch_newest(
-            transaction, _SEARCH_SQL["candidate_starts"], (tenant, *filter_parameters(wanted)),
-            earliest_event_start(wanted), most, " or ".join(query.words) or None,
-            list(wanted.zones) or None, list(cameras_without_text), has_word,
-        )  # fmt: skip
+            transaction,
+            _SEARCH_SQL["candidate_starts"],
+            (tenant, *filter_parameters(wanted)),
+            earliest_event_start(wanted),
+            most,
+            " or ".join(query.words) or None,
+            list(wanted.zones) or None,
+            list(cameras_without_text),
+            has_word,
+        )
         return [start_us for row in rows for start_us in row["starts"] or ()]
 
     await use_custom_plans(transaction)
@@ -174,9 +200,14 @@ async def find_misspelt(
 ) -> list[SearchMatch]:
     """Return events whose class, camera or text is similar to a word of the question (pg_trgm)."""
     rows = await transaction.fetch(
-        _SQL["search_like"], tenant, *filter_parameters(wanted), list(query.words), CANDIDATES,
-        earliest_event_start(wanted), list(wanted.zones) or None,
-    )  # fmt: skip
+        _SQL["search_like"],
+        tenant,
+        *filter_parameters(wanted),
+        list(query.words),
+        CANDIDATES,
+        earliest_event_start(wanted),
+        list(wanted.zones) or None,
+    )
     return [
         SearchMatch(event=event, score=query.score(event, 1) / 2, matched=frozenset())
         for event in map(event_from_row, rows)

@@ -10,17 +10,19 @@ def describe_silent_regions(regions: Sequence[str], without_plates: Collection[s
     silent = [each for each in regions if each not in without_plates]
     others = [each for each in regions if each in without_plates]
     sentences = (
-        silent and translate_count(
+        silent
+        and translate_count(
             len(silent),
             "Region {names} did not answer, so what happened there is unknown.",
             "Regions {names} did not answer, so what happened there is unknown.",
             names=join_all(silent),
         ),
-        others and translate_count(
+        others
+        and translate_count(
             len(others),
             "Region {names} has switched number plates off.",
             "Regions {names} have switched number plates off.",
             names=join_all(others),
         ),
-    )  # fmt: skip
+    )
     return " ".join(each for each in sentences if isinstance(each, str))

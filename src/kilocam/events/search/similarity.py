@@ -69,7 +69,8 @@ class SimilarityIndex:
                 await transaction.execute(_SQL["drop_likeness"], tenant, ids, model, since_us)
             ends = list(accumulate(len(each.vector) for each in embeddings))
             await transaction.execute(
-                _SQL["put_likenesses"], tenant,
+                _SQL["put_likenesses"],
+                tenant,
                 [each.window.camera for each in embeddings],
                 [each.window.start_us for each in embeddings],
                 [each.event_id for each in embeddings],
@@ -78,8 +79,9 @@ class SimilarityIndex:
                 [each.at_us for each in embeddings],
                 # One array of numbers: vectors as text take five times as long.
                 list(chain.from_iterable(each.vector for each in embeddings)),
-                [0, *ends][:-1], ends,
-            )  # fmt: skip
+                [0, *ends][:-1],
+                ends,
+            )
 
     async def find_by_image_embedding(
         self, tenant: str, embedding: EmbeddingOutcome, wanted: EventFilter, *, limit: int = 20

@@ -157,12 +157,17 @@ _TIME_PATTERNS = (
     _MODIFIED_TIME, _DURATION, _DAY, _ISO, _DAY_MONTH, _MONTH_DAY, _WEEKDAY, _UNSUPPORTED, _PART,
     _BETWEEN, _RANGE, _CLOCK, _DAYS_AGO, _MOMENT_AGO, _PERIOD_AGO, _WEEKEND, _FEAST,
 )  # fmt: skip
-_TIME_WORDS = frozenset(re.findall("[a-z]+", """
+_TIME_WORDS = frozenset(
+    re.findall(
+        "[a-z]+",
+        """
     tomorrow morning mornings afternoon afternoons evening evenings night nights overnight weekend
     weekends week month year weeks months years ago pm january february april june july august
     september october november december jan feb apr jun jul aug sep sept oct nov dec tue tues wed
     thu thur thurs fri
-"""))  # fmt: skip
+""",
+    )
+)
 _EXAMPLES = translatable(
     "today, yesterday evening, monday, 24 november, 2026-11-24, last 10 minutes, since monday, "
     "two days ago, last weekend, at 5 pm, after 17:30 or between 2 and 4 am"

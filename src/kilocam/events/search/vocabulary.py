@@ -70,7 +70,7 @@ PRESENCE_WORDS = word_set("""
     steps detected detects detect spotted spots spot sees noticed visible present around nearby
     along across onto inside towards toward next something anything happens activity there's
     somebody's someone's anyone's ever new wear wears wearing dressed whenever anywhere thanks
-""")  # fmt: skip
+""")
 """Words that only say that something is there."""
 EVENT_WORDS = word_set(" ".join((*SIGNAL_LABELS, *FAULT_LABELS)))
 """Words of events that are no objects, and that can be found by their class."""
@@ -78,7 +78,7 @@ SOUND_WORDS = word_set("""
     bark barks barked barking meow meowing scream screams screamed screaming gunshot gunshots siren
     sirens alarm alarms doorbell bell horn explosion thunder fireworks knock knocked knocking crying
     bang bangs banging honk honks honked honking beeping yelling howling gunfire footsteps music
-""")  # fmt: skip
+""")
 """Words for sounds: "did the dog bark?" does not ask for a picture of a dog."""
 SOUND_VERBS = word_set(
     "ring rings ringing rang rung off sounded sounding like beep beeps beeped blaring"

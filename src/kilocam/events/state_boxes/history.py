@@ -28,9 +28,12 @@ async def load_history(
     """Periods that fill a range up to now; raises `InvalidEventRequest` if there are too many."""
     from_us, to_us = span_us
     wanted = EventFilter(
-        cameras=(box.camera,), labels=(STATE,), from_us=from_us, to_us=to_us,
+        cameras=(box.camera,),
+        labels=(STATE,),
+        from_us=from_us,
+        to_us=to_us,
         attributes=AttributeFilter(state_boxes=(box.name,)),
-    )  # fmt: skip
+    )
     known, cursor = [], None
     if (present := box.present(now_us)).state:  # its event grows only now and then
         known.append(BoxPeriod(present.state, present.seen_us, now_us))

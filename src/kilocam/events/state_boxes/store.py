@@ -129,9 +129,14 @@ class StateBoxStore:
             dropped = [e.at_us for e in known if e.at_us != doubt.at_us][MAX_DOUBTS - 1 :]
             await transaction.execute(_SQL["remove_doubts"], tenant, box_id, dropped)
             await transaction.execute(
-                _SQL["add_doubt"], tenant, box_id, doubt.at_us, doubt.guess, doubt.model,
+                _SQL["add_doubt"],
+                tenant,
+                box_id,
+                doubt.at_us,
+                doubt.guess,
+                doubt.model,
                 doubt.appearance,
-            )  # fmt: skip
+            )
 
     async def remove_doubts(self, tenant: str, box_id: str, times_us: Sequence[int]) -> None:
         """Stop asking about some pictures."""
@@ -161,9 +166,14 @@ async def report_state(
 ) -> None:
     """`StateBoxStore.report` in the caller's transaction."""
     await transaction.execute(
-        _SQL["report"], tenant, box_id, present.state, present.reason, present.since_us,
+        _SQL["report"],
+        tenant,
+        box_id,
+        present.state,
+        present.reason,
+        present.since_us,
         present.seen_us,
-    )  # fmt: skip
+    )
 
 
 def _check_room(boxes: Sequence[StateBox], camera: str, name: str) -> None:
@@ -213,13 +223,18 @@ async def _load_doubts(transaction: Transaction, tenant: str, box_id: str) -> li
 def _box(row: Row) -> StateBox:
     states = tuple(BoxState(**each) for each in row["states"])
     return StateBox(
-        id=row["id"], camera=row["camera"], name=row["name"], box=tuple(row["box"]), states=states,
+        id=row["id"],
+        camera=row["camera"],
+        name=row["name"],
+        box=tuple(row["box"]),
+        states=states,
         example_counts=tuple(row["sorted"].count(each.name) for each in states),
-        doubt_count=row["doubts"], changed_us=row["changed"],
+        doubt_count=row["doubts"],
+        changed_us=row["changed"],
         reported=PresentState(
             state=row["state"], reason=row["reason"], since_us=row["since"], seen_us=row["seen"]
         ),
-    )  # fmt: skip
+    )
 
 
 def _no_box(box_id: str) -> EventsNotFound:

@@ -156,9 +156,14 @@ async def _apply(
 
 def _event(verdict: FaultVerdict) -> ReportedEvent:
     return ReportedEvent(
-        key=verdict.key, source=EventSource.HEALTH, label=verdict.label, text=verdict.text,
-        start_us=verdict.since_us, end_us=verdict.at_us, ongoing=verdict.is_present,
-    )  # fmt: skip
+        key=verdict.key,
+        source=EventSource.HEALTH,
+        label=verdict.label,
+        text=verdict.text,
+        start_us=verdict.since_us,
+        end_us=verdict.at_us,
+        ongoing=verdict.is_present,
+    )
 
 
 def _continued(verdict: FaultVerdict, fault: CameraFault, end_us: int) -> ReportedEvent:
@@ -169,6 +174,10 @@ def _continued(verdict: FaultVerdict, fault: CameraFault, end_us: int) -> Report
 
 def _fault(event: ReportedEvent) -> CameraFault:
     return CameraFault(
-        camera=event.key.camera, label=event.label, event=event.id, start_us=event.start_us,
-        end_us=event.end_us, text=event.text,
-    )  # fmt: skip
+        camera=event.key.camera,
+        label=event.label,
+        event=event.id,
+        start_us=event.start_us,
+        end_us=event.end_us,
+        text=event.text,
+    )

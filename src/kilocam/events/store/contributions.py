@@ -160,10 +160,13 @@ async def load_last_objects(
 def contribution_from_row(row: Row) -> Contribution:
     """A stored detection, as a tracker needs it to continue the event."""
     return Contribution(
-        event_id=row["id"], opens=False, label=row["label"], still=row["still"],
+        event_id=row["id"],
+        opens=False,
+        label=row["label"],
+        still=row["still"],
         boxes=[TimedBox(at_us=at, score=s, box=tuple(box)) for at, s, box in row["sights"]],
         appearance=row["appearance"],
-    )  # fmt: skip
+    )
 
 
 async def _rebuild_events(
@@ -201,9 +204,12 @@ async def _withdraw(transaction: Transaction, tenant: str, gone: Sequence[Row]) 
     await _drop_picture_results(transaction, tenant, ids)
     await transaction.execute(_CORRECTED_SQL["drop_hits"], tenant, ids, earliest_row_us(ids))
     await transaction.execute(
-        _SQL["withdraw"], tenant, ids,
-        *([row[name] for row in gone] for name in ("start_us", "camera", "label")), _classes(gone),
-    )  # fmt: skip
+        _SQL["withdraw"],
+        tenant,
+        ids,
+        *([row[name] for row in gone] for name in ("start_us", "camera", "label")),
+        _classes(gone),
+    )
 
 
 def _classes(events: Sequence[Row]) -> dict[str, list[str]]:
@@ -233,11 +239,20 @@ def _columns(added: Sequence[tuple[Window, Contribution]]) -> Iterator[list[obje
 def _values(contribution: Contribution) -> tuple[object, ...]:
     best, boxes = contribution.best, contribution.boxes
     return (
-        contribution.event_id, contribution.label, contribution.still, boxes[0].at_us,
-        boxes[-1].at_us, best.at_us, contribution.score, best.box,
-        [[each.at_us, each.score, each.box] for each in boxes], contribution.text,
-        best.quality, contribution.appearance, *encode_attributes(contribution),
-    )  # fmt: skip
+        contribution.event_id,
+        contribution.label,
+        contribution.still,
+        boxes[0].at_us,
+        boxes[-1].at_us,
+        best.at_us,
+        contribution.score,
+        best.box,
+        [[each.at_us, each.score, each.box] for each in boxes],
+        contribution.text,
+        best.quality,
+        contribution.appearance,
+        *encode_attributes(contribution),
+    )
 
 
 def compare_events(tenant: str, before: Sequence[Row], after: Sequence[Row]) -> list[EventChange]:

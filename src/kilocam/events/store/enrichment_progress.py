@@ -162,10 +162,13 @@ def event_from_rows(window: Window, rows: Sequence[Row]) -> StoredEvent:
         window=window,
         looked_us=max(row["looked_us"] for row in rows),
         contribution=Contribution(
-            event_id=last["id"], opens=True, label=last["label"], still=last["still"],
+            event_id=last["id"],
+            opens=True,
+            label=last["label"],
+            still=last["still"],
             boxes=[boxes[at] for at in sorted(boxes)],
         ),
         has_plate=last["has_plate"],
         has_caption=last["has_caption"],
         embedded_by=last["models"],
-    )  # fmt: skip
+    )

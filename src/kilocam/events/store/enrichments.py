@@ -48,12 +48,16 @@ def _audio_queries(table: str, *, keeps_first: bool = False) -> Mapping[str, str
 def text_from_row(row: Row) -> Contribution:
     """A stored text event, with a box at its start and at its end."""
     return Contribution(
-        event_id=row["id"], opens=False, label=TEXT, still=False, text=row["text"],
+        event_id=row["id"],
+        opens=False,
+        label=TEXT,
+        still=False,
+        text=row["text"],
         boxes=[
             TimedBox(at_us=row[name], box=tuple(row["box"]), score=row["score"])
             for name in ("start", "ends")
         ],
-    )  # fmt: skip
+    )
 
 
 class EnrichmentStore:

@@ -28,9 +28,12 @@ async def leave_out_erased(
     if not added:
         return added
     erasures = await transaction.fetch(
-        _SQL["hold_erasures"], tenant, list({window.camera for window, _ in added}),
-        min(each.first_us for _, each in added), max(each.last_us for _, each in added),
-    )  # fmt: skip
+        _SQL["hold_erasures"],
+        tenant,
+        list({window.camera for window, _ in added}),
+        min(each.first_us for _, each in added),
+        max(each.last_us for _, each in added),
+    )
     moved: set[str] = set()
     for row in erasures:
         span, left = Span(start_us=row["start_us"], end_us=row["end_us"]), []

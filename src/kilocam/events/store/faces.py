@@ -100,9 +100,15 @@ async def clear_person(
 
 
 async def _save(
-    transaction: Transaction, key: CameraKey, event_id: str, face: str, person_id: str, *,
-    is_news: bool, boxes: Sequence[Box] = (),
-) -> bool:  # fmt: skip
+    transaction: Transaction,
+    key: CameraKey,
+    event_id: str,
+    face: str,
+    person_id: str,
+    *,
+    is_news: bool,
+    boxes: Sequence[Box] = (),
+) -> bool:
     if face == FACE_KNOWN and not await hold_people(transaction, key.tenant, [person_id]):
         return False
     await transaction.execute(_EVENT_SQL["hold"], key.tenant, [key.partition])

@@ -21,10 +21,17 @@ async def park_windows(
 ) -> None:
     """Keep windows of one tenant; raises `DatabaseError`."""
     values = [
-        (each.window.camera, each.window.start_us, each.window.end_us, each.version,
-         each.partition, each.position, each.reason)
+        (
+            each.window.camera,
+            each.window.start_us,
+            each.window.end_us,
+            each.version,
+            each.partition,
+            each.position,
+            each.reason,
+        )
         for each in skipped
-    ]  # fmt: skip
+    ]
     async with database.for_tenant(SYSTEM) as transaction:
         await transaction.execute(_SQL["park"], tenant, values)
 
@@ -43,11 +50,13 @@ async def deliver_parked_windows(
         windows = [
             SkippedWindow(
                 window=Window(tenant=tenant, camera=camera, start_us=start_us, end_us=end_us),
-                version=version, partition=partition, position=StreamPosition(*position),
+                version=version,
+                partition=partition,
+                position=StreamPosition(*position),
                 reason=SkipReason(reason),
             )
             for camera, start_us, end_us, version, partition, position, reason in row["windows"]
-        ]  # fmt: skip
+        ]
         try:
             if not await skip(windows):
                 async with database.for_tenant(SYSTEM) as transaction:

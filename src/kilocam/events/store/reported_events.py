@@ -165,7 +165,11 @@ def _parts(event: ReportedEvent) -> Iterator[tuple[Window, Contribution]]:
                 tenant=event.key.tenant, camera=event.key.camera, start_us=start_us, end_us=end_us
             ),
             Contribution(
-                event_id=event.id, opens=start_us == event.start_us, label=event.label,
-                still=event.ongoing, boxes=boxes, text=text,
+                event_id=event.id,
+                opens=start_us == event.start_us,
+                label=event.label,
+                still=event.ongoing,
+                boxes=boxes,
+                text=text,
             ),
-        )  # fmt: skip
+        )

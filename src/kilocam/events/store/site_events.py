@@ -194,14 +194,16 @@ class SiteEventStore:
             try:
                 async with self._database.for_tenant(tenant) as transaction:
                     await transaction.execute(
-                        _SQL["put_hours"], tenant, _VERSION,
+                        _SQL["put_hours"],
+                        tenant,
+                        _VERSION,
                         [each.camera for each in hours],
                         [each.hour_us for each in hours],
                         [each.outcome for each in hours],
                         [CameraKey(tenant, each.camera).partition for each in hours],
                         [each.windows for each in hours],
                         [each.last_us for each in hours],
-                    )  # fmt: skip
+                    )
                     last = {each.camera: each.last_us for each in hours}
                     await transaction.execute(
                         _SQL["put_cameras"], tenant, sorted(last), [last[c] for c in sorted(last)]
@@ -236,6 +238,11 @@ def _window(tenant: str, copy: SiteEvent) -> Window:
 
 def _fault(copy: SiteEvent) -> CameraFault:
     return CameraFault(
-        camera=copy.camera, label=copy.label, event=copy.event_id, start_us=copy.first_us,
-        end_us=copy.last_us, text=copy.text, of_site=True,
-    )  # fmt: skip
+        camera=copy.camera,
+        label=copy.label,
+        event=copy.event_id,
+        start_us=copy.first_us,
+        end_us=copy.last_us,
+        text=copy.text,
+        of_site=True,
+    )

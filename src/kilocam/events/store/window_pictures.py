@@ -60,10 +60,13 @@ async def save_pictures(
     }
     if packed:
         await transaction.execute(
-            _SQL["put_window_pictures"], results[0].window.tenant,
-            [camera for camera, _ in packed], [start_us for _, start_us in packed],
-            list(packed.values()), KEEP_PICTURES_US // SECOND_US,
-        )  # fmt: skip
+            _SQL["put_window_pictures"],
+            results[0].window.tenant,
+            [camera for camera, _ in packed],
+            [start_us for _, start_us in packed],
+            list(packed.values()),
+            KEEP_PICTURES_US // SECOND_US,
+        )
 
 
 async def load_stored_windows(
@@ -72,13 +75,15 @@ async def load_stored_windows(
     """The windows that overlap a time range, in order of time."""
     windows = [
         StoredWindow(
-            start_us=row["start_us"], end_us=row["end_us"], pictures=_pictures_of(row),
+            start_us=row["start_us"],
+            end_us=row["end_us"],
+            pictures=_pictures_of(row),
             outcome=ANALYSED if row["outcome"] == "looked" else row["outcome"],
         )
         for row in await transaction.fetch(
             _SQL["analysed_windows"], *key, span.start_us, span.end_us + _NEXT_WINDOW_US
         )
-    ]  # fmt: skip
+    ]
     for number in range(1, len(windows)):
         windows[number - 1 : number + 1] = _move_back(windows[number - 1], windows[number])
     return [each for each in windows if each.start_us < span.end_us]
@@ -140,13 +145,18 @@ def _pack(result: WindowResult) -> bytes:
             int(picture.has_detector_run),
             [_scale_box(each) for each in picture.motion],
             [
-                (each.label, each.verdict, each.event_id, round(float(each.score) * _SCALE),
-                 _scale_box(each.box))
+                (
+                    each.label,
+                    each.verdict,
+                    each.event_id,
+                    round(float(each.score) * _SCALE),
+                    _scale_box(each.box),
+                )
                 for each in sorted(picture.boxes, key=lambda each: -each.score)[:MAX_BOXES]
             ],
         )
         for picture in result.pictures
-    ]  # fmt: skip
+    ]
     packer = zlib.compressobj(wbits=_DEFLATE_BITS, memLevel=4)
     return packer.compress(json.dumps(pictures, separators=(",", ":")).encode()) + packer.flush()
 

@@ -20,11 +20,12 @@ async def save_new_windows(
 ) -> tuple[list[WindowResult], list[WindowResult]]:
     """Save new windows; returns these, and the known ones, which stay unchanged."""
     rows = await transaction.fetch(
-        _SQL["put_analysed_windows"], *_columns(results),
+        _SQL["put_analysed_windows"],
+        *_columns(results),
         integer_array([each.looked_us for each in results]),
         [each.changed for each in results],
         [_stages(each) for each in results],
-    )  # fmt: skip
+    )
     saved = {(row["camera"], row["start_us"]) for row in rows}
     new: list[WindowResult] = []
     known: list[WindowResult] = []
@@ -70,10 +71,18 @@ def _columns(offered: Sequence[OfferedWindow]) -> tuple[str, ...]:
 def _values(result: WindowResult) -> tuple[object, ...]:
     window = result.window
     return (
-        window.tenant, window.camera, window.start_us, result.version, window.end_us,
-        whole_partition(result.partition), result.position.epoch, result.position.sequence,
-        result.looked_us, result.changed, _stages(result),
-    )  # fmt: skip
+        window.tenant,
+        window.camera,
+        window.start_us,
+        result.version,
+        window.end_us,
+        whole_partition(result.partition),
+        result.position.epoch,
+        result.position.sequence,
+        result.looked_us,
+        result.changed,
+        _stages(result),
+    )
 
 
 def _stages(result: WindowResult) -> dict[str, list[int]]:

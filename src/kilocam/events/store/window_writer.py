@@ -411,8 +411,11 @@ def _log_refused(group: Sequence[SkippedWindow], error: Exception) -> int:
     first = group[0].window
     _log.warning(
         "%d skipped windows of tenant %r, from %d on, cannot be counted: %s",
-        len(group), first.tenant, first.start_us, error,
-    )  # fmt: skip
+        len(group),
+        first.tenant,
+        first.start_us,
+        error,
+    )
     return len(group)
 
 

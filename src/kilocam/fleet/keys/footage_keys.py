@@ -203,8 +203,10 @@ class FootageKeys:
             _log.error(
                 "tenant %s: its new key cannot be stored in %s (%s); recording goes on, but the "
                 "footage is lost if Kilocam stops now: free space there or make it writable",
-                tenant, self._folder.path, error,
-            )  # fmt: skip
+                tenant,
+                self._folder.path,
+                error,
+            )
             self._unsaved[tenant, key_id] = secret
             threading.Thread(
                 target=self._save_later, args=(tenant, key_id), name="footage-key", daemon=True

@@ -31,9 +31,12 @@ class PeopleDirectory:
     """
 
     def __init__(
-        self, documents: DocumentStore, clock: Clock | None = None, *,
+        self,
+        documents: DocumentStore,
+        clock: Clock | None = None,
+        *,
         rules: CameraRuleStore | None = None,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._documents = documents
         self._rules = rules
         self._fresh = Cache[str, _Views](_MAX_TENANTS, clock or SystemClock())

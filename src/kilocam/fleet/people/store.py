@@ -62,11 +62,12 @@ class PeopleStore:
         stored = await self._documents.list(tenant, SealedFaceVector, [*owners]) if owners else ()
         vectors = tuple(
             EnrolledVector(
-                person_id=owners[each.id], photo_id=each.id,
+                person_id=owners[each.id],
+                photo_id=each.id,
                 vector=_unpack(self._unseal(tenant, owners[each.id], each)),
             )
             for each in stored
-        )  # fmt: skip
+        )
         return self._vectors.put(tenant, (owners, vectors))[1]
 
     async def load_photo(self, tenant: str, person_id: str, photo_id: str) -> bytes:

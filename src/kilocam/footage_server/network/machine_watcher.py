@@ -105,9 +105,12 @@ class MachineWatcher:
         machine = next((each for each in self._machines if each.name == listed.name), None)
         if machine is None:
             machine = RemoteMachine(
-                listed.name, listed.address, self._tls.client,
-                is_local=listed.is_local, timeout_s=self._timeout_s,
-            )  # fmt: skip
+                listed.name,
+                listed.address,
+                self._tls.client,
+                is_local=listed.is_local,
+                timeout_s=self._timeout_s,
+            )
             machine.map = self._load(listed.name)
         machine.address, machine.is_local = listed.address, listed.is_local
         return machine

@@ -116,9 +116,13 @@ class RemoteFootage:
 
     def _ask(self, machine: RemoteMachine, query: _Query) -> _Answer | None:
         request = machine.request(
-            "entries", tenant=query.key.tenant, camera=query.key.camera,
-            from_us=query.from_us, to_us=query.to_us, outline=query.outline,
-        )  # fmt: skip
+            "entries",
+            tenant=query.key.tenant,
+            camera=query.key.camera,
+            from_us=query.from_us,
+            to_us=query.to_us,
+            outline=query.outline,
+        )
         if (answer := machine.ask(request)) is None:
             return None
         try:

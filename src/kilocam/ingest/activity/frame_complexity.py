@@ -101,8 +101,16 @@ class SamplerState:
     """The numbers of a `ComplexitySampler`."""
 
     __slots__ = (
-        "_bits", "_frames", "_onset", "_qp", "_skip_total", "_stride", "pending", "sampled", "skip",
-    )  # fmt: skip
+        "_bits",
+        "_frames",
+        "_onset",
+        "_qp",
+        "_skip_total",
+        "_stride",
+        "pending",
+        "sampled",
+        "skip",
+    )
 
 
 class ComplexitySampler(SamplerState):

@@ -17,13 +17,15 @@ _SliceDecoder: TypeAlias = Callable[..., int]
 """See `_luma.pyi`."""
 _MARGIN_ROWS = 2
 _PADDING = bytes(8)
-_WITHOUT_EFFECT = frozenset({
-    H264NalKind.SEI,
-    H264NalKind.DELIMITER,
-    H264NalKind.END_OF_SEQUENCE,
-    H264NalKind.END_OF_STREAM,
-    H264NalKind.FILLER,
-})  # fmt: skip
+_WITHOUT_EFFECT = frozenset(
+    {
+        H264NalKind.SEI,
+        H264NalKind.DELIMITER,
+        H264NalKind.END_OF_SEQUENCE,
+        H264NalKind.END_OF_STREAM,
+        H264NalKind.FILLER,
+    }
+)
 
 
 def decode_luma(sample: Sample, picture_format: PictureFormat) -> NDArray[np.uint8] | None:

@@ -202,9 +202,13 @@ def _open_container(file: NamelessFile, name: str) -> InputContainer:
         with warnings.catch_warnings():  # PyAV 19 warns of options that only other demuxers have
             warnings.filterwarnings("ignore", ".*did not use these options")
             container: InputContainer = av.open(
-                file, "r", container_options=dict(_OPTIONS), buffer_size=BUFFER_BYTES,
-                options={"max_pixels": str(MAX_PIXELS)}, **_TAG_DECODING,
-            )  # fmt: skip
+                file,
+                "r",
+                container_options=dict(_OPTIONS),
+                buffer_size=BUFFER_BYTES,
+                options={"max_pixels": str(MAX_PIXELS)},
+                **_TAG_DECODING,
+            )
             return container
     except (av.FFmpegError, ValueError):
         problem = "is no video in a known format; choose another file, or convert it to MP4"

@@ -61,16 +61,28 @@ class _Syntax:
 
 _SYNTAXES = {
     "h264": _Syntax(
-        kind=h264_nal_kind, header_bytes=1, ordinary=range(1, 5), slices=range(1, 6),
-        sets=range(7, 9), delimiter=9, is_sendable=lambda nal: 0 < h264_nal_kind(nal) < 14,
-        is_key=partial(is_key, recovery_points=True), parse_config=parse_avc_config,
+        kind=h264_nal_kind,
+        header_bytes=1,
+        ordinary=range(1, 5),
+        slices=range(1, 6),
+        sets=range(7, 9),
+        delimiter=9,
+        is_sendable=lambda nal: 0 < h264_nal_kind(nal) < 14,
+        is_key=partial(is_key, recovery_points=True),
+        parse_config=parse_avc_config,
     ),
     "h265": _Syntax(
-        kind=h265_nal_kind, header_bytes=2, ordinary=range(16), slices=range(32),
-        sets=range(32, 35), delimiter=35, is_key=is_h265_key, parse_config=parse_h265_config,
+        kind=h265_nal_kind,
+        header_bytes=2,
+        ordinary=range(16),
+        slices=range(32),
+        sets=range(32, 35),
+        delimiter=35,
+        is_key=is_h265_key,
+        parse_config=parse_h265_config,
         is_sendable=lambda nal: is_h265_base(nal) and h265_nal_kind(nal) < 48,
     ),
-}  # fmt: skip
+}
 
 
 class _PacketClock:

@@ -58,10 +58,18 @@ class LlamaLayers:
         parts = [self._dense(normed, f"{name}.self_attn.{each}_proj") for each in "qkv"]
         past = [f"past{len(self._present) + each}" for each in range(2)]
         mixed, *present = graph.node_with_outputs(
-            3, "GroupQueryAttention", *parts, *past, "last", "length", *self._rotation,
-            domain=ORT_DOMAIN, num_heads=self._shape.head_count,
-            kv_num_heads=self._shape.key_head_count, do_rotary=1,
-        )  # fmt: skip
+            3,
+            "GroupQueryAttention",
+            *parts,
+            *past,
+            "last",
+            "length",
+            *self._rotation,
+            domain=ORT_DOMAIN,
+            num_heads=self._shape.head_count,
+            kv_num_heads=self._shape.key_head_count,
+            do_rotary=1,
+        )
         self._present += present
         tokens = graph.node("Add", tokens, self._dense(mixed, f"{name}.self_attn.o_proj"))
         normed = self._norm(tokens, f"{name}.post_attention_layernorm")

@@ -131,10 +131,17 @@ class OnnxGraph:
         outputs, inputs = weight.shape
         rounded, scales = round_rows(weight.reshape(outputs, -1, _BLOCK_SIZE))
         product = self.node(
-            "MatMulNBits", value, (rounded.astype(np.int16) + 128).astype(np.uint8),
-            scales.reshape(outputs, -1), domain=ORT_DOMAIN, K=inputs, N=outputs, bits=8,
-            block_size=_BLOCK_SIZE, accuracy_level=4,  # 4: the input is rounded to 8 bits too
-        )  # fmt: skip
+            "MatMulNBits",
+            value,
+            (rounded.astype(np.int16) + 128).astype(np.uint8),
+            scales.reshape(outputs, -1),
+            domain=ORT_DOMAIN,
+            K=inputs,
+            N=outputs,
+            bits=8,
+            block_size=_BLOCK_SIZE,
+            accuracy_level=4,  # 4: the input is rounded to 8 bits too
+        )
         return self.node("Add", product, bias)
 
     def dense_rotated(self, value: str, weight: Floats, bias: Floats | None = None) -> str:

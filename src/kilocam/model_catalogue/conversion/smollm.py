@@ -14,9 +14,13 @@ from kilocam.model_catalogue.conversion.onnx_graph import GraphInput, OnnxGraph
 from kilocam.model_catalogue.conversion.safetensors_file import SafetensorsFile
 
 SHAPE = LlamaShape(
-    layer_count=LAYER_COUNT, head_count=HEAD_COUNT, key_head_count=HEAD_COUNT,
-    head_width=HEAD_WIDTH, rope_base=130_000.0, max_positions=MAX_POSITIONS,
-)  # fmt: skip
+    layer_count=LAYER_COUNT,
+    head_count=HEAD_COUNT,
+    key_head_count=HEAD_COUNT,
+    head_width=HEAD_WIDTH,
+    rope_base=130_000.0,
+    max_positions=MAX_POSITIONS,
+)
 _VOCABULARY = "model.embed_tokens.weight"
 """It is the last layer, too."""
 

@@ -32,10 +32,13 @@ INPUT = (1, 3, PICTURE_SIDE, PICTURE_SIDE)
 MERGED_SIDE = 4
 """So many patches in each direction become one token."""
 SHAPE = LlamaShape(
-    layer_count=TEXT_LAYER_COUNT, head_count=TEXT_WIDTH // HEAD_WIDTH,
-    key_head_count=KEY_HEAD_COUNT, head_width=HEAD_WIDTH, rope_base=100_000.0,
+    layer_count=TEXT_LAYER_COUNT,
+    head_count=TEXT_WIDTH // HEAD_WIDTH,
+    key_head_count=KEY_HEAD_COUNT,
+    head_width=HEAD_WIDTH,
+    rope_base=100_000.0,
     max_positions=MAX_POSITIONS,
-)  # fmt: skip
+)
 _ANSWERS = (" Yes", " yes", " No", " no")
 
 

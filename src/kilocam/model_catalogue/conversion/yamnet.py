@@ -40,10 +40,14 @@ def _convolve(
     weight, bias = (_constant(model, layer.Inputs(n)) for n in (1, 2))
     before, after = map(model.Subgraphs(0).Tensors, (layer.Inputs(0), layer.Outputs(0)))
     value = graph.node(
-        "Conv", value, weight.transpose((3, 0, 1, 2) if is_depthwise else (0, 3, 1, 2)), bias,
-        strides=[before.Shape(1) // after.Shape(1)] * 2, auto_pad="SAME_UPPER",
+        "Conv",
+        value,
+        weight.transpose((3, 0, 1, 2) if is_depthwise else (0, 3, 1, 2)),
+        bias,
+        strides=[before.Shape(1) // after.Shape(1)] * 2,
+        auto_pad="SAME_UPPER",
         group=len(bias) if is_depthwise else 1,
-    )  # fmt: skip
+    )
     return graph.node("Clip", value, np.float32(0), np.float32(6))
 
 

@@ -61,9 +61,11 @@ class NotifiedProblems:
         return notified is not None and not notified.is_over
 
     async def begin(
-        self, rule: NotificationRule, findings: Sequence[HealthFinding],
+        self,
+        rule: NotificationRule,
+        findings: Sequence[HealthFinding],
         soon: Sequence[HealthFinding] = (),
-    ) -> None:  # fmt: skip
+    ) -> None:
         """Tell those that are not open, and each event once. The problems `soon` may follow.
 
         The `since_us` of a finding becomes the time of its notification.
@@ -79,9 +81,10 @@ class NotifiedProblems:
             if each.event in uncounted and not self.is_open(rule, each):
                 before = self.by_rule[rule.id].get(key_of(each))
                 begun[key_of(each)] = NotifiedProblem(
-                    finding=replace(each, detail="", cameras=None), at_us=each.since_us or 0,
+                    finding=replace(each, detail="", cameras=None),
+                    at_us=each.since_us or 0,
                     returns=before.returns + 1 if before else 0,
-                )  # fmt: skip
+                )
         await self.notify(rule, begun, soon)
 
     async def notify(
@@ -111,12 +114,22 @@ class NotifiedProblems:
         found, is_over, at_us = notified.finding, notified.is_over, notified.at_us
         event = "" if is_over else found.event
         await self._transaction.execute(
-            _SQL["notify"], self._tenant, rule.id, notification_kind(found.kind, is_over=is_over),
-            notification_kind(found.kind, is_over=not is_over), rule.per_camera, found.camera,
-            count, at_us, at_us - rule.quiet_s * SECOND_US if rule.quiet_s else None,
-            rule.owner, rule.name, found.kind if event else found.subject, event,
+            _SQL["notify"],
+            self._tenant,
+            rule.id,
+            notification_kind(found.kind, is_over=is_over),
+            notification_kind(found.kind, is_over=not is_over),
+            rule.per_camera,
+            found.camera,
+            count,
+            at_us,
+            at_us - rule.quiet_s * SECOND_US if rule.quiet_s else None,
+            rule.owner,
+            rule.name,
+            found.kind if event else found.subject,
+            event,
             {"cause": found.cause},
-        )  # fmt: skip
+        )
         self.has_news = True
 
     async def remember(self, rule: NotificationRule, news: dict[str, NotifiedProblem]) -> None:

@@ -44,9 +44,12 @@ class ProblemNotifier:
     """
 
     def __init__(
-        self, database: TenantDatabase, users: UserDirectory, rules: StoredRules,
+        self,
+        database: TenantDatabase,
+        users: UserDirectory,
+        rules: StoredRules,
         on_news: Callable[[str], None],
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._rules = rules
         self._database = database
         self._documents = DocumentStore(database)
@@ -118,9 +121,13 @@ class ProblemNotifier:
         self._on_news(tenant)
 
     async def _notify_starts(
-        self, notified: NotifiedProblems, rule: NotificationRule, shown: Sequence[HealthFinding],
-        user: Principal, now_us: int,
-    ) -> None:  # fmt: skip
+        self,
+        notified: NotifiedProblems,
+        rule: NotificationRule,
+        shown: Sequence[HealthFinding],
+        user: Principal,
+        now_us: int,
+    ) -> None:
         watched_us = self._states[user.tenant].since_us
         lasting, soon = list[HealthFinding](), list[HealthFinding]()
         for each in self._wanted(rule, user, shown):
@@ -130,9 +137,13 @@ class ProblemNotifier:
         await notified.begin(rule, lasting, soon)
 
     async def _notify_ends(
-        self, notified: NotifiedProblems, rule: NotificationRule,
-        gone_us: dict[tuple[str, str], int], user: Principal, now_us: int,
-    ) -> None:  # fmt: skip
+        self,
+        notified: NotifiedProblems,
+        rule: NotificationRule,
+        gone_us: dict[tuple[str, str], int],
+        user: Principal,
+        now_us: int,
+    ) -> None:
         ended, soon = dict[str, NotifiedProblem](), []
         for key, each in notified.by_rule[rule.id].items():
             if now_us - gone_us.get((rule.id, key), now_us) >= _needed_pause_us(each):

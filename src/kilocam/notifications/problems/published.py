@@ -33,14 +33,21 @@ class PublishedProblems(Document):
         found = [each for each in shown if each.is_problem]
         found.sort(key=lambda each: describe_problem(each.kind).rank)
         problems = (
-            {"kind": e.kind, "cause": e.cause, "camera": e.camera, "subject": e.subject,
-             "since": format_time(e.since_us or 0)}
+            {
+                "kind": e.kind,
+                "cause": e.cause,
+                "camera": e.camera,
+                "subject": e.subject,
+                "since": format_time(e.since_us or 0),
+            }
             for e in found[:_MAX_LISTED]
-        )  # fmt: skip
+        )
         return cls(
-            at_us=now_us // _RENEW_US * _RENEW_US, count=len(found), problems=tuple(problems),
+            at_us=now_us // _RENEW_US * _RENEW_US,
+            count=len(found),
+            problems=tuple(problems),
             is_complete=all(each.kind != UNCHECKED for each in shown),
-        )  # fmt: skip
+        )
 
     def describe(self, now_us: int) -> tuple[bool | None, str]:
         """Whether there are problems, and JSON with their words in the current language.

@@ -189,8 +189,11 @@ class GapFiller:
         if problem != fill.problem:
             _log.warning(
                 "camera %s: the gap %s is not filled yet: %s (next attempt in %s)",
-                self.key, _describe(fill), problem, format_duration(wait_us),
-            )  # fmt: skip
+                self.key,
+                _describe(fill),
+                problem,
+                format_duration(wait_us),
+            )
         fill.failures += 1
         fill.problem, fill.due_us = problem, self.shared.options.clock.wall_us() + wait_us
 
@@ -204,8 +207,11 @@ class GapFiller:
             fill.problem = problem
             _log.warning(
                 "camera %s: %.1f s of the gap %s cannot be filled: %s",
-                self.key, missing_us / 1e6, _describe(fill), problem,
-            )  # fmt: skip
+                self.key,
+                missing_us / 1e6,
+                _describe(fill),
+                problem,
+            )
         fill.is_by_clock = fill.is_by_clock and fill.filled_us > 0
         self.shared.counts[fill.state] += 1
 

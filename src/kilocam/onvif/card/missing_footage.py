@@ -50,9 +50,13 @@ def _around(fill: CardFill, erased: Sequence[Span]) -> Iterator[CardFill]:
         if cut_us >= min(at_us, fill.end_us):
             continue
         rest = CardFill(
-            start_us=at_us, end_us=fill.end_us, cause=fill.cause, state=fill.state,
-            position_us=at_us, announced_us=at_us,
-        )  # fmt: skip
+            start_us=at_us,
+            end_us=fill.end_us,
+            cause=fill.cause,
+            state=fill.state,
+            position_us=at_us,
+            announced_us=at_us,
+        )
         if cut_us > fill.start_us:
             fill.end_us, fill.state = cut_us, FillState.WAITING
             yield fill
@@ -81,10 +85,13 @@ def _note(ledger: CardLedger, part: Span | Gap) -> bool:
     at_us = part.start_us
     ledger.fills.append(
         CardFill(
-            start_us=at_us, end_us=part.end_us, cause=part.cause, position_us=at_us,
+            start_us=at_us,
+            end_us=part.end_us,
+            cause=part.cause,
+            position_us=at_us,
             announced_us=at_us,
         )
-    )  # fmt: skip
+    )
     return True
 
 

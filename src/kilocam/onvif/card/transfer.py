@@ -82,10 +82,14 @@ class CardTransfer:
             if plan.is_matched or (len(recordings) == 1 and offset_us is not None):
                 return plan
         # Another recording may show another camera, and a wrong time is worse than a gap.
-        raise failures[0] if failures else ReplayFailed(
-            "no recording on its card has the pictures that were recorded here; "
-            "let the camera record the same stream"
-        )  # fmt: skip
+        raise (
+            failures[0]
+            if failures
+            else ReplayFailed(
+                "no recording on its card has the pictures that were recorded here; "
+                "let the camera record the same stream"
+            )
+        )
 
     async def _plan_with(
         self, address: ReplayAddress, before: Anchor | None, after: Anchor | None, offset_us: int
@@ -135,10 +139,15 @@ class CardTransfer:
         played = min(start.card_us, start.sound_us), max(end.card_us, end.sound_us)
         async with open_replay(await plan.address(), *played, self.options) as (camera, frames):
             session = CameraSession(
-                tenant=self.key.tenant, camera=self.key.camera, epoch=LATE_EPOCH,
-                session=self.options.clock.wall_us(), started_us=start.wall_us,
-                source=camera.source, sdp=camera.sdp, tracks=camera.tracks,
-            )  # fmt: skip
+                tenant=self.key.tenant,
+                camera=self.key.camera,
+                epoch=LATE_EPOCH,
+                session=self.options.clock.wall_us(),
+                started_us=start.wall_us,
+                source=camera.source,
+                sdp=camera.sdp,
+                tracks=camera.tracks,
+            )
             builder = LatePieceBuilder(session, start, end)
             batch: list[Piece] = []
             try:

@@ -67,9 +67,16 @@ def erase_file(
                     yield read_at(fd, entry.length, entry.offset)
 
         return replace_file(
-            file, fd, {}, remaining(), temporary=_TEMPORARY_FILE, disk=disk or Disk(),
-            is_taken=is_taken, sealed_us=now_us(), repairs=True,
-        )  # fmt: skip
+            file,
+            fd,
+            {},
+            remaining(),
+            temporary=_TEMPORARY_FILE,
+            disk=disk or Disk(),
+            is_taken=is_taken,
+            sealed_us=now_us(),
+            repairs=True,
+        )
 
 
 def _overlaps(file: Path, erasure: Erasure) -> bool:

@@ -159,9 +159,13 @@ class CameraRecords:
         """A gap that takes the place of the pieces from `entry` on."""
         payload = gap_payload(gap)
         header = pack_record(
-            self._template(entry), RecordKind.GAP, entry.sequence, payload,
-            wall_us=gap.start_us, duration_us=gap.end_us - gap.start_us,
-        )  # fmt: skip
+            self._template(entry),
+            RecordKind.GAP,
+            entry.sequence,
+            payload,
+            wall_us=gap.start_us,
+            duration_us=gap.end_us - gap.start_us,
+        )
         return self._stored(entry, header, payload)
 
     def _template(self, entry: IndexEntry) -> HeaderTemplate:
@@ -281,9 +285,10 @@ class CameraThinning:
                     flags &= ~PieceFlag.DISCONTINUITY
                     continue
             if number == numbers[0]:
-                yield entry, piece._replace(
-                    flags=flags, payload=b"", frames=0, key_us=0, key_offset=-1
-                )  # fmt: skip
+                yield (
+                    entry,
+                    piece._replace(flags=flags, payload=b"", frames=0, key_us=0, key_offset=-1),
+                )
 
     def _payloads_after(self, number: int) -> Iterator[bytes]:
         later = takewhile(self._continues, range(number + 1, number + _MAX_KEY_PIECES))

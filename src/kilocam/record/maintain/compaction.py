@@ -50,9 +50,15 @@ def remove_cameras(
     with locked_for_rewrite(old) as fd:
         records = _remaining_records(fd, SealedFile(fd, old).footer.index_offset, cameras)
         return replace_file(
-            old, fd, dict.fromkeys(cameras, FootageParts.NONE), records, temporary=COMPACTING_FILE,
-            disk=disk, is_taken=is_taken, sealed_us=clock.wall_us(),
-        )  # fmt: skip
+            old,
+            fd,
+            dict.fromkeys(cameras, FootageParts.NONE),
+            records,
+            temporary=COMPACTING_FILE,
+            disk=disk,
+            is_taken=is_taken,
+            sealed_us=clock.wall_us(),
+        )
 
 
 def _remaining_records(fd: int, end: int, cameras: Collection[CameraKey]) -> Iterator[bytes]:
@@ -135,8 +141,10 @@ class Compactor:
         except FormatError as error:
             _log.warning(
                 "%s; footage of %s is older than `keep`, but stays until the whole file can be "
-                "deleted", error, ", ".join(sorted(map(str, cameras))),
-            )  # fmt: skip
+                "deleted",
+                error,
+                ", ".join(sorted(map(str, cameras))),
+            )
         except Exception:  # noqa: BLE001 - edge of the thread
             _log.exception("log file %s: removing footage older than `keep` failed", file)
         return True

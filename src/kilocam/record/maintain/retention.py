@@ -284,7 +284,7 @@ class Retention:
                 "the clock is %d hours ahead of the last recording, so expired footage and events "
                 "stay for 24 more hours of running time; set the clock if it is wrong",
                 self._retention_clock.ahead_us // HOUR_US,
-            )  # fmt: skip
+            )
 
     def _shrink(self, storages: list[PathRetention]) -> list[Path]:
         """Keep `max_size`. Files that wait for their copy may exceed it."""

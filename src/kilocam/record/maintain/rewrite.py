@@ -119,9 +119,15 @@ def rewrite_file(
             return file
         merged = (record for _, record in heapq.merge(*cameras, key=lambda each: each[0]))
         return replace_file(
-            file, fd, changed, merged, temporary=THINNING_FILE, disk=disk or Disk(),
-            is_taken=is_taken, sealed_us=now_us(),
-        )  # fmt: skip
+            file,
+            fd,
+            changed,
+            merged,
+            temporary=THINNING_FILE,
+            disk=disk or Disk(),
+            is_taken=is_taken,
+            sealed_us=now_us(),
+        )
 
 
 @contextmanager

@@ -125,9 +125,13 @@ class Thinner:
     def _rewrite(self, file: Path, plan: RewritePlan, contents: FileContents) -> Path:
         before = read_bytes_by_camera(file)
         new = rewrite_file(
-            file, plan, self._cutter, cipher=self._cipher, disk=self._disk,
+            file,
+            plan,
+            self._cutter,
+            cipher=self._cipher,
+            disk=self._disk,
             is_taken=self._queues[file.parent].is_taken,
-        )  # fmt: skip
+        )
         if new == file:
             return file
         self.counts.rewritten += 1

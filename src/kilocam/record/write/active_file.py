@@ -141,9 +141,17 @@ class ActiveFile:
         while at < len(records):
             if compiled is not None and isinstance(records[at], DraftRecord):
                 at, offset = compiled.add_drafts(
-                    DraftRecord, blake3, zlib.crc32, self._sessions, batch.sessions, batch.buffers,
-                    batch.entries, records, at, offset,
-                )  # fmt: skip
+                    DraftRecord,
+                    blake3,
+                    zlib.crc32,
+                    self._sessions,
+                    batch.sessions,
+                    batch.buffers,
+                    batch.entries,
+                    records,
+                    at,
+                    offset,
+                )
                 continue
             try:
                 offset = self._add(batch, records[at], offset)

@@ -74,8 +74,9 @@ def move_files_under_mount(
             if stopping.wait(wait_s):
                 _log.warning(
                     "storage path %s: the mount hides %d files of footage; unmount it to read them",
-                    path, len(_files_under_mount(hidden, path)),
-                )  # fmt: skip
+                    path,
+                    len(_files_under_mount(hidden, path)),
+                )
                 return
         if read_id(hidden.path) not in {None, read_id(path)}:
             with contextlib.suppress(OSError):

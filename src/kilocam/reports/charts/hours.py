@@ -124,11 +124,18 @@ def chart_hours(
         else:
             state = "not_analysed" if day.recorded[:, n].any() else "no_data"
         compared = usual[shares > 0 if analysed else expected, _clock_hour(start_us, zone)]
-        hours.append(ChartHour(
-            start_us=start_us, end_us=end_us, state=state, parts=day.parts[n], analysed=analysed,
-            count=count if count or analysed else None, usual=_sum_known(compared),
-            camera_count=int(expected.sum()),
-        ))  # fmt: skip
+        hours.append(
+            ChartHour(
+                start_us=start_us,
+                end_us=end_us,
+                state=state,
+                parts=day.parts[n],
+                analysed=analysed,
+                count=count if count or analysed else None,
+                usual=_sum_known(compared),
+                camera_count=int(expected.sum()),
+            )
+        )
     return hours
 
 
@@ -150,11 +157,14 @@ def add_hours(hours: Sequence[ChartHour], unknown_cameras: int) -> ChartHour:
         state = "not_analysed" if "not_analysed" in states else "no_data"
     means = [each.usual for each in hours if (each.analysed if analysed else each.camera_count)]
     return replace(
-        hours[0], state=state, analysed=analysed, camera_count=camera_count,
+        hours[0],
+        state=state,
+        analysed=analysed,
+        camera_count=camera_count,
         count=sum(counts) if counts else None,
         parts=sum((Counter(each.parts) for each in hours), Counter[str]()),
         usual=sum(each or 0.0 for each in means) if means and None not in means else None,
-    )  # fmt: skip
+    )
 
 
 def _usual_counts(days: Sequence[CountedDay], counted_since: Numbers, zone: tzinfo) -> Numbers:

@@ -115,10 +115,13 @@ class ChartService:
             for back in range(DAYS_BEFORE + 1 if with_usual else 1)
         ]
         return chart_hours(
-            counted, earlier, zone=zone, now_us=self._clock.wall_us(),
+            counted,
+            earlier,
+            zone=zone,
+            now_us=self._clock.wall_us(),
             recorded_since=_times_of(scope.cameras, expected),
             counted_since=await self._counted_since(scope, rule_changed_us),
-        )  # fmt: skip
+        )
 
     async def offered_cameras(self, tenant: str) -> list[str]:
         """The cameras that may have events, also removed ones."""
@@ -132,10 +135,17 @@ class ChartService:
         labels = stored_labels(scope.labels) or SEEN_LABELS
         async with self._reading:
             rows = await self._fetch(
-                "tracks", scope.tenant, scope.cameras[0], bounds[0], bounds[-1],
-                sorted({*SEEN_LABELS} & {*labels}), scope.zone, scope.line,
-                MAX_TRACKS, MAX_TRACK_POINTS,
-            )  # fmt: skip
+                "tracks",
+                scope.tenant,
+                scope.cameras[0],
+                bounds[0],
+                bounds[-1],
+                sorted({*SEEN_LABELS} & {*labels}),
+                scope.zone,
+                scope.line,
+                MAX_TRACKS,
+                MAX_TRACK_POINTS,
+            )
         return HeatMap(
             cells=await asyncio.to_thread(count_tracks, [row["feet"] for row in rows], hidden),
             tracks=rows[0]["total"] if rows else 0,
@@ -173,9 +183,15 @@ class ChartService:
         """For a line, the label of each count is a direction."""
         if scope.line:
             rows = await self._fetch(
-                "crossings", scope.tenant, list(scope.cameras), bounds[0], bounds[-1], scope.line,
-                bounds, stored_labels(scope.labels) or None,
-            )  # fmt: skip
+                "crossings",
+                scope.tenant,
+                list(scope.cameras),
+                bounds[0],
+                bounds[-1],
+                scope.line,
+                bounds,
+                stored_labels(scope.labels) or None,
+            )
             return [
                 EventCounts(
                     camera=r["camera"], label=r["direction"], by_part={r["hour"]: r["crossings"]}

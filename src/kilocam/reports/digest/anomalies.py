@@ -211,10 +211,13 @@ def describe_anomaly(found: Anomaly, camera_name: str = "") -> str:
     else:
         text = translatable("{count} {what} {where}, usually about {usual}")
     return translate(
-        text, count=one.count, days=sum(one.watched), usual=_number(one.usual),
+        text,
+        count=one.count,
+        days=sum(one.watched),
+        usual=_number(one.usual),
         what=translate_noun(one.label, class_noun(one.label, one.count), one.count),
         where=translate(_PLACES[one.part], camera=camera_name or one.camera),
-    )  # fmt: skip
+    )
 
 
 def _number(mean: float) -> str:

@@ -156,9 +156,16 @@ class DigestService:
         cameras, labels, _, _ = filter_parameters(wanted)
         async with custom_plan_transaction(self._database, tenant, replica=True) as transaction:
             rows = await transaction.fetch(
-                _SQL["seen"], tenant, bounds, bounds[0], bounds[-1], [*FAULT_LABELS, TEXT],
-                cameras, labels, list(wanted.zones) or None,
-            )  # fmt: skip
+                _SQL["seen"],
+                tenant,
+                bounds,
+                bounds[0],
+                bounds[-1],
+                [*FAULT_LABELS, TEXT],
+                cameras,
+                labels,
+                list(wanted.zones) or None,
+            )
         return [
             EventCounts(
                 camera=row["camera"],
@@ -201,9 +208,16 @@ class DigestService:
             if not account:
                 await self._check_day_is_stored(transaction, tenant, day, end_us)
             seen = await transaction.fetch(
-                _SQL["seen"], tenant, bounds, bounds[0], end_us,
-                list(FAULT_LABELS), list(cameras) or None, None, None,
-            )  # fmt: skip
+                _SQL["seen"],
+                tenant,
+                bounds,
+                bounds[0],
+                end_us,
+                list(FAULT_LABELS),
+                list(cameras) or None,
+                None,
+                None,
+            )
             watched = await transaction.fetch(
                 _SQL["watched"], tenant, bounds, _hour_near(bounds[0]), last_us
             )
@@ -217,21 +231,34 @@ class DigestService:
             shown = await _shown(transaction, tenant, found[:MAX_ANOMALIES], bounds)
         compared = {part // _PARTS for parts in hours.values() for part in parts if part < _TODAY}
         return Digest(
-            day=day, from_us=start_us, to_us=end_us, whole=end_us <= now_us,
-            unusual=shown, unusual_more=len(found) - len(shown), compared=len(compared),
-            classes=_counted(seen, "label"), cameras=_counted(seen, "camera"),
+            day=day,
+            from_us=start_us,
+            to_us=end_us,
+            whole=end_us <= now_us,
+            unusual=shown,
+            unusual_more=len(found) - len(shown),
+            compared=len(compared),
+            classes=_counted(seen, "label"),
+            cameras=_counted(seen, "camera"),
             accounts=_accounts(account, expected, first_us, min(last_us, now_us)),
-        )  # fmt: skip
+        )
 
     def build_empty(self, day: date, expected: Mapping[str, int]) -> Digest:
         """The digest of a day of which nothing is stored: all `expected` footage is missing."""
         bounds, now_us = part_of_day_bounds(day, self._zone), self._clock.wall_us()
         start_us, end_us = bounds[_TODAY], bounds[-1]
         return Digest(
-            day=day, from_us=start_us, to_us=end_us, whole=end_us <= now_us, unusual=(),
-            unusual_more=0, compared=0, classes=(), cameras=(),
+            day=day,
+            from_us=start_us,
+            to_us=end_us,
+            whole=end_us <= now_us,
+            unusual=(),
+            unusual_more=0,
+            compared=0,
+            classes=(),
+            cameras=(),
             accounts=_accounts((), expected, _hour_near(start_us), min(_hour_near(end_us), now_us)),
-        )  # fmt: skip
+        )
 
     async def _check_day_is_stored(
         self, transaction: Transaction, tenant: str, day: date, end_us: int
@@ -303,11 +330,15 @@ def _series(
             if now in events or any(counts):
                 found.append(
                     EventCountSeries(
-                        camera=camera, label=label, part=part, count=events.get(now, 0),
-                        whole=now in parts, earlier=counts,
+                        camera=camera,
+                        label=label,
+                        part=part,
+                        count=events.get(now, 0),
+                        whole=now in parts,
+                        earlier=counts,
                         watched=tuple(each in parts for each in before),
                     )
-                )  # fmt: skip
+                )
     return found
 
 

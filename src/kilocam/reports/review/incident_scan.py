@@ -75,13 +75,16 @@ async def load_parts(
     rows = await fetch_in_ranges(transaction, "minutes", selection, around, selection.only_unseen)
     parts = [
         IncidentPart(
-            camera=camera, is_seen=is_seen, start_us=group[0]["start_us"],
-            last_us=group[-1]["last_us"], end_us=max(row["end_us"] for row in group),
+            camera=camera,
+            is_seen=is_seen,
+            start_us=group[0]["start_us"],
+            last_us=group[-1]["last_us"],
+            end_us=max(row["end_us"] for row in group),
             labels=frozenset(label for row in group for label in row["labels"]),
         )
         for (camera, is_seen), minutes in groupby(rows, key=itemgetter("camera", "is_seen"))
         for group in split_incidents(minutes, lambda row: (row["start_us"], row["end_us"]))
-    ]  # fmt: skip
+    ]
     return sorted(parts, key=lambda each: each.position, reverse=True)
 
 
@@ -121,6 +124,11 @@ async def _fetch_steps(
     transaction: Transaction, region: Selection, before: Position, event_count: int
 ) -> list[Row]:
     return await transaction.fetch(
-        SQL["newest_steps"], *region.parameters, list(region.cameras), *before, event_count,
-        STEP_US, max(region.since, region.changed_since),
-    )  # fmt: skip
+        SQL["newest_steps"],
+        *region.parameters,
+        list(region.cameras),
+        *before,
+        event_count,
+        STEP_US,
+        max(region.since, region.changed_since),
+    )

@@ -80,9 +80,15 @@ class ReviewService:
         async with custom_plan_transaction(self._database, selection.tenant) as transaction:
             undone = await transaction.fetchval(SQL["undone_marks"], selection.tenant)
             key = (
-                selection.tenant, selection.cameras, selection.from_us, selection.to_us,
-                selection.labels, selection.zones, selection.since, undone,
-            )  # fmt: skip
+                selection.tenant,
+                selection.cameras,
+                selection.from_us,
+                selection.to_us,
+                selection.labels,
+                selection.zones,
+                selection.since,
+                undone,
+            )
             earlier = self._scans.get(key) if selection.only_unseen else None
             incidents, after = await scan_incidents(transaction, selection, limit, None, earlier)
         if selection.only_unseen and not earlier:
@@ -154,10 +160,17 @@ class ReviewService:
         if ranges:
             async with custom_plan_transaction(self._database, selection.tenant) as transaction:
                 await transaction.execute(
-                    SQL["put_marks"], selection.tenant, id_, *zip(*ranges, strict=True),
-                    sorted(selection.labels) or None, sorted(selection.zones) or None,
-                    selection.as_of, seen or is_whole, is_whole, actor,
-                )  # fmt: skip
+                    SQL["put_marks"],
+                    selection.tenant,
+                    id_,
+                    *zip(*ranges, strict=True),
+                    sorted(selection.labels) or None,
+                    sorted(selection.zones) or None,
+                    selection.as_of,
+                    seen or is_whole,
+                    is_whole,
+                    actor,
+                )
 
     async def mark_events(
         self,

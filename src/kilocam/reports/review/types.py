@@ -40,9 +40,15 @@ class Selection:
         """$1 to $8 of the queries with the fragment `selected`."""
         left_out = LEFT_OUT if self.labels else (*LEFT_OUT, UNKNOWN)
         return (
-            self.tenant, self.from_us, self.to_us, sorted(self.labels) or None,
-            sorted(self.zones) or None, self.as_of, self.since, left_out,
-        )  # fmt: skip
+            self.tenant,
+            self.from_us,
+            self.to_us,
+            sorted(self.labels) or None,
+            sorted(self.zones) or None,
+            self.as_of,
+            self.since,
+            left_out,
+        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

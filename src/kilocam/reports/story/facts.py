@@ -106,10 +106,14 @@ async def load_paths(
     found = await list_documents(transaction, tenant, RuleTitle, [*dict(named)]) if named else []
     titles, hits = {each.id: each.title for each in found}, defaultdict[str, list[PathHit]](list)
     for key, row in named:
-        hits[row["event"]].append(PathHit(
-            title=titles.get(key) or row["rule"], kind=row["kind"],
-            direction=row["direction"] or "", at_us=row["at_us"],
-        ))  # fmt: skip
+        hits[row["event"]].append(
+            PathHit(
+                title=titles.get(key) or row["rule"],
+                kind=row["kind"],
+                direction=row["direction"] or "",
+                at_us=row["at_us"],
+            )
+        )
     return {row["event"]: _path(objects[row["event"]], row, hits[row["event"]]) for row in rows}
 
 

@@ -105,8 +105,9 @@ def _tell_stay(main: Event, path: ObjectPath, now_us: int) -> Iterator[StoryClau
             "the {thing} was in view for {length}"
             if is_gone
             else "the {thing} has been in view for {length} so far",
-            thing=thing, length=format_length(length_us, zeros=False),
-        )  # fmt: skip
+            thing=thing,
+            length=format_length(length_us, zeros=False),
+        )
         yield StoryClause(text, main, main.best_us)
     elif is_gone:
         text = translate("the {thing} was in view for a moment", thing=thing)

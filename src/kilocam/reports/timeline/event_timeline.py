@@ -70,9 +70,13 @@ class EventTimeline:
         """Return at most one mark for each camera, class and step, in order of time."""
         async with custom_plan_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(
-                _SQL["timeline_marks"], tenant, *filter_parameters(wanted),
-                earliest_event_start(wanted), step_s, list(masked),
-            )  # fmt: skip
+                _SQL["timeline_marks"],
+                tenant,
+                *filter_parameters(wanted),
+                earliest_event_start(wanted),
+                step_s,
+                list(masked),
+            )
         return [TimelineMark(**dict(row)) for row in rows]
 
     async def adjacent_event(
@@ -94,9 +98,17 @@ class EventTimeline:
             )
             since_us = earliest_us or span.start_us
             rows = await transaction.fetch(
-                _SQL["area_passages"], *key, since_us, span.end_us, x, y, x + width, y + height,
-                list(TEXT_AND_AUDIO_CLASSES), limit + 1,
-            )  # fmt: skip
+                _SQL["area_passages"],
+                *key,
+                since_us,
+                span.end_us,
+                x,
+                y,
+                x + width,
+                y + height,
+                list(TEXT_AND_AUDIO_CLASSES),
+                limit + 1,
+            )
         return AreaPassages(
             found=[(event_from_row(row), row["at_us"]) for row in rows[:limit]],
             since_us=rows[limit - 1]["at_us"] if len(rows) > limit else since_us,
@@ -106,9 +118,13 @@ class EventTimeline:
         """Return the positions of objects in a range, and their nearest one on each side of it."""
         async with custom_plan_transaction(self._database, key.tenant) as transaction:
             rows = await transaction.fetch(
-                _SQL["tracks"], *key, span.start_us - _AROUND_US, span.end_us + _AROUND_US,
-                list(TEXT_AND_AUDIO_CLASSES), _MAX_TRACK_ROWS,
-            )  # fmt: skip
+                _SQL["tracks"],
+                *key,
+                span.start_us - _AROUND_US,
+                span.end_us + _AROUND_US,
+                list(TEXT_AND_AUDIO_CLASSES),
+                _MAX_TRACK_ROWS,
+            )
         return [
             ObjectTrack(event_id=row["id"], label=row["label"], sights=sights)
             for row in rows

@@ -82,8 +82,9 @@ class CameraAnalysisSettings:
                 if str(error) != self._problem:
                     _log.warning(
                         "tenant %r: camera weights cannot be loaded, the old ones stay: %s",
-                        tenant, error,
-                    )  # fmt: skip
+                        tenant,
+                        error,
+                    )
                 self._problem = str(error)
                 failure.report(self._problem, valid_s=_REFRESH_S + 60)
                 continue

@@ -31,35 +31,47 @@ def show_enrichment_metrics(child: RoleProcess, runner: EnrichmentRunner) -> Non
         all_counts,
     )
     metrics.watch_counters(
-        "reading", "OCR: pictures by result, lines of text, and CPU time.",
-        ("what",), partial(counts, "ocr"),
-    )  # fmt: skip
+        "reading",
+        "OCR: pictures by result, lines of text, and CPU time.",
+        ("what",),
+        partial(counts, "ocr"),
+    )
     metrics.watch_counters(
-        "plates", "Number plates: vehicles and pictures by result, and CPU time.",
-        ("what",), partial(counts, "plates"),
-    )  # fmt: skip
+        "plates",
+        "Number plates: vehicles and pictures by result, and CPU time.",
+        ("what",),
+        partial(counts, "plates"),
+    )
     metrics.watch_counters(
-        "listening", "Audio analysis: runs by result, audio for each stage, and CPU time.",
-        ("what",), audio_counts,
-    )  # fmt: skip
+        "listening",
+        "Audio analysis: runs by result, audio for each stage, and CPU time.",
+        ("what",),
+        audio_counts,
+    )
     metrics.watch_counters(
-        "describing", "Captions: events by result, and CPU time for their pictures.",
-        ("what",), partial(counts, "captions"),
-    )  # fmt: skip
+        "describing",
+        "Captions: events by result, and CPU time for their pictures.",
+        ("what",),
+        partial(counts, "captions"),
+    )
     metrics.watch_counters(
-        "likeness", "Embeddings: pictures of objects by result, and CPU time.",
-        ("what",), partial(counts, "embeddings"),
-    )  # fmt: skip
+        "likeness",
+        "Embeddings: pictures of objects by result, and CPU time.",
+        ("what",),
+        partial(counts, "embeddings"),
+    )
     metrics.watch_counters(
         "description_embeddings",
         "Embeddings for search by description: pictures by result, and CPU time.",
-        ("what",), partial(counts, "description_embeddings"),
-    )  # fmt: skip
+        ("what",),
+        partial(counts, "description_embeddings"),
+    )
     metrics.watch_counters(
         "strong_look",
         "Strong look: pictures by result, objects found, unknown things named, and CPU time.",
-        ("what",), partial(counts, "strong_look"),
-    )  # fmt: skip
+        ("what",),
+        partial(counts, "strong_look"),
+    )
     audio = services["audio"]
     assert isinstance(audio, AudioService)
     metrics.watch_gauge("listening_lag_seconds", "Longest delay of audio analysis.", audio.lag_s)

@@ -125,20 +125,36 @@ def _text(parts: EnrichmentParts) -> Iterator[Enrichment]:
     pool = _pool("read", options=_TEXT_POOL, turns=parts.turns)
     store, switches = EnrichmentStore(parts.database), parts.switches
     ocr = OcrService(
-        parts.footage, parts.clock, pool, store,
-        stored_texts=store.load_ocr_texts, is_known_off=switches.is_text_known_off,
-    )  # fmt: skip
+        parts.footage,
+        parts.clock,
+        pool,
+        store,
+        stored_texts=store.load_ocr_texts,
+        is_known_off=switches.is_text_known_off,
+    )
     yield Enrichment(
-        name="ocr", title="OCR", service=ocr, switch=switches.reads_text,
-        share=lambda shares: shares.ocr, overload_share=0.01,
-        models=lambda: [OCR_MODEL], workers=pool, feed="windows",
-    )  # fmt: skip
+        name="ocr",
+        title="OCR",
+        service=ocr,
+        switch=switches.reads_text,
+        share=lambda shares: shares.ocr,
+        overload_share=0.01,
+        models=lambda: [OCR_MODEL],
+        workers=pool,
+        feed="windows",
+    )
     plates = PlateService(parts.footage, parts.clock, pool, store, switches.masks)
     yield Enrichment(
-        name="plates", title="reading plates", service=plates, switch=switches.reads_plates,
-        share=lambda shares: shares.plates, overload_share=0.02,
-        models=lambda: [OCR_MODEL], workers=pool, feed="tracks",
-    )  # fmt: skip
+        name="plates",
+        title="reading plates",
+        service=plates,
+        switch=switches.reads_plates,
+        share=lambda shares: shares.plates,
+        overload_share=0.02,
+        models=lambda: [OCR_MODEL],
+        workers=pool,
+        feed="tracks",
+    )
 
 
 def _audio(parts: EnrichmentParts) -> Enrichment:
@@ -148,15 +164,25 @@ def _audio(parts: EnrichmentParts) -> Enrichment:
         _log.warning("%s", problem)
     pool = _pool("listen", speech.configured, turns=parts.turns)
     service = AudioService(
-        parts.sound, parts.clock, pool, EnrichmentStore(parts.database), language=language,
-        is_wanted=parts.switches.transcribes, find_model=lambda: speech.name,
-    )  # fmt: skip
+        parts.sound,
+        parts.clock,
+        pool,
+        EnrichmentStore(parts.database),
+        language=language,
+        is_wanted=parts.switches.transcribes,
+        find_model=lambda: speech.name,
+    )
     return Enrichment(
-        name=AUDIO, title="audio analysis", service=service, share=lambda shares: shares.speech,
-        models=lambda: [speech.name], workers=pool, feed="audio",
+        name=AUDIO,
+        title="audio analysis",
+        service=service,
+        share=lambda shares: shares.speech,
+        models=lambda: [speech.name],
+        workers=pool,
+        feed="audio",
         stored_service=replace(service, sink=PastAudioStore(parts.database)),
         stored_workers=_pool("loudness", options=_STORED_POOL),
-    )  # fmt: skip
+    )
 
 
 def _sounds(parts: EnrichmentParts) -> Enrichment:
@@ -179,16 +205,26 @@ def _description_pool(embeddings: list[Enrichment], stack: AsyncExitStack) -> Wo
 
 def _parcels(parts: EnrichmentParts, embedder: WorkerPool[Any, Any]) -> Enrichment:
     return parcel_enrichment(
-        parts.footage, parts.database, parts.clock, embedder, areas_of=parts.parcel_areas,
+        parts.footage,
+        parts.database,
+        parts.clock,
+        embedder,
+        areas_of=parts.parcel_areas,
         corrections_of=parts.corrections,
-    )  # fmt: skip
+    )
 
 
 def _states(parts: EnrichmentParts, pool: WorkerPool[Any, Any]) -> Enrichment:
     return state_enrichment(
-        parts.footage, parts.database, parts.clock, parts.switches.masks, pool,
-        keyring=parts.keyring, boxes_of=parts.state_boxes, gaps_of=parts.recording_gaps,
-    )  # fmt: skip
+        parts.footage,
+        parts.database,
+        parts.clock,
+        parts.switches.masks,
+        pool,
+        keyring=parts.keyring,
+        boxes_of=parts.state_boxes,
+        gaps_of=parts.recording_gaps,
+    )
 
 
 def _embeddings(parts: EnrichmentParts) -> Iterator[Enrichment]:
@@ -199,17 +235,25 @@ def _embeddings(parts: EnrichmentParts) -> Iterator[Enrichment]:
         pool = _pool("embed", model, turns=parts.turns)
         service = EmbeddingService(parts.footage, parts.clock, pool, index, model, **options)
         return Enrichment(
-            name=name, title=title, service=service, models=lambda: [model], workers=pool,
-            share=lambda shares: shares.embeddings, overload_share=0.005,
-        )  # fmt: skip
+            name=name,
+            title=title,
+            service=service,
+            models=lambda: [model],
+            workers=pool,
+            share=lambda shares: shares.embeddings,
+            overload_share=0.005,
+        )
 
     if model := parts.settings.analysis.likeness:
         yield declare("embeddings", "embeddings", model)
     if model and not is_joint_model(model, models):
         yield declare(
-            "description_embeddings", "embeddings for search by description", DESCRIPTION_MODEL,
-            is_installed=partial(is_installed, DESCRIPTION_MODEL, models), settle_us=_SETTLE_US,
-        )  # fmt: skip
+            "description_embeddings",
+            "embeddings for search by description",
+            DESCRIPTION_MODEL,
+            is_installed=partial(is_installed, DESCRIPTION_MODEL, models),
+            settle_us=_SETTLE_US,
+        )
 
 
 def _strong_look(parts: EnrichmentParts, embeddings: list[Enrichment]) -> Enrichment:
@@ -219,18 +263,29 @@ def _strong_look(parts: EnrichmentParts, embeddings: list[Enrichment]) -> Enrich
     shared = (each.workers for each in embeddings if each.models()[0].startswith(DESCRIPTION_MODEL))
     embedder = next(shared, None)
     service = StrongLookService(
-        footage=parts.footage, workers=pool, sink=parts.objects, states=parts.states,
-        clock=parts.clock, labels=parts.labels, corrections=parts.corrections,
+        footage=parts.footage,
+        workers=pool,
+        sink=parts.objects,
+        states=parts.states,
+        clock=parts.clock,
+        labels=parts.labels,
+        corrections=parts.corrections,
         is_installed=partial(is_installed, STRONG_MODEL, models),
         find_embedder=lambda: embedder if is_installed(DESCRIPTION_MODEL, models) else None,
-    )  # fmt: skip
+    )
     # `parts.objects` would pass the objects of stored footage on to the live queues.
     writer = WindowWriter(parts.database, PIPELINE_VERSION, rules_of=load_camera_rules)
     return Enrichment(
-        name="strong_look", title="strong look", service=service, advance_s=20.0,
-        share=lambda shares: shares.strong_look, models=lambda: [STRONG_MODEL], workers=pool,
-        feed="windows", stored_service=replace(service, sink=writer),
-    )  # fmt: skip
+        name="strong_look",
+        title="strong look",
+        service=service,
+        advance_s=20.0,
+        share=lambda shares: shares.strong_look,
+        models=lambda: [STRONG_MODEL],
+        workers=pool,
+        feed="windows",
+        stored_service=replace(service, sink=writer),
+    )
 
 
 async def _captions(parts: EnrichmentParts, stack: AsyncExitStack) -> Enrichment:
@@ -245,21 +300,35 @@ async def _captions(parts: EnrichmentParts, stack: AsyncExitStack) -> Enrichment
     service = CaptionService(parts.footage, parts.clock, pool, model, store, options)
     half = replace(options, budget=(options.budget + 1) // 2)  # the rest stays for live events
     return Enrichment(
-        name="captions", title="captions", service=service, workers=pool,
-        share=lambda _: 0.05, overload_share=0.01, stored_service=replace(service, options=half),
-    )  # fmt: skip
+        name="captions",
+        title="captions",
+        service=service,
+        workers=pool,
+        share=lambda _: 0.05,
+        overload_share=0.01,
+        stored_service=replace(service, options=half),
+    )
 
 
 def _plugin(parts: EnrichmentParts, name: str) -> Enrichment:
     """Its first failure shows in Health, because one that hangs takes minutes for each."""
     pool = _pool("tag", name, options=_PLUGIN_POOL)
     service = TagService(
-        parts.footage, parts.clock, pool, EnrichmentStore(parts.database).add_tags,
-        parts.switches.masks, lambda model: is_installed(model, models_directory()),
+        parts.footage,
+        parts.clock,
+        pool,
+        EnrichmentStore(parts.database).add_tags,
+        parts.switches.masks,
+        lambda model: is_installed(model, models_directory()),
         settle_us=_PLUGIN_SETTLE_US,
-    )  # fmt: skip
+    )
     return Enrichment(
-        name=f"plugin:{name}", title=f"plug-in {name}", service=service, max_failures=1,
-        share=lambda _: service.options.core_share, overload_share=0.005,
-        models=lambda: [service.options.model], workers=pool,
-    )  # fmt: skip
+        name=f"plugin:{name}",
+        title=f"plug-in {name}",
+        service=service,
+        max_failures=1,
+        share=lambda _: service.options.core_share,
+        overload_share=0.005,
+        models=lambda: [service.options.model],
+        workers=pool,
+    )

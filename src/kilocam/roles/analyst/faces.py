@@ -78,8 +78,16 @@ def face_enrichment(
     has_model = partial(is_installed, FACE_MODEL, models or models_directory())
     service = FaceService(footage, clock, pool, StoredFaces(database, keyring), switch, has_model)
     return Enrichment(
-        name="faces", title=TITLE, models=lambda: [FACE_MODEL], workers=pool,
-        service=service, switch=switch, feed="tracks",
+        name="faces",
+        title=TITLE,
+        models=lambda: [FACE_MODEL],
+        workers=pool,
+        service=service,
+        switch=switch,
+        feed="tracks",
         stored_service=replace(service, is_installed=lambda: True),  # its worker names the model
-        share=lambda shares: shares.faces, overload_share=0.05, advance_s=20.0, max_failures=2,
-    )  # fmt: skip
+        share=lambda shares: shares.faces,
+        overload_share=0.05,
+        advance_s=20.0,
+        max_failures=2,
+    )

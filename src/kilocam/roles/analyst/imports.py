@@ -166,10 +166,14 @@ class ImportAnalysis:
                 rows = await load_windows(transaction, key, part.span.start_us, part.span.end_us)
                 stored_us = [row["start_us"] for row in rows if not row["is_due"]]
         task = ImportTask(
-            key=key, part=part, labels=enabled_labels(classes), stored_us=frozenset(stored_us),
-            corrections=await self.corrections.of_camera(key), erased=erased,
+            key=key,
+            part=part,
+            labels=enabled_labels(classes),
+            stored_us=frozenset(stored_us),
+            corrections=await self.corrections.of_camera(key),
+            erased=erased,
             needs_pictures=await self.enrichments.needs_pictures(key),
-        )  # fmt: skip
+        )
         return task, await self.workers.do(task)
 
     async def _take_outcome(
@@ -227,10 +231,15 @@ class ImportAnalysis:
         _, merged = await asyncio.to_thread(match_events, outcome, stored)
         key, results = task.key, late_results(found, (), now_us())
         skipped = [
-            SkippedWindow(window=window, version=PIPELINE_VERSION, partition=key.partition,
-                          position=SETTLED, reason=reason)
+            SkippedWindow(
+                window=window,
+                version=PIPELINE_VERSION,
+                partition=key.partition,
+                position=SETTLED,
+                reason=reason,
+            )
             for window, reason in outcome.skipped
-        ]  # fmt: skip
+        ]
         disabled = (OBJECT_LABELS - task.labels) | await self.enrichments.disabled_of(key)
         await DisabledClassLog(self.database, lambda _: disabled).save(outcome.windows)
         async with run.transaction(NextStep(asdict(state))) as transaction:

@@ -186,9 +186,13 @@ class _AnalystProcess:
         self._command = _worker_command(installation)
         self._model_file = installation.data.model_status(child.name)
         self._models = DetectorSelection(
-            self._settings.analysis, models_directory(), self._bus, self._clock, self._model_file,
+            self._settings.analysis,
+            models_directory(),
+            self._bus,
+            self._clock,
+            self._model_file,
             look_command=self._command,
-        )  # fmt: skip
+        )
 
     async def run(self) -> None:
         child, database, models = self._child, self._database, self._models
@@ -253,13 +257,22 @@ class _AnalystProcess:
         storage = LiveResultStorage(database, DisabledClassLog(database, disabled_of))
         parts = EnrichmentParts(
             turns=WorkerTurns() if self._limits.has_small_memory else None,
-            footage=ArchiveFootage(archive), sound=ArchiveSound(archive), database=database,
-            clock=self._clock, settings=self._settings, switches=switches, objects=storage,
-            states=self._states, labels=by_camera.labels_of, keyring=self._installation.keyring,
-            parcel_areas=self._corrections.parcel_areas, state_boxes=self._corrections.state_boxes,
-            corrections=self._corrections.of_camera, recording_gaps=archive.gaps,
+            footage=ArchiveFootage(archive),
+            sound=ArchiveSound(archive),
+            database=database,
+            clock=self._clock,
+            settings=self._settings,
+            switches=switches,
+            objects=storage,
+            states=self._states,
+            labels=by_camera.labels_of,
+            keyring=self._installation.keyring,
+            parcel_areas=self._corrections.parcel_areas,
+            state_boxes=self._corrections.state_boxes,
+            corrections=self._corrections.of_camera,
+            recording_gaps=archive.gaps,
             erased=lambda *time: self._installation.erasures.current().within(*time),
-        )  # fmt: skip
+        )
         enrichments = await stack.enter_async_context(enrichment_runner(parts))
         storage.on_saved = enrichments.add_objects
         return storage, enrichments
@@ -338,9 +351,13 @@ class _AnalystProcess:
         worker.add(OperationKind("analyse_windows", late.step))
         pool = self._import_workers(stack, analyst)
         imports = ImportAnalysis(
-            database=database, workers=pool, worker_count=pool.size, enrichments=stored,
-            corrections=self._corrections, classes=classes,
-        )  # fmt: skip
+            database=database,
+            workers=pool,
+            worker_count=pool.size,
+            enrichments=stored,
+            corrections=self._corrections,
+            classes=classes,
+        )
         worker.add(OperationKind(ANALYSE_IMPORT_KIND, imports.step, imports.undo))
         listen = partial(self._bus.broadcast(ORDER_TOPIC).listen, lambda _: worker.wake())
         return [worker.run, listen, pool.yield_to_live_cameras]

@@ -43,19 +43,33 @@ def parcel_enrichment(
 
     store = ParcelStore(database, load_camera_rules)
     service = ParcelService(
-        footage=footage, clock=clock, embedder=embedder, decoder=decoder, areas_of=areas_of,
+        footage=footage,
+        clock=clock,
+        embedder=embedder,
+        decoder=decoder,
+        areas_of=areas_of,
         is_installed=partial(is_installed, DESCRIPTION_MODEL, models),
-        masks_of=lambda key: rules.masks(*key), corrections_of=corrections_of,
-        load_objects=stored_objects, sink=store,
-    )  # fmt: skip
+        masks_of=lambda key: rules.masks(*key),
+        corrections_of=corrections_of,
+        load_objects=stored_objects,
+        sink=store,
+    )
     # An area also applies to imported footage from before it was drawn. The worker names a missing
     # model.
     stored = replace(
-        service, areas_of=lambda key: [replace(each, since_us=0) for each in areas_of(key)],
+        service,
+        areas_of=lambda key: [replace(each, since_us=0) for each in areas_of(key)],
         is_installed=lambda: True,
-    )  # fmt: skip
+    )
     return Enrichment(
-        name="parcels", title="finding parcels", service=service, advance_s=20.0,
-        share=lambda shares: shares.parcels, overload_share=0.02,
-        models=lambda: [DESCRIPTION_MODEL], workers=decoder, feed="windows", stored_service=stored,
-    )  # fmt: skip
+        name="parcels",
+        title="finding parcels",
+        service=service,
+        advance_s=20.0,
+        share=lambda shares: shares.parcels,
+        overload_share=0.02,
+        models=lambda: [DESCRIPTION_MODEL],
+        workers=decoder,
+        feed="windows",
+        stored_service=stored,
+    )

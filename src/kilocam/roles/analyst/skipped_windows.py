@@ -51,12 +51,18 @@ def late_results(
     versions = {row["start_us"]: row["version"] for row in rows}
     return [
         WindowResult(
-            window=each.window, version=versions.get(each.window.start_us, PIPELINE_VERSION),
-            partition=each.window.key.partition, position=SETTLED, objects=each.objects,
-            looked_us=now_us, changed=each.changed, stages=each.stages, pictures=each.pictures,
+            window=each.window,
+            version=versions.get(each.window.start_us, PIPELINE_VERSION),
+            partition=each.window.key.partition,
+            position=SETTLED,
+            objects=each.objects,
+            looked_us=now_us,
+            changed=each.changed,
+            stages=each.stages,
+            pictures=each.pictures,
         )
         for each in found
-    ]  # fmt: skip
+    ]
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,11 +125,15 @@ class SkippedWindowAnalysis:
             spans = self.archive.spans(key, hole.start_us, hole.end_us)
             counts["waiting"] += sum(each.end_us - each.start_us for each in spans) // WINDOW_US
         return [
-            Window(tenant=key.tenant, camera=key.camera, start_us=start_us,
-                   end_us=min(next_us, start_us + WINDOW_US))
+            Window(
+                tenant=key.tenant,
+                camera=key.camera,
+                start_us=start_us,
+                end_us=min(next_us, start_us + WINDOW_US),
+            )
             for start_us, next_us in pairwise(sorted({*known, *due, end_us + WINDOW_US}))
             if start_us in due and start_us < end_us
-        ], end_us  # fmt: skip
+        ], end_us
 
     async def _analyse(
         self, key: CameraKey, windows: Sequence[Window], counts: Counter[str]

@@ -85,10 +85,15 @@ def sound_enrichment(
     )
     past = PastAudioStore(database, MAX_PAUSE_US)
     return Enrichment(
-        name=SOUNDS, title=_TITLE, service=service, share=lambda shares: shares.speech / 2,
-        models=lambda: [SOUND_MODEL, FORMER_SOUND_MODEL], workers=pool, feed="audio",
+        name=SOUNDS,
+        title=_TITLE,
+        service=service,
+        share=lambda shares: shares.speech / 2,
+        models=lambda: [SOUND_MODEL, FORMER_SOUND_MODEL],
+        workers=pool,
+        feed="audio",
         stored_service=AudioService(
             footage, clock, stored_pool or pool, past, find_model=service.find_model
         ),
         stored_workers=stored_pool,
-    )  # fmt: skip
+    )

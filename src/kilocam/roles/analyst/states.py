@@ -35,14 +35,27 @@ def state_enrichment(
     """`pool` is the worker that holds SigLIP2."""
     boxes = EncryptedStateBoxStore(database, keyring)
     service = StateService(
-        footage, clock, pool, boxes, StatePeriodStore(database), masks_of,
-        partial(_find_model, models_directory()), boxes_of, gaps_of,
-    )  # fmt: skip
+        footage,
+        clock,
+        pool,
+        boxes,
+        StatePeriodStore(database),
+        masks_of,
+        partial(_find_model, models_directory()),
+        boxes_of,
+        gaps_of,
+    )
     return Enrichment(
-        name=STATES, title="states", service=service, share=lambda shares: shares.states,
-        overload_share=0.05, advance_s=20.0, models=lambda: [DESCRIPTION_MODEL], workers=pool,
+        name=STATES,
+        title="states",
+        service=service,
+        share=lambda shares: shares.states,
+        overload_share=0.05,
+        advance_s=20.0,
+        models=lambda: [DESCRIPTION_MODEL],
+        workers=pool,
         feed="boxes",
-    )  # fmt: skip
+    )
 
 
 def _find_model(models: Path) -> str:

@@ -115,11 +115,16 @@ class StoredEnrichments:
         at_us = max(at_us, whole.start_us)
         part = Span(start_us=at_us, end_us=min(whole.end_us, at_us + STEP_US))
         await self._corrections.of_camera(key)
-        await _run_all([
-            self._enrich_audio(key, whole, part, states),
-            self._enrich_events(key, whole, part, states),
-            *(self._find_states(key, part, each) for each in self._replays(key, states, "boxes")),
-        ])  # fmt: skip
+        await _run_all(
+            [
+                self._enrich_audio(key, whole, part, states),
+                self._enrich_events(key, whole, part, states),
+                *(
+                    self._find_states(key, part, each)
+                    for each in self._replays(key, states, "boxes")
+                ),
+            ]
+        )
         left_us = sum(max(0, e.end_us - max(e.start_us, part.end_us)) for e in spans)
         done = 1 - left_us / max(1, sum(each.end_us - each.start_us for each in spans))
         return {"at_us": part.end_us, "states": _dump_states(states)}, done

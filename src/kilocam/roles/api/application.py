@@ -154,18 +154,34 @@ async def build_application(
     if installation.settings.llm.is_local and server.is_first:
         model_manager.require(VISION_MODEL)
     on_events, judge = await event_operations(
-        installation, stores, services, server, stack, notifications=notifications, health=health,
-        conditions=notifying.conditions, exports=exports,
-    )  # fmt: skip
+        installation,
+        stores,
+        services,
+        server,
+        stack,
+        notifications=notifications,
+        health=health,
+        conditions=notifying.conditions,
+        exports=exports,
+    )
     alerts = AlertChecker(
-        queue=CheckQueue(stores.database), searches=stores.searches, events=stores.events,
-        feed=stores.feed, judge=judge, tenants=stores.fleet.tenant_ids, on_alert=notifications.wake,
-    )  # fmt: skip
+        queue=CheckQueue(stores.database),
+        searches=stores.searches,
+        events=stores.events,
+        feed=stores.feed,
+        judge=judge,
+        tenants=stores.fleet.tenant_ids,
+        on_alert=notifications.wake,
+    )
     overview = health_operations(
-        installation, stores, health, models=model_manager, efforts=server.efforts,
+        installation,
+        stores,
+        health,
+        models=model_manager,
+        efforts=server.efforts,
         model_report=lambda: read_model_status(installation.data.run, server.models),
         notifying=notifying,
-    )  # fmt: skip
+    )
     on_people, site_people = await people_operations(
         installation.keyring, stores, notifications.rules, stack
     )
@@ -174,9 +190,7 @@ async def build_application(
         *camera_operations(installation, stores, health, networks),
         *on_events,
         *import_operations(installation, stores, server.bus, stack),
-        UserOperations(
-            stores.users, sign_in.credentials, notifications.inbox, authors
-        ),
+        UserOperations(stores.users, sign_in.credentials, notifications.inbox, authors),
         AuditOperations(stores.audit_log, stores.users, documents),
         AccountOperations(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
         HttpsOperations(https, is_shared=installation.is_shared),
@@ -186,8 +200,14 @@ async def build_application(
         overview,
         *_settings_operations(installation, stores, server, model_manager, networks),
         CaseOperations(
-            documents=documents, files=clips, keeping=keeping, exports=exports,
-            events=stores.events, users=stores.users, authors=authors, exporter=exporter,
+            documents=documents,
+            files=clips,
+            keeping=keeping,
+            exports=exports,
+            events=stores.events,
+            users=stores.users,
+            authors=authors,
+            exporter=exporter,
         ),
         *notifying.operations,
         EventAddressOperations(stores.fleet),
@@ -197,26 +217,47 @@ async def build_application(
         SiteListOperations(stores.site_links),
         erasing,
         site_erasures,
-    )  # fmt: skip
+    )
     for operations in subjects:
         operations.register(catalogue)
     app = _make_routes(installation, stores, services, exports, controls)
     TunnelRoute(stores.site_links, identity, servers.process_count).mount(app)
     sign_in.mount(app)
     ShareLinkRoutes(
-        documents=documents, files=clips, sessions=stores.sessions, identity=identity,
-        authors=authors, guesses=sign_in.guesses, zone_of=stores.users.zone, exporter=exporter,
-    ).mount(app)  # fmt: skip
+        documents=documents,
+        files=clips,
+        sessions=stores.sessions,
+        identity=identity,
+        authors=authors,
+        guesses=sign_in.guesses,
+        zone_of=stores.users.zone,
+        exporter=exporter,
+    ).mount(app)
     return ApiApplication(
-        app, catalogue, https, notifications, services.limit, servers, clips, health, alerts,
-        overview, notifying.follower, site_people, site_erasures, erasures,
-    )  # fmt: skip
+        app,
+        catalogue,
+        https,
+        notifications,
+        services.limit,
+        servers,
+        clips,
+        health,
+        alerts,
+        overview,
+        notifying.follower,
+        site_people,
+        site_erasures,
+        erasures,
+    )
 
 
 def _settings_operations(
-    installation: Installation, stores: ApiStores, server: ApiServer, model_manager: ModelManager,
+    installation: Installation,
+    stores: ApiStores,
+    server: ApiServer,
+    model_manager: ModelManager,
     networks: TenantNetworks,
-) -> Sequence[OperationGroup]:  # fmt: skip
+) -> Sequence[OperationGroup]:
     documents = stores.fleet.documents
     return (
         CameraDeviceOperations(stores.fleet, server.devices),
@@ -225,16 +266,22 @@ def _settings_operations(
         ModelCatalogueOperations(model_manager, stores.operations),
         MutedCameraOperations(stores.fleet),
         OutputSettingOperations(
-            stores.fleet, installation.keyring, installation.data,
-            OutputStatusReader(stores.database, installation.settings.stream), networks,
+            stores.fleet,
+            installation.keyring,
+            installation.data,
+            OutputStatusReader(stores.database, installation.settings.stream),
+            networks,
         ),
-    )  # fmt: skip
+    )
 
 
 def _make_routes(
-    installation: Installation, stores: ApiStores, services: ApiServices,
-    exports: ExportOperations, controls: CameraControls,
-) -> WebApp:  # fmt: skip
+    installation: Installation,
+    stores: ApiStores,
+    services: ApiServices,
+    exports: ExportOperations,
+    controls: CameraControls,
+) -> WebApp:
     """The routes of a complete catalogue, and the streams; all of them reach sites, too."""
     catalogue, identity, errors = services.catalogue, services.identity, ProblemTranslator(PROBLEMS)
     cameras, regions, site_calls = stores.cameras, stores.regions, SiteCalls(stores.site_links)

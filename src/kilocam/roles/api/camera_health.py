@@ -168,12 +168,15 @@ class CameraHealthMonitor:
         offsets = await self._store.clock_offsets(tenant) if watched else {}
         verdicts = [
             FaultVerdict(
-                key=CameraKey(tenant, camera), label=cast("FaultLabel", label), is_present=False,
-                since_us=now_us, at_us=now_us,
+                key=CameraKey(tenant, camera),
+                label=cast("FaultLabel", label),
+                is_present=False,
+                since_us=now_us,
+                at_us=now_us,
             )
             for camera in lasting.keys() - watched
             for label in lasting[camera]
-        ]  # fmt: skip
+        ]
         for camera, check in state.checks.items():
             report, known = statuses.get(check.key), lasting.get(camera, ())
             for verdict in check.observe(now_us, report, offsets.get(camera), known):

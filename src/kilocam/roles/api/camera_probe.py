@@ -62,10 +62,15 @@ class PlayingProber:
         except NoSubStream as error:
             return SubStreamOut(found=False, reason=str(error)), ""
         shown = SubStreamOut(
-            found=True, detect_url=redact_camera_url(sub.url), source=sub.source, fit=sub.fit,
-            codec=sub.picture.codec, width=sub.picture.width, height=sub.picture.height,
+            found=True,
+            detect_url=redact_camera_url(sub.url),
+            source=sub.source,
+            fit=sub.fit,
+            codec=sub.picture.codec,
+            width=sub.picture.width,
+            height=sub.picture.height,
             advice=sub.advice,
-        )  # fmt: skip
+        )
         return shown, sub.url
 
 

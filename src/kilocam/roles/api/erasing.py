@@ -24,9 +24,15 @@ def erasure_operations(
     local = LocalPreview(rows, stores.playback, OutputStatusReader(database, settings.stream))
     sites = SiteErasures(long, local, stores.regions, SiteCameras(database, stores.fleet))
     steps = ErasureSteps(
-        long=long, rows=rows, local=local, sites=sites, files=files,
-        documents=stores.fleet.documents, hidden=installation.erasures,
-        machines=installation.footage_machines, edge=settings.edge,
-    )  # fmt: skip
+        long=long,
+        rows=rows,
+        local=local,
+        sites=sites,
+        files=files,
+        documents=stores.fleet.documents,
+        hidden=installation.erasures,
+        machines=installation.footage_machines,
+        edge=settings.edge,
+    )
     events = EventLookup(stores.events, stores.cameras, stores.regions)
     return ErasureOperations(long, sites, stores.cameras, events), sites, steps

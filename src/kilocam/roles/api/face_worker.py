@@ -113,10 +113,12 @@ class FaceWorker:
             times = boxes[0].at_us, boxes[-1].at_us + FOLLOWING_US
             with suppress(FootageError):
                 task = FaceTask(
-                    key=key, masks=masks, is_enrolment=True,
+                    key=key,
+                    masks=masks,
+                    is_enrolment=True,
                     pictures=[with_neighbours(event.id, each, objects) for each in boxes],
                     footage=await read_footage(self._footage, key, *times, TIMEOUT_S),
-                )  # fmt: skip
+                )
                 outcomes.append(await self._do(task))
         return _best_sample(outcomes or [FaceOutcome(problem="unreadable")], _EVENT_PROBLEMS)
 

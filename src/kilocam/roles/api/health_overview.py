@@ -74,10 +74,15 @@ def health_operations(
     )
     efforts_of = partial(list_efforts, statuses, efforts)
     overview = HealthOperations(
-        checks, failures, fleet, system.storage, clock, efforts=efforts_of,
+        checks,
+        failures,
+        fleet,
+        system.storage,
+        clock,
+        efforts=efforts_of,
         measure_cpu=system.measure_cpu,
         is_checker=notifying.service.checks_health if notifying else None,
-    )  # fmt: skip
+    )
     overview.add(site_check(stores.regions, overview.health))
     if notifying:
         notifying.service.problems.read_report = overview.report

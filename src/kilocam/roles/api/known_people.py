@@ -28,9 +28,11 @@ async def people_operations(
     worker = face_worker(models_directory(), stores.footage, database)
     sampler = await stack.enter_async_context(worker)
     kept = PeopleStores(
-        documents=stores.fleet.documents, people=PeopleStore(database, keyring),
-        events=EventFaceStore(database), directory=cameras.people,
-    )  # fmt: skip
+        documents=stores.fleet.documents,
+        people=PeopleStore(database, keyring),
+        events=EventFaceStore(database),
+        directory=cameras.people,
+    )
     sites, lookup = SitePeople(kept, regions), EventLookup(stores.events, cameras, regions)
     faces = EventFaces(
         sampler, stores.events, kept.events, cameras=cameras, masks=stores.masks, regions=regions

@@ -52,9 +52,13 @@ class ModelWorker(Generic[Task, Outcome]):
     """The worker of the `kind` that runs the model `name`; it answers within `serving`."""
 
     def __init__(
-        self, name: str, kind: str, directory: Path, idle_s: float,
+        self,
+        name: str,
+        kind: str,
+        directory: Path,
+        idle_s: float,
         max_rss_bytes: int = _OPTIONS.max_rss_bytes,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._name, self._directory = name, directory
         options = replace(_OPTIONS, idle_s=idle_s, max_rss_bytes=max_rss_bytes)
         self.pool = WorkerPool[Task, Outcome](enrichment_command(directory, kind), options)

@@ -76,17 +76,24 @@ class Notifying:
 
 
 def build_notifying(
-    installation: Installation, stores: ApiStores, catalogue: Catalogue, networks: TenantNetworks,
+    installation: Installation,
+    stores: ApiStores,
+    catalogue: Catalogue,
+    networks: TenantNetworks,
     check_picture: CheckPicture,
-) -> Notifying:  # fmt: skip
+) -> Notifying:
     """Rules act by the operations of `catalogue`, which may be added later."""
     documents = stores.fleet.documents
     notified = NotifiedEvents(stores.events, stores.playback, stores.cameras, stores.regions)
     actions = RuleActions(
-        catalogue=catalogue, documents=documents, cipher=AddressCipher(installation.keyring),
-        networks=networks, audit_log=stores.audit_log, translator=ProblemTranslator(PROBLEMS),
+        catalogue=catalogue,
+        documents=documents,
+        cipher=AddressCipher(installation.keyring),
+        networks=networks,
+        audit_log=stores.audit_log,
+        translator=ProblemTranslator(PROBLEMS),
         event=share_calls(notified.event),
-    )  # fmt: skip
+    )
     notifications = _notification_service(installation, stores, networks, notified, actions)
     stores.users.on_administrator = partial(
         notifications.rules.add_fault_rule, language=notifications.language
@@ -95,19 +102,27 @@ def build_notifying(
     conditions = RegionConditions(notifications, stores.cameras, stores.regions)
     follower = RegionFollower(notifications, faults, stores.cameras, stores.regions, conditions)
     health = CameraHealthMonitor(
-        stores.database, stores.statuses, tenants=stores.fleet.tenant_ids,
-        footage=stores.playback.footage, is_checker=notifications.checks_health,
+        stores.database,
+        stores.statuses,
+        tenants=stores.fleet.tenant_ids,
+        footage=stores.playback.footage,
+        is_checker=notifications.checks_health,
         region_faults=follower.faults,
-    )  # fmt: skip
+    )
     backfills = BackfillRequestStore(stores.database, installation.limits.shares.divide(1).backfill)
     local = LocalEvidence(
         stores.database, notifications.past, backfills, notifications.abilities, check_picture
     )
     evidence = RegionEvidence(local, stores.events, stores.cameras, stores.regions)
     rules = NotificationRuleOperations(
-        notifications, stores.fleet.rules, stores.cameras, stores.regions, actions=actions,
-        conditions=conditions, evidence=evidence,
-    )  # fmt: skip
+        notifications,
+        stores.fleet.rules,
+        stores.cameras,
+        stores.regions,
+        actions=actions,
+        conditions=conditions,
+        evidence=evidence,
+    )
     notifications.further_steps["looking for absences"] = rules.absences.check, CHECK_S
     operations: Sequence[OperationGroup] = (
         rules,
@@ -145,25 +160,42 @@ def _notification_service(
     settings, keyring = installation.settings, installation.keyring
     documents, inbox = stores.fleet.documents, Inbox(stores.database)
     sender = NotificationSender(
-        database=stores.database, documents=documents, users=stores.users, inbox=inbox,
-        picture=share_calls(notified.picture), event=actions.event, actions=actions.receivers,
-        push=PushSender(keyring, settings.push), cipher=AddressCipher(keyring),
-        services=ServiceSender(networks.service_rule), path=share_calls(path),
-        public_url=settings.http.public_url, searches=stores.searches, known_names=known_names,
-    )  # fmt: skip
+        database=stores.database,
+        documents=documents,
+        users=stores.users,
+        inbox=inbox,
+        picture=share_calls(notified.picture),
+        event=actions.event,
+        actions=actions.receivers,
+        push=PushSender(keyring, settings.push),
+        cipher=AddressCipher(keyring),
+        services=ServiceSender(networks.service_rule),
+        path=share_calls(path),
+        public_url=settings.http.public_url,
+        searches=stores.searches,
+        known_names=known_names,
+    )
     lock = ExclusiveLock(installation.database_url, installation.database_secrets, "health checks")
     hits = RuleHitStore(stores.database, load_camera_rules)
     rules = StoredRules(stores.database, stores.searches, stores.events)
     return NotificationService(
-        documents=documents, users=stores.users, events=stores.events, searches=stores.searches,
-        feed=stores.feed, rules=rules,
+        documents=documents,
+        users=stores.users,
+        events=stores.events,
+        searches=stores.searches,
+        feed=stores.feed,
+        rules=rules,
         past=PastMatcher(stores.searches.matcher, stores.events, hits),
         problems=ProblemNotifier(stores.database, stores.users, rules, sender.wake),
-        inbox=inbox, sender=sender, visible=visible, shows_picture=shows_picture,
-        known_names=known_names, abilities=AbilityReader(stores.database, _missing_model),
+        inbox=inbox,
+        sender=sender,
+        visible=visible,
+        shows_picture=shows_picture,
+        known_names=known_names,
+        abilities=AbilityReader(stores.database, _missing_model),
         language=settings.site.language,
         health_lock=lock if installation.has_api_peers else None,
-    )  # fmt: skip
+    )
 
 
 def _missing_model(label: str) -> str:

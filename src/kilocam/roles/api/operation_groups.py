@@ -155,8 +155,11 @@ async def event_operations(
     """Operations on footage and events in the order for clients, and their picture check."""
     settings, zone = installation.settings, installation.settings.site.zone
     database, fleet, cameras, events = (
-        stores.database, stores.fleet, stores.cameras, stores.events
-    )  # fmt: skip
+        stores.database,
+        stores.fleet,
+        stores.cameras,
+        stores.events,
+    )
     limit, zone_of = services.limit, stores.users.zone
     models = ModelOperations(lambda: read_model_status(installation.data.run, server.models))
     queries = SharedQueries(stores.regions, events, cameras, fleet)
@@ -174,13 +177,22 @@ async def event_operations(
         DigestService(database, zone), fleet, cameras, zone_of=zone_of, regions=stores.regions
     )
     sources = AnswerSources(
-        fleet=fleet, statuses=health, cameras=cameras, events=events,
-        similarity=similarity, backfills=backfills, hits=hits,
+        fleet=fleet,
+        statuses=health,
+        cameras=cameras,
+        events=events,
+        similarity=similarity,
+        backfills=backfills,
+        hits=hits,
         paths=PathLookup(PathStore(stores.database), stores.regions),
-        playback=stores.playback, digests=digests, searches=stores.searches, pictures=pictures,
+        playback=stores.playback,
+        digests=digests,
+        searches=stores.searches,
+        pictures=pictures,
         abilities=AllAbilities(notifications.abilities, stores.regions).load_quickly,
-        state_boxes=stores.state_boxes.boxes, imported=stores.imported,
-    )  # fmt: skip
+        state_boxes=stores.state_boxes.boxes,
+        imported=stores.imported,
+    )
     asking = AskOperations(
         answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of, queries=queries
     )
@@ -239,15 +251,25 @@ def _alert_operations(
     targets = ConditionTargets(notifications, rules, stores.cameras, regions)
     return (
         SavedSearchOperations(
-            stores.searches, stores.cameras, asking.read_alert,
-            remove_rules=notifications.rules.remove_alert_rules, regions=regions, targets=targets,
-            conditions=conditions, has_captions=installation.settings.llm.describes,
+            stores.searches,
+            stores.cameras,
+            asking.read_alert,
+            remove_rules=notifications.rules.remove_alert_rules,
+            regions=regions,
+            targets=targets,
+            conditions=conditions,
+            has_captions=installation.settings.llm.describes,
         ),
         AlertPlanOperations(
-            notifications, rules, asking.read_alert, pictures, regions, conditions=conditions,
+            notifications,
+            rules,
+            asking.read_alert,
+            pictures,
+            regions,
+            conditions=conditions,
             targets=targets,
         ),
-    )  # fmt: skip
+    )
 
 
 def _review_operations(stores: ApiStores, digests: DigestOperations) -> Sequence[OperationGroup]:

@@ -59,10 +59,15 @@ async def picture_searches(
         descriptions = DescriptionSearch(database, workers, missing, nearest, clock)
         hybrid = HybridSearch(stores.events, descriptions)
         similarity = SimilarityOperations(
-            index=SimilarityIndex(database), same_objects=SameObjectSearch(database, missing),
-            events=stores.events, cameras=stores.cameras, problem=problem,
-            encode=workers.encode_picture, documents=stores.fleet.documents, queries=queries,
-        )  # fmt: skip
+            index=SimilarityIndex(database),
+            same_objects=SameObjectSearch(database, missing),
+            events=stores.events,
+            cameras=stores.cameras,
+            problem=problem,
+            encode=workers.encode_picture,
+            documents=stores.fleet.documents,
+            queries=queries,
+        )
         async with missing.serving(), nearest.copying(), AsyncExitStack() as stack:
             vision = await _open_vision_model(installation, stack, is_first=is_first)
             checks = PictureCheckService(database, workers, missing, vision, CropClassifier.load())

@@ -183,13 +183,17 @@ class CameraPlacement:
             self._labels_read = time.monotonic(), len(cameras)
 
     def _camera_list(self, part: Sequence[_Listed]) -> CameraList:
-        return CameraList(cameras={
-            str(camera.key): ListedCamera(
-                entry=json.dumps(camera_item(camera, self._cipher)), is_paused=camera.paused,
-                labels=labels, only_on=only_on,
-            )
-            for camera, labels, only_on in part
-        })  # fmt: skip
+        return CameraList(
+            cameras={
+                str(camera.key): ListedCamera(
+                    entry=json.dumps(camera_item(camera, self._cipher)),
+                    is_paused=camera.paused,
+                    labels=labels,
+                    only_on=only_on,
+                )
+                for camera, labels, only_on in part
+            }
+        )
 
 
 def _log_moves(before: PlacementPlan | None, plan: PlacementPlan) -> None:

@@ -134,11 +134,17 @@ class _ControlLoop:
         bootstrapping = asyncio.Lock()
         self._shards = [
             ShardWork(
-                shard, installation, control, bus, rules=self._rules, bootstrapping=bootstrapping,
-                keep_us=lambda: self._keep_us, is_acting=lambda: self._is_acting,
+                shard,
+                installation,
+                control,
+                bus,
+                rules=self._rules,
+                bootstrapping=bootstrapping,
+                keep_us=lambda: self._keep_us,
+                is_acting=lambda: self._is_acting,
             )
             for shard in installation.shards
-        ]  # fmt: skip
+        ]
         self._declared_s = 0.0
         self._placement_problems: list[str] = []
 
@@ -273,20 +279,30 @@ class _ControlLoop:
         declared = {CameraKey(c.tenant or DEFAULT_TENANT, c.id) for c in settings.camera}
         cameras = [
             AssignedCamera(
-                tenant=a.tenant, camera=a.camera, url=a.url, declared=a.key in declared,
-                keep_us=a.keep_us or settings.storage.keep, own_keep=a.keep_us is not None,
-                detect_url=a.detect_url, transport=a.transport, options=a.options,
+                tenant=a.tenant,
+                camera=a.camera,
+                url=a.url,
+                declared=a.key in declared,
+                keep_us=a.keep_us or settings.storage.keep,
+                own_keep=a.keep_us is not None,
+                detect_url=a.detect_url,
+                transport=a.transport,
+                options=a.options,
                 restricted=a.restricted,
             )
             for a in found.cameras
-        ]  # fmt: skip
+        ]
         paused = [
             AssignedCamera(
-                tenant=key.tenant, camera=key.camera, url="", paused=True,
-                keep_us=keep_us or settings.storage.keep, own_keep=keep_us is not None,
+                tenant=key.tenant,
+                camera=key.camera,
+                url="",
+                paused=True,
+                keep_us=keep_us or settings.storage.keep,
+                own_keep=keep_us is not None,
             )
             for key, keep_us in found.paused
-        ]  # fmt: skip
+        ]
         unstored = declared - {each.key for each in (*cameras, *paused)}
         cameras += [
             declared_camera(each, settings.storage.keep)

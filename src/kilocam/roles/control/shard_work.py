@@ -74,9 +74,12 @@ class ShardWork:
         self._is_acting = is_acting
         self._long_transactions = LongTransactionCheck(self._control)
         self._events = EventRetention(
-            self._control, installation.footage, keep_us,
-            elsewhere=partial(oldest_reported_footage, control), rules=lambda: rules.cameras,
-        )  # fmt: skip
+            self._control,
+            installation.footage,
+            keep_us,
+            elsewhere=partial(oldest_reported_footage, control),
+            rules=lambda: rules.cameras,
+        )
         self._retry = RetryDelay(_log, f"checking shard {shard.name!r}", first_s=1, longest_s=5)
         self._prepared = asyncio.Event()
         self.tried = asyncio.Event()

@@ -141,17 +141,21 @@ class CardFilling:
         finished = FillState.FILLED, FillState.PARTLY, FillState.FAILED
         metrics = self._services.child.metrics("card")
         metrics.watch_counters(
-            "gaps", "Gaps for which a camera's card was asked, by result.", ("result",),
+            "gaps",
+            "Gaps for which a camera's card was asked, by result.",
+            ("result",),
             lambda: [((state.value,), count(state)) for state in finished],
-        )  # fmt: skip
+        )
         metrics.watch_counter(
-            "filled_seconds", "Footage that was filled from cameras' cards.",
+            "filled_seconds",
+            "Footage that was filled from cameras' cards.",
             lambda: count("filled_us") / 1e6,
-        )  # fmt: skip
+        )
         metrics.watch_gauge(
-            "gaps_waiting", "Gaps that wait to be filled from a camera's card.",
+            "gaps_waiting",
+            "Gaps that wait to be filled from a camera's card.",
             lambda: sum(CardReport.of(each).waiting for each in list(self._ledgers.values())),
-        )  # fmt: skip
+        )
 
 
 class _LedgerStore:

@@ -66,15 +66,41 @@ class CameraStatusWriter:
         texts, has_disk_error = [], self._has_disk_error()
         current: dict[tuple[str, str], _Line] = {}
         for status in statuses:
-            (tenant, camera, state, since_us, cause, reason, last_packet_us, _, size, frames, _,
-             pipeline, graph, offset_s, transport, lost_packets) = status  # fmt: skip
+            (
+                tenant,
+                camera,
+                state,
+                since_us,
+                cause,
+                reason,
+                last_packet_us,
+                _,
+                size,
+                frames,
+                _,
+                pipeline,
+                graph,
+                offset_s,
+                transport,
+                lost_packets,
+            ) = status
             line = self._before.get(status[:2]) or _Line(CameraKey(tenant, camera), size, frames)
             current[line.key] = line
             if has_disk_error and (not reason or state == "recording"):
                 reason = "; ".join(filter(None, (self._not_stored(line.key), reason)))
             lasting: tuple[object, ...]
-            lasting = (tenant, camera, state, since_us, reason, transport, pipeline, graph,
-                       offset_s, cause)  # fmt: skip
+            lasting = (
+                tenant,
+                camera,
+                state,
+                since_us,
+                reason,
+                transport,
+                pipeline,
+                graph,
+                offset_s,
+                cause,
+            )
             if sub_streams and (sub := sub_streams.get(line.key)):
                 lasting += sub.connection.state, sub.problem
             if lasting != line.lasting:

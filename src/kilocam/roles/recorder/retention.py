@@ -100,32 +100,43 @@ class RecorderRetention:
 
         metrics = child.metrics("retention")
         metrics.watch_gauges(
-            "short", "1 if footage goes, or will go, earlier than its rule says.", (),
+            "short",
+            "1 if footage goes, or will go, earlier than its rule says.",
+            (),
             of_report(lambda report: bool(report.warning)),
-        )  # fmt: skip
+        )
         metrics.watch_gauges(
-            "fits_seconds", "Age that footage can reach on the disks of the machine.", (),
+            "fits_seconds",
+            "Age that footage can reach on the disks of the machine.",
+            (),
             of_report(lambda report: report.fits_us and report.fits_us / 1e6),
-        )  # fmt: skip
+        )
         metrics.watch_gauges(
-            "promised_seconds", "Longest retention of the recorded cameras.", (),
+            "promised_seconds",
+            "Longest retention of the recorded cameras.",
+            (),
             of_report(lambda report: report.promised_us / 1e6),
-        )  # fmt: skip
+        )
         metrics.watch_gauges(
             "used_bytes", "Footage on the disks.", (), of_report(lambda report: report.used_bytes)
         )
         metrics.watch_gauges(
-            "capacity_bytes", "Space that footage may take on the disks.", (),
+            "capacity_bytes",
+            "Space that footage may take on the disks.",
+            (),
             of_report(lambda report: report.capacity_bytes),
-        )  # fmt: skip
+        )
         metrics.watch_gauges(
-            "waiting_files", "Files that are not thinned because their events are not known.", (),
+            "waiting_files",
+            "Files that are not thinned because their events are not known.",
+            (),
             of_report(lambda _: self._thinning.waiting_files),
-        )  # fmt: skip
+        )
         metrics.watch_counter(
-            "deleted_early_bytes", "Footage that was deleted for space before its time.",
+            "deleted_early_bytes",
+            "Footage that was deleted for space before its time.",
             lambda: usage.early.bytes if (usage := self._writer.retention.usage) else 0,
-        )  # fmt: skip
+        )
 
     async def run(self) -> None:
         """Work until cancelled."""

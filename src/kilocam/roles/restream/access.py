@@ -108,9 +108,12 @@ class RestreamAccess:
         """Admit the client at an IP address, or raise."""
         token = await self._authenticate(bearer, address)
         caller = Caller(
-            tenant=token.principal.tenant_for(wanted.tenant), principal=token.principal,
-            until_us=token.expires_us, address=address, audit_log=self._audit_log,
-        ).for_camera(wanted.camera)  # fmt: skip
+            tenant=token.principal.tenant_for(wanted.tenant),
+            principal=token.principal,
+            until_us=token.expires_us,
+            address=address,
+            audit_log=self._audit_log,
+        ).for_camera(wanted.camera)
         caller.need(Role.VIEWER, "watch_live", reach=Reach.CAMERA)
         key = CameraKey(caller.tenant, wanted.camera)
         await self._check_masks(caller, key)

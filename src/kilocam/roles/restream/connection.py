@@ -91,10 +91,14 @@ class RestreamConnection:
         self._udp: UdpSender | None = None
         self._heard_s = time.monotonic()
         self._rtsp = RtspServer(
-            self._resolve, session_id=secrets.token_hex(8), nonce="", digest=False,
-            asks_access=True, limits=_LIMITS,
+            self._resolve,
+            session_id=secrets.token_hex(8),
+            nonce="",
+            digest=False,
+            asks_access=True,
+            limits=_LIMITS,
             transports=ServerTransports(udp_ports=self._udp_ports),
-        )  # fmt: skip
+        )
 
     async def serve(self, reader: asyncio.StreamReader) -> None:
         """Answer requests until the connection ends."""

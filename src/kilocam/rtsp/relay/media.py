@@ -46,12 +46,16 @@ class RelayedMedia:
         self._clock = ReportClock()
         media = [
             SdpMedia(
-                media=track.media, payload_type=splicer.payload_type, codec=track.codec,
-                clock_rate=track.clock_rate, channels=track.channels, fmtp=track.fmtp,
+                media=track.media,
+                payload_type=splicer.payload_type,
+                codec=track.codec,
+                clock_rate=track.clock_rate,
+                channels=track.channels,
+                fmtp=track.fmtp,
                 control=f"track{number}",
             )
             for number, (track, splicer) in enumerate(zip(wanted, self._tracks, strict=True))
-        ]  # fmt: skip
+        ]
         self.description = Description(
             sdp=build_sdp(media, name=name), controls=tuple(each.control for each in media)
         )

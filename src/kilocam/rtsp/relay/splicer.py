@@ -22,8 +22,10 @@ _JUMP_S = 10
 _MIN_GAP_S = 0.1
 """Between two timelines; it leaves room for the last picture or sound of the old one."""
 _PARAMETER_SETS: dict[str, Callable[[str], tuple[bytes, ...]]] = {
-    "h264": sprop_parameter_sets, "h265": h265_parameter_sets, "mp4v-es": mpeg4_parameter_sets,
-}  # fmt: skip
+    "h264": sprop_parameter_sets,
+    "h265": h265_parameter_sets,
+    "mp4v-es": mpeg4_parameter_sets,
+}
 
 
 def is_rtp(packet: bytes) -> bool:
@@ -113,9 +115,15 @@ class TrackSplicer:
         if at_s != self._anchor_s:
             self._anchor_ts, self._anchor_s = ts, at_s
         head = _FRAME_AND_HEADER.pack(
-            b"$", self.channel, len(packet), first, second & 0x80 | self.payload_type,
-            sequence, ts, self._ssrc,
-        )  # fmt: skip
+            b"$",
+            self.channel,
+            len(packet),
+            first,
+            second & 0x80 | self.payload_type,
+            sequence,
+            ts,
+            self._ssrc,
+        )
         return ahead + head + packet[RTP_HEADER.size :]
 
     def relay_rtcp(self, packet: bytes, clock: ReportClock) -> bytes:
@@ -137,10 +145,14 @@ class TrackSplicer:
         if (parsed := parse_rtp(packet)) is None:
             return False
         return self._filter.belongs(
-            packet[1], parsed.sequence, parsed.timestamp, parsed.ssrc, parsed.payload,
+            packet[1],
+            parsed.sequence,
+            parsed.timestamp,
+            parsed.ssrc,
+            parsed.payload,
             expected=self.next_sequence - self._sequence_shift & 0xFFFF if self._is_spliced else -1,
             newest=self.newest_ts - self._ts_shift & _MASK,
-        )  # fmt: skip
+        )
 
     def _jumps(self, ts: int, at_s: float) -> bool:
         if (ts := ts + self._ts_shift & _MASK) == self.newest_ts:  # most packets of a picture

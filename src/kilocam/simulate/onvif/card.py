@@ -121,9 +121,12 @@ class SimulatedCard:
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         rtsp = RtspServer(
-            self._describe, session_id=secrets.token_hex(8), nonce=secrets.token_hex(16),
-            credentials=self._credentials, features=frozenset({_FEATURE}),
-        )  # fmt: skip
+            self._describe,
+            session_id=secrets.token_hex(8),
+            nonce=secrets.token_hex(16),
+            credentials=self._credentials,
+            features=frozenset({_FEATURE}),
+        )
         sending: asyncio.Task[None] | None = None
         try:
             with contextlib.suppress(OSError, RemoteProtocolError):

@@ -83,12 +83,16 @@ def _write_information(token: str, card: SimulatedCard) -> str:
     tracks = "".join(
         "<tt:Track>"
         + write_fields(
-            "tt", TrackToken=f"{kind.upper()}001", TrackType=kind, Description="", DataFrom=first,
+            "tt",
+            TrackToken=f"{kind.upper()}001",
+            TrackType=kind,
+            Description="",
+            DataFrom=first,
             DataTo=last,
         )
         + "</tt:Track>"
         for kind in _track_kinds(card)
-    )  # fmt: skip
+    )
     return (
         f"<tt:RecordingInformation>{write_fields('tt', RecordingToken=token)}"
         f"<tt:Source>{_SOURCE}</tt:Source>"

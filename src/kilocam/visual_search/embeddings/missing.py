@@ -144,11 +144,20 @@ class _DayQuery:
         end_us = day_us + DAY_US
         labels = [e for e in stored_labels(wanted.labels) or SEEN_LABELS if e in SEEN_LABELS]
         rows = await self.transaction.fetch(
-            _SQL["without_embedding"], self.tenant, self.model, list(wanted.cameras) or None,
-            labels, max(day_us, wanted.from_us or day_us), min(end_us, wanted.to_us or end_us),
-            list(wanted.zones) or None, list(excluded), counted, listed,
-            day_us - HOUR_US, end_us + HOUR_US,
-        )  # fmt: skip
+            _SQL["without_embedding"],
+            self.tenant,
+            self.model,
+            list(wanted.cameras) or None,
+            labels,
+            max(day_us, wanted.from_us or day_us),
+            min(end_us, wanted.to_us or end_us),
+            list(wanted.zones) or None,
+            list(excluded),
+            counted,
+            listed,
+            day_us - HOUR_US,
+            end_us + HOUR_US,
+        )
         return MissingEmbeddings(
             newest=[
                 EventWithoutEmbedding(*(row[name] for name in EventWithoutEmbedding._fields))

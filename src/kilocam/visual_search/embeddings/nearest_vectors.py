@@ -147,9 +147,12 @@ class NearestVectors:
             await self._drop_erased()
             while day := next(iter(self._wanted), None):
                 failure = LastingFailure(
-                    TASK_FAILING, "database", "copying embeddings for search",
-                    tenant=day.tenant, clock=self._clock,
-                )  # fmt: skip
+                    TASK_FAILING,
+                    "database",
+                    "copying embeddings for search",
+                    tenant=day.tenant,
+                    clock=self._clock,
+                )
                 try:
                     await self._copy(day)
                 except (KilocamError, OSError) as error:

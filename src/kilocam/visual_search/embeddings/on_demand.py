@@ -138,9 +138,13 @@ class OnDemandEmbeddings:
         return text if self._clock.monotonic_us() < until_us else ""
 
     async def order_missing(
-        self, tenant: str, model: str, wanted: EventFilter, first: Sequence[Event] = (),
+        self,
+        tenant: str,
+        model: str,
+        wanted: EventFilter,
+        first: Sequence[Event] = (),
         earlier: Sequence[EventFilter] = (),
-    ) -> EmbeddingOrder:  # fmt: skip
+    ) -> EmbeddingOrder:
         """Request the embeddings that the events of a filter lack: `first`, then the newest.
 
         `earlier` has the same filter for further times.
@@ -241,10 +245,14 @@ class OnDemandEmbeddings:
             )
             await self._index.save(
                 ObjectEmbedding(
-                    window=window, event_id=event.id, label=event.label, at_us=event.best_us,
-                    model=outcome.model, vector=outcome.vector,
+                    window=window,
+                    event_id=event.id,
+                    label=event.label,
+                    at_us=event.best_us,
+                    model=outcome.model,
+                    vector=outcome.vector,
                 )
-            )  # fmt: skip
+            )
         except (EventsNotFound, ResultRejected):
             return False
         return True

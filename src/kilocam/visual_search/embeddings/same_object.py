@@ -111,10 +111,15 @@ class SameObjectSearch:
             for model, each in examples.items():
                 samples = await vectors.camera_samples(model, each.start_us, [each.camera], labels)
                 size, mean = samples.get(each.camera, CameraSample(1, each.vector))
-                found.append(Appearance(
-                    model=model, start_us=each.start_us, vector=each.vector.tolist(),
-                    camera_mean=mean.tolist(), sample_size=size,
-                ))  # fmt: skip
+                found.append(
+                    Appearance(
+                        model=model,
+                        start_us=each.start_us,
+                        vector=each.vector.tolist(),
+                        camera_mean=mean.tolist(),
+                        sample_size=size,
+                    )
+                )
         return found
 
     async def find_appearance(
@@ -129,12 +134,15 @@ class SameObjectSearch:
         check_time_range(wanted.from_us or 0, wanted.to_us or sys.maxsize)
         examples = {
             each.model: _ForeignVector(
-                id="", camera="", label="", start_us=each.start_us,
+                id="",
+                camera="",
+                label="",
+                start_us=each.start_us,
                 vector=np.array(each.vector, np.float32),
                 sample=CameraSample(each.sample_size, np.array(each.camera_mean, np.float32)),
             )
             for each in appearances
-        }  # fmt: skip
+        }
         same = await self._find(tenant, examples, wanted, check_limit(limit), wait_s)
         embedder = self._missing.embedder
         models = {embedder.description_model(), embedder.appearance_model()}

@@ -53,9 +53,12 @@ class StoredVector:
     def from_row(cls, row: Row) -> Self:
         """Create it from a row of this package's queries."""
         return cls(
-            id=row["id"], camera=row["camera"], label=row["label"], start_us=row["start_us"],
+            id=row["id"],
+            camera=row["camera"],
+            label=row["label"],
+            start_us=row["start_us"],
             vector=_decode(row["vector"]),
-        )  # fmt: skip
+        )
 
 
 class VectorPage(NamedTuple):
@@ -105,9 +108,13 @@ class VectorReader:
         """The embeddings of one or more events, each with the time of its picture."""
         await use_custom_plans(self._transaction)
         rows = await self._transaction.fetch(
-            _SQL["by_id"], self.tenant, model, [each.id for each in events],
-            min(each.start_us for each in events) - HOUR_US, max(each.end_us for each in events),
-        )  # fmt: skip
+            _SQL["by_id"],
+            self.tenant,
+            model,
+            [each.id for each in events],
+            min(each.start_us for each in events) - HOUR_US,
+            max(each.end_us for each in events),
+        )
         return {row["id"]: (row["at_us"], _decode(row["vector"])) for row in rows}
 
     async def count_new(self, model: str, since: Mapping[int, int], most: int) -> dict[int, int]:
@@ -151,13 +158,14 @@ class VectorReader:
         """What objects of some classes usually look like on some cameras, around a time."""
         await use_custom_plans(self._transaction)
         wanted = EventFilter(
-            cameras=tuple(cameras), labels=tuple(labels),
-            from_us=at_us - _MEAN_RANGE_US, to_us=at_us + _MEAN_RANGE_US,
-        )  # fmt: skip
+            cameras=tuple(cameras),
+            labels=tuple(labels),
+            from_us=at_us - _MEAN_RANGE_US,
+            to_us=at_us + _MEAN_RANGE_US,
+        )
         rows = await self._transaction.fetch(
-            _SQL["camera_means"], self.tenant, model, *filter_parameters(wanted), at_us,
-            MEAN_SAMPLE,
-        )  # fmt: skip
+            _SQL["camera_means"], self.tenant, model, *filter_parameters(wanted), at_us, MEAN_SAMPLE
+        )
         return {row["camera"]: CameraSample(row["count"], _decode(row["vector"])) for row in rows}
 
     async def events(self, embeddings: Sequence[StoredVector]) -> dict[str, Event]:

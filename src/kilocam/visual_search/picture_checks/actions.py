@@ -46,9 +46,12 @@ async def caption_action(
             jpegs.append((await pictures.scene(event.camera, at_us)).jpeg)
     text = " ".join((await model.caption(jpegs, question)).split())[:MAX_CAPTION_LENGTH]
     return ActionCaption(
-        text=text.encode(errors="replace").decode(), language=language, model=model.name(),
-        picture_count=len(jpegs), problem="" if text else "outdated",
-    )  # fmt: skip
+        text=text.encode(errors="replace").decode(),
+        language=language,
+        model=model.name(),
+        picture_count=len(jpegs),
+        problem="" if text else "outdated",
+    )
 
 
 def _spread_times(event: Event, count: int) -> list[int]:

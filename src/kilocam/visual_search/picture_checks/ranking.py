@@ -127,9 +127,11 @@ class EventRanking:
             # A van is nearer to "a bus" than to a neutral text.
             return lambda picture, _: PictureScore.of_class(classifier, picture, name)
         description = await Description.encode(
-            conditions.search_text, {each.label for each in events},
-            lambda text: texts.encode(model, text), texts.logit_scale(model),
-        )  # fmt: skip
+            conditions.search_text,
+            {each.label for each in events},
+            lambda text: texts.encode(model, text),
+            texts.logit_scale(model),
+        )
         return partial(PictureScore.of, description)
 
     async def _read(self, events: Sequence[Event]) -> _Vectors:

@@ -90,11 +90,14 @@ class PictureCheckService:
             self._database, self._texts, self._missing, pictures, self._classifier
         )
         run = _CheckRun(
-            tenant=pictures.tenant, request=request, report=report, unreadable=self._unreadable,
+            tenant=pictures.tenant,
+            request=request,
+            report=report,
+            unreadable=self._unreadable,
             ranking=ranking,
             verdicts=EventVerdicts(self._database, self.vision, pictures, conditions),
             vision_name=self.vision.name() if request.is_english else "",
-        )  # fmt: skip
+        )
         with suppress(TimeoutError):
             async with asyncio.timeout(request.limit_s):
                 await run.check_events()

@@ -34,9 +34,14 @@ class StoredAnswers:
         times_us = [event.best_us for event in events]
         async with custom_plan_transaction(self.database, self.tenant) as transaction:
             rows = await transaction.fetch(
-                _SQL["answers"], self.tenant, [*wanted], self.model, self._digest(),
-                min(times_us, default=0), max(times_us, default=0),
-            )  # fmt: skip
+                _SQL["answers"],
+                self.tenant,
+                [*wanted],
+                self.model,
+                self._digest(),
+                min(times_us, default=0),
+                max(times_us, default=0),
+            )
         return {r["id"]: r["yes"] for r in rows if wanted[r["id"]] == (r["at_us"], r["masks"])}
 
     async def save(self, event: Event, masks: str, answers: Sequence[float]) -> None:
@@ -44,9 +49,16 @@ class StoredAnswers:
         with map_event_errors(), suppress(NoPartition):
             async with self.database.for_tenant(self.tenant) as transaction:
                 await transaction.execute(
-                    _SQL["save"], self.tenant, event.camera, event.id, event.best_us, self.model,
-                    masks, self._digest(), list(answers),
-                )  # fmt: skip
+                    _SQL["save"],
+                    self.tenant,
+                    event.camera,
+                    event.id,
+                    event.best_us,
+                    self.model,
+                    masks,
+                    self._digest(),
+                    list(answers),
+                )
 
     def _digest(self) -> bytes:
         return hashlib.sha256("\n".join(self.questions).encode()).digest()

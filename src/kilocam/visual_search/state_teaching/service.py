@@ -53,9 +53,13 @@ class StateTeaching:
     """Methods raise `EventsNotFound`, `EventsUnavailable` and `PlaybackError`."""
 
     def __init__(
-        self, store: StateBoxStore, model: BoxModel, events: EventQueries, playback: Playback,
+        self,
+        store: StateBoxStore,
+        model: BoxModel,
+        events: EventQueries,
+        playback: Playback,
         database: TenantDatabase,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._database = database
         self.store = store
         self.model = model
@@ -99,9 +103,11 @@ class StateTeaching:
                 )
             jpeg = seen.jpeg
             example = StateExample(
-                at_us=at_us, state=state, model=self.model.state_model(),
+                at_us=at_us,
+                state=state,
+                model=self.model.state_model(),
                 appearance=seen.appearance.to_bytes(),
-            )  # fmt: skip
+            )
         await self.store.put_example(key.tenant, box.id, replace(example, state=state), jpeg)
         await self._load_embedded(key, box.id)
         return example.at_us

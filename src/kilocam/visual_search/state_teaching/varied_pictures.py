@@ -38,9 +38,12 @@ ViewKeyFrame = Callable[[int], Awaitable[GreyBox | None]]
 
 
 def choose_moments(
-    recorded: Sequence[Span], events: Sequence[Event], box: Box, round_number: int = 0,
+    recorded: Sequence[Span],
+    events: Sequence[Event],
+    box: Box,
+    round_number: int = 0,
     motion_us: Sequence[int] = (),
-) -> list[int]:  # fmt: skip
+) -> list[int]:
     """Moments to look at, so that any first part of them is spread over all the footage.
 
     Every third one belongs to an event, if possible near the box. Somebody causes most changes,

@@ -154,10 +154,15 @@ def _contributions(box: StateBox, period: StatePeriod) -> list[Contribution]:
     def part(start_us: int, end_us: int, *, still: bool) -> Contribution:
         times_us = sorted({start_us, end_us})
         return Contribution(
-            event_id=period.id, opens=start_us == period.start_us, label=STATE, still=still,
+            event_id=period.id,
+            opens=start_us == period.start_us,
+            label=STATE,
+            still=still,
             boxes=[TimedBox(at_us=at, box=box.box, score=period.score) for at in times_us],
-            state_box=box.name, state=period.state, found_by=DESCRIPTION_MODEL,
-        )  # fmt: skip
+            state_box=box.name,
+            state=period.state,
+            found_by=DESCRIPTION_MODEL,
+        )
 
     still_us = period.start_us + _CHANGE_US
     is_news = is_state_change(period.id) and not is_state_history(period.id)

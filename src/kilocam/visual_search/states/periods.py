@@ -83,8 +83,11 @@ def _follow(
     digest = blake3(name.encode(), derive_key_context=_CONTEXT).digest(6)
     return StatePeriod(
         id=make_timed_id(start_us, digest)[:-1] + str(_CHANGE * is_change + _HISTORY * is_history),
-        state=span.state, start_us=start_us, end_us=span.end_us, score=span.score,
-    )  # fmt: skip
+        state=span.state,
+        start_us=start_us,
+        end_us=span.end_us,
+        score=span.score,
+    )
 
 
 def follow_periods(

@@ -189,15 +189,22 @@ async def test_model_that_fails_is_rolled_back_with_the_reason(
     ids=["crashes", "hangs"],
 )
 async def test_model_that_crashes_or_hangs_is_rolled_back(
-    server: Server, models: Path, busy: Recording, tmp_path: Path,
-    monkeypatch: pytest.MonkeyPatch, body: str, failures: int, task_s: float,
-) -> None:  # fmt: skip
+    server: Server,
+    models: Path,
+    busy: Recording,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    body: str,
+    failures: int,
+    task_s: float,
+) -> None:
     # Made well and looked at once, as workers do before they are ready; then it goes wrong.
     asked = "self.asked = getattr(self, 'asked', 0) + 1"
     install_plugin(
-        tmp_path / "site", monkeypatch, f"{asked}\n        if self.asked > 1: {body}\n"
-        "        return []",
-    )  # fmt: skip
+        tmp_path / "site",
+        monkeypatch,
+        f"{asked}\n        if self.asked > 1: {body}\n        return []",
+    )
     current, candidate = install_current(models), install(models, "bad-eye", runtime="bad")
     command = worker_command(models, "compare", current.reference, candidate.reference)
     limits = CanaryLimits(least_failures=failures)

@@ -36,9 +36,14 @@ def task(camera: Recording, number: int, state: DetectionState) -> AnalysisTask:
     window = Window(tenant=key.tenant, camera=key.camera, start_us=start_us, end_us=start_us + S)
     footage = camera.between(start_us, start_us + GOP_US)
     return AnalysisTask(
-        key=key, window=window, previous=None, is_complete=False, footage=footage, state=state,
+        key=key,
+        window=window,
+        previous=None,
+        is_complete=False,
+        footage=footage,
+        state=state,
         may_skip_key_frame=True,
-    )  # fmt: skip
+    )
 
 
 def test_residual_replaces_a_quiet_key_frame_and_shows_people(camera, detector):

@@ -190,9 +190,18 @@ async def test_write_that_is_under_way_is_erased_too(api, add):
 
 async def test_planted_word_is_in_no_message(api, tmp_path):
     said = EventChange(
-        tenant="default", camera="gate", event_id="1", kind=ChangeKind.OPENED, label="speech",
-        score=1.0, start_us=T0, end_us=T0, best_us=T0, box=(0.0, 0.0, 1.0, 1.0), text=WORD,
-    )  # fmt: skip
+        tenant="default",
+        camera="gate",
+        event_id="1",
+        kind=ChangeKind.OPENED,
+        label="speech",
+        score=1.0,
+        start_us=T0,
+        end_us=T0,
+        best_us=T0,
+        box=(0.0, 0.0, 1.0, 1.0),
+        text=WORD,
+    )
     kept = [
         replace(said, text="", kind=ChangeKind.WITHDRAWN),
         replace(said, text="before", start_us=1, end_us=1),

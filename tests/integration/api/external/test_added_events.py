@@ -73,11 +73,15 @@ async def test_lists_search_questions_outputs_and_rules_find_it(api):
     assert len(await items(ann, "/v1/timeline", "till", camera="gate", **SPAN)) == 1
     ok(await ann.get("/v1/charts/hours", params={"class": "till"}))
     for query, wanted in (
-        ("till at gate", till), ("refund", till),
+        ("till at gate", till),
+        ("refund", till),
         ("till events at gate since yesterday", till),
-        ('"receipt 4711"', till), ("doorbell", bell),
-        ("door contact", door), ("door_contact", door), ("till at yard in the last hour", sale),
-    ):  # fmt: skip
+        ('"receipt 4711"', till),
+        ("doorbell", bell),
+        ("door contact", door),
+        ("door_contact", door),
+        ("till at yard in the last hour", sale),
+    ):
         found = ok(await ann.post("/v1/search", json={"query": query}))["items"]
         assert wanted in str(found[0]), query
     for question, wanted, beginning in (

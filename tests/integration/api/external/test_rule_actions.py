@@ -110,9 +110,12 @@ async def test_camera_turns_for_news_but_not_for_its_own_motion(api, monkeypatch
         for number, after_s, turns in ((3, 2, 1), (4, 31, 2)):
             start_us = at_us + after_s * 1_000_000
             motion = ReportedEvent(
-                key=GATE, source=EventSource.CAMERA, label="motion", start_us=start_us,
+                key=GATE,
+                source=EventSource.CAMERA,
+                label="motion",
+                start_us=start_us,
                 end_us=start_us,
-            )  # fmt: skip
+            )
             await ReportedEventStore(api.stores.database).save([motion])
             assert (await deliver(api, ann, number), turn_count(camera)) == ("", turns)
         assert [each["action"] for each in await api.audit("Ann")].count("rule_turned_camera") == 2

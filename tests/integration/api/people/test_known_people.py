@@ -153,12 +153,18 @@ async def test_name_finds_the_face_or_the_car(api):
         assert (await admin.get(f"/v1/events?{query}")).status_code == status
 
     for query, found in {
-        "Anna": hers, "anna müller at the gate": hers, "when did Anna come?": hers,
-        f"Anna on {format_time(T0)[:10]}": hers, "Anna\u2019s car": hers[1::2],
-        "Auto von Anna": hers[1::2], "anna at yard": [], "strangers": ["stranger"],
-        "unknown people at gate": ["stranger"], "tom": ["Tom van Brown"],
+        "Anna": hers,
+        "anna müller at the gate": hers,
+        "when did Anna come?": hers,
+        f"Anna on {format_time(T0)[:10]}": hers,
+        "Anna\u2019s car": hers[1::2],
+        "Auto von Anna": hers[1::2],
+        "anna at yard": [],
+        "strangers": ["stranger"],
+        "unknown people at gate": ["stranger"],
+        "tom": ["Tom van Brown"],
         "brown car": ["K XY 77", *hers[1::2]],
-    }.items():  # fmt: skip
+    }.items():
         assert sorted(await search_who(admin, query)) == sorted(found), query
     ok(await admin.patch(f"/v1/people/{tom}", json={"name": "<b>Zoë</b>"}))
     assert await list_who(admin, name="zoe") == ["<b>Zoë</b>"]
@@ -171,9 +177,11 @@ async def test_names_need_the_permission_and_obey_masks_and_blurs(api):
     viewer = await api.user("vera", role="viewer")
     porter = await api.user("paul", grants=[{"cameras": ["gate"], "role": "operator"}])
     paths = {
-        "/v1/events": {}, f"/v1/events/{event}": {}, "/v1/incidents": {"day": format_time(T0)[:10]},
+        "/v1/events": {},
+        f"/v1/events/{event}": {},
+        "/v1/incidents": {"day": format_time(T0)[:10]},
         "/v1/events/poll": {"after": str(ChangeCursor.before(0)), "wait": 0},
-    }  # fmt: skip
+    }
 
     async def learns(client) -> set[bool]:
         answers = [ok(await client.get(path, params=given)) for path, given in paths.items()]
@@ -219,9 +227,11 @@ async def test_stream_and_mcp_tell_names_as_their_token_may(api):
     token = await api.stores.fleet.tokens.create("default", Role.VIEWER, actor="test")
     headers = {"Authorization": f"Bearer {token.secret}", "Accept": "application/json"}
     tools = {
-        "list_events": {}, "get_event": {"id": event}, "search": {"query": "person"},
+        "list_events": {},
+        "get_event": {"id": event},
+        "search": {"query": "person"},
         "ask": {"question": f"Who was at the gate on {format_time(T0)[:10]}?"},
-    }  # fmt: skip
+    }
 
     async def learns() -> set[bool]:
         after = {"after": str(ChangeCursor.before(0))}

@@ -41,10 +41,15 @@ def test_smoke_alarm_with_an_echo_is_heard_through_g711(recogniser, hertz, peak)
 
 
 @pytest.mark.parametrize("transmit", [pass_g711, np.copy])
-@pytest.mark.parametrize(("name", "make"), [
-    ("siren", lambda: wail(4, 1050)), ("car alarm", lambda: wail(0.25, 1500)),
-    ("bang", bang), ("breaking glass", shattering),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("name", "make"),
+    [
+        ("siren", lambda: wail(4, 1050)),
+        ("car alarm", lambda: wail(0.25, 1500)),
+        ("bang", bang),
+        ("breaking glass", shattering),
+    ],
+)
 def test_sound_is_named_with_both_bandwidths(recogniser, name, make, transmit):
     assert heard(recogniser, transmit(np.pad(make(), 2 * RATE))) & {*expand_sounds([name])}
 
@@ -67,9 +72,13 @@ async def test_worker_finds_sounds_and_their_times_in_footage():
     pcm = np.concatenate([silence(3), beeps(3100), silence(4), wail(4, 1050)])
     footage = sounding(Scene(sound=encode_sound(pcm, "mpeg4-generic", RATE), seconds=21))
     task = AudioTask(
-        key=CameraKey("default", "yard"), from_us=T0, to_us=T0 + 21 * S, last=True, floor_db=-60.0,
+        key=CameraKey("default", "yard"),
+        from_us=T0,
+        to_us=T0 + 21 * S,
+        last=True,
+        floor_db=-60.0,
         footage=footage,
-    )  # fmt: skip
+    )
     command = enrichment_command(models_directory(), "sounds")
     async with WorkerPool(command, PoolOptions(workers=1)) as pool:
         starts = {each.label: each.from_us for each in reversed((await pool.do(task)).sounds)}

@@ -156,11 +156,12 @@ def _means(layout: str, kind: int = TensorProto.FLOAT) -> bytes:
         helper.make_node("ReduceMean", ["floats", "axes"], ["means"], keepdims=0),
     ]
     graph = helper.make_graph(
-        nodes, "means",
+        nodes,
+        "means",
         [helper.make_tensor_value_info("picture", kind, shape)],
         [helper.make_tensor_value_info("means", TensorProto.FLOAT, [1, 3])],
         constants,
-    )  # fmt: skip
+    )
     opsets = [helper.make_opsetid("", 18)]
     made = helper.make_model(graph, opset_imports=opsets, ir_version=8)
     return bytes(made.SerializeToString())
@@ -169,10 +170,17 @@ def _means(layout: str, kind: int = TensorProto.FLOAT) -> bytes:
 def _manifest(vectors: object, **more: object) -> ModelManifest:
     """Return a manifest as a user writes it."""
     fields = {
-        "name": "mine", "version": "1", "file": "mine.onnx", "sha256": "", "licence": "MIT",
-        "source": "me", "runtime": EMBEDDING_RUNTIME, "input": [1, 4, 6, 3], "classes": {},
+        "name": "mine",
+        "version": "1",
+        "file": "mine.onnx",
+        "sha256": "",
+        "licence": "MIT",
+        "source": "me",
+        "runtime": EMBEDDING_RUNTIME,
+        "input": [1, 4, 6, 3],
+        "classes": {},
         "vectors": vectors,
-    }  # fmt: skip
+    }
     return ModelManifest.from_json(json.dumps(fields | more))
 
 

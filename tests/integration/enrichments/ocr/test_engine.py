@@ -102,10 +102,15 @@ async def test_start_of_a_sign_is_found_in_unanalysed_footage(reader, street) ->
         window = replace(_task(camera).window, start_us=at_us, end_us=at_us + S)
         service.looked(
             AnalysisSummary(
-                key=camera.key, window=window, gop_us=at_us, changed=changed, has_audio=False,
-                has_moving_object=False, grey=np.zeros((HEIGHT, WIDTH), np.uint8),
+                key=camera.key,
+                window=window,
+                gop_us=at_us,
+                changed=changed,
+                has_audio=False,
+                has_moving_object=False,
+                grey=np.zeros((HEIGHT, WIDTH), np.uint8),
             )
-        )  # fmt: skip
+        )
     async with asyncio.timeout(60), asyncio.TaskGroup() as tasks:
         running = tasks.create_task(runner_of(service).run())
         while service.counts["read"] < service.counts["wished"]:

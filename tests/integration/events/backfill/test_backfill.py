@@ -59,8 +59,10 @@ async def backfill(env: EventsFixture) -> BackfillFixture:
     """Ten minutes of two cameras without analysis of dogs and cats."""
     unsought = DisabledClassLog(env.database, lambda _: {"dog", "cat"})
     for key in (GATE, YARD, VAULT):
-        windows = [make_result(number, key=key, stages=QUIET if number % 3 else None)
-                   for number in range(0, 240, 4)]  # fmt: skip
+        windows = [
+            make_result(number, key=key, stages=QUIET if number % 3 else None)
+            for number in range(0, 240, 4)
+        ]
         await unsought.save([each.window for each in windows])
         await env.windows.write_many(windows)
     clock = FakeClock(NOW_US + 600 * S)
@@ -155,8 +157,9 @@ async def test_backfill_ignores_objects_known_under_a_similar_class(
     await backfill.queue.save_result(due_range, found(due_range, first, first + 3))
     events = await env.queries.events("default", EventFilter(labels=("dog", "sheep")))
     assert sorted((each.label, each.start_us) for each in events.items) == [
-        ("dog", window_at(first + 3).start_us), ("sheep", window_at(first).start_us),
-    ]  # fmt: skip
+        ("dog", window_at(first + 3).start_us),
+        ("sheep", window_at(first).start_us),
+    ]
 
 
 async def test_backfill_request_is_idempotent_cancellable_and_private(
@@ -242,8 +245,12 @@ async def test_stored_backfills_become_operations_and_go_on(postgres) -> None:
                 await transaction.execute(
                     "insert into backfill values "
                     "('default', $1::text::uuid, $2, $2, '{}', '{dog}', $3, $4, $5, 1)",
-                    id_, state, DOGS.from_us, DOGS.to_us, plan,
-                )  # fmt: skip
+                    id_,
+                    state,
+                    DOGS.from_us,
+                    DOGS.to_us,
+                    plan,
+                )
         await control.migrate()
         requests = BackfillRequestStore(database, 1)
         for state, id_ in ids.items():

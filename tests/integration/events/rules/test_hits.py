@@ -185,9 +185,7 @@ async def test_changed_rule_applies_to_the_past_only_on_request(
     elsewhere = {"kind": "line", "line": [[0.65, 0], [0.65, 1]]}
     written.set(hall=HALL, door=elsewhere, many=CROWD)
     await hits.evaluate("default", "gate", "door", from_us=T0, to_us=T0 + 60 * S)
-    assert await kept(hits) == [
-        ("door", 7.0, "right_to_left", None), ("hall", 2.0, None, 6.0),
-    ]  # fmt: skip
+    assert await kept(hits) == [("door", 7.0, "right_to_left", None), ("hall", 2.0, None, 6.0)]
 
 
 async def test_evaluation_finds_the_same_hits_as_writing(
@@ -259,9 +257,11 @@ async def test_counts_are_by_direction_and_class(
         await windows.write(make_result(n, at(n, x), car))
     counts = await hits.counts("default", "gate", from_us=T0, to_us=T0 + 4 * S)
     assert [(c.direction, c.label, c.hits) for c in counts] == [
-        ("left_to_right", "car", 1), ("left_to_right", "person", 1),
-        ("right_to_left", "car", 1), ("right_to_left", "person", 1),
-    ]  # fmt: skip
+        ("left_to_right", "car", 1),
+        ("left_to_right", "person", 1),
+        ("right_to_left", "car", 1),
+        ("right_to_left", "person", 1),
+    ]
     early = await hits.counts("default", "gate", from_us=T0, to_us=T0 + 2 * S)
     assert sum(c.hits for c in early) == 2
     assert await hits.counts("other", "gate", from_us=T0, to_us=T0 + 9 * S) == ()

@@ -38,11 +38,14 @@ class Camera:
             tracker.adopt(self.states.objects_near(GATE, at_us), at_us)
             found = [
                 Detection(
-                    label="person", score=0.9, box=(x - 0.02, 0.6, 0.04, 0.2), at_us=at_us,
+                    label="person",
+                    score=0.9,
+                    box=(x - 0.02, 0.6, 0.04, 0.2),
+                    at_us=at_us,
                     appearance=look,
                 )
                 for x, look in scene(number)
-            ]  # fmt: skip
+            ]
             tracker.update(found, at_us, 16 / 9)
             self.states.add_objects(GATE, tracker.findings())
             await self.windows.write(make_result(number, *tracker.findings()))

@@ -55,8 +55,10 @@ async def test_batch_of_windows_gives_the_same_events_as_single_writes(
         event = await env.queries.event("default", change.event_id)
         assert (change.label, change.score, change.box) == (event.label, event.score, event.box)
         assert (change.start_us, change.end_us, change.best_us) == (
-            event.start_us, event.end_us, event.best_us,
-        )  # fmt: skip
+            event.start_us,
+            event.end_us,
+            event.best_us,
+        )
     for result in walks():
         await env.windows.write(result)
     assert await state(env) == together

@@ -61,9 +61,11 @@ async def test_alert_that_cannot_fire_is_refused_or_has_a_note(env):
         with pytest.raises(InvalidEventRequest, match=reason):
             await save_sentence(searches, "default", text, text)
     for text, note in (
-        ("let me know when the dog barks", "add yamnet"), ("smoke", "a sign, speech"),
-        ("package", "Only cameras that report"), ("van", "class alone"),
-    ):  # fmt: skip
+        ("let me know when the dog barks", "add yamnet"),
+        ("smoke", "a sign, speech"),
+        ("package", "Only cameras that report"),
+        ("van", "class alone"),
+    ):
         assert note in (await save_sentence(searches, "default", text, text)).note
 
 
@@ -85,13 +87,16 @@ async def test_request_that_an_earlier_release_saved_fires(env):
     await save_sentence(SavedSearchStore(env.database, env.queries), "default", "dog", "dog")
     async with env.database.for_tenant("default") as transaction:
         for text, words in (
-            ("Tell me when a person is at gate", "tell"), ("someone walks by gate", "walks"),
+            ("Tell me when a person is at gate", "tell"),
+            ("someone walks by gate", "walks"),
             ("tell me when a person has a ladder", "tell ladder"),
-        ):  # fmt: skip
+        ):
             await transaction.execute(
                 "insert into saved_search (tenant, name, query, cameras, labels, words, phrases) "
-                "values ('default', $1, $1, '{gate}', '{person}', $2, '{}')", text, words,
-            )  # fmt: skip
+                "values ('default', $1, $1, '{gate}', '{person}', $2, '{}')",
+                text,
+                words,
+            )
     await see_everything(env)
     assert await fired(env) == {"Tell me when a person is at gate", "someone walks by gate"}
 
@@ -109,9 +114,12 @@ async def test_class_word_does_not_hide_speech_and_signs(env):
     for text, labels in {
         "suitcase near the fountain": ["speech", "suitcase"],
         "blue suitcase": ["speech", "suitcase"],
-        'suitcase "near the fountain"': ["speech"], "beware of the dog": ["text"],
-        "suitcase": ["suitcase"], "red suitcase": ["suitcase"], "dog near the fountain": [],
-    }.items():  # fmt: skip
+        'suitcase "near the fountain"': ["speech"],
+        "beware of the dog": ["text"],
+        "suitcase": ["suitcase"],
+        "red suitcase": ["suitcase"],
+        "dog near the fountain": [],
+    }.items():
         answer = await env.queries.search("default", text, EventFilter())
         assert [each.event.label for each in answer.found] == labels, text
         assert not labels or not answer.unmatched_words

@@ -67,9 +67,13 @@ def portrait(
     model: str = "eye@1",
 ) -> ObjectEmbedding:
     return ObjectEmbedding(
-        window=window_at(at, key), event_id=of.event_id, label=of.label,
-        at_us=window_at(at, key).start_us, model=model, vector=vector,
-    )  # fmt: skip
+        window=window_at(at, key),
+        event_id=of.event_id,
+        label=of.label,
+        at_us=window_at(at, key).start_us,
+        model=model,
+        vector=vector,
+    )
 
 
 async def show(

@@ -40,11 +40,15 @@ def portraits(count: int, key: CameraKey = GATE, model: str = "eye@1") -> list[O
     start_us = min(T0, NOW_US) // DAY * DAY
     return [
         ObjectEmbedding(
-            window=window_at(0, key), event_id=event_id(key, start_us + n, 0), label="person",
-            at_us=T0, model=model, vector=(math.cos(n), math.sin(n)),
+            window=window_at(0, key),
+            event_id=event_id(key, start_us + n, 0),
+            label="person",
+            at_us=T0,
+            model=model,
+            vector=(math.cos(n), math.sin(n)),
         )
         for n in range(count)
-    ]  # fmt: skip
+    ]
 
 
 async def indexes(env: EventsFixture, pattern: str = "%_near_%") -> dict[str, bool]:
@@ -86,10 +90,14 @@ async def test_vector_index_finds_the_same_events(env: EventsFixture) -> None:
         await env.windows.write(make_result(number, one))
         await likeness.save(
             ObjectEmbedding(
-                window=window_at(number), event_id=one.event_id, label="person", model="eye@1",
-                at_us=T0, vector=(near, math.sqrt(1 - near * near)),
+                window=window_at(number),
+                event_id=one.event_id,
+                label="person",
+                model="eye@1",
+                at_us=T0,
+                vector=(near, math.sqrt(1 - near * near)),
             )
-        )  # fmt: skip
+        )
     before = await _similar_to_first(env)
     assert [round(each.likeness, 3) for each in before] == [1.0, 0.999, 0.99]
     crowd = [p for p in portraits(2 * MIN_INDEXED_VECTORS) if p.vector[0] < 0.98]
@@ -131,10 +139,14 @@ async def test_busy_past_day_gets_indexes_by_class(
         await env.windows.write(make_result(number, one))
         await likeness.save(
             ObjectEmbedding(
-                window=window_at(number), event_id=one.event_id, label="person", model=model,
-                at_us=T0, vector=vector,
+                window=window_at(number),
+                event_id=one.event_id,
+                label="person",
+                model=model,
+                at_us=T0,
+                vector=vector,
             )
-        )  # fmt: skip
+        )
 
     for number in range(4):  # the second model's vectors are too long for an index entry
         length = 1_024 if number < 2 else 1_500
@@ -172,9 +184,13 @@ async def test_too_long_vectors_do_not_stop_maintenance(env: EventsFixture) -> N
     likeness = SimilarityIndex(env.database)
     broken = portraits(MIN_INDEXED_VECTORS)
     broken[-1] = ObjectEmbedding(
-        window=window_at(0), event_id=broken[-1].event_id, label="person", at_us=T0,
-        model="eye@1", vector=(1.0, 0.0, 0.0),
-    )  # fmt: skip
+        window=window_at(0),
+        event_id=broken[-1].event_id,
+        label="person",
+        at_us=T0,
+        model="eye@1",
+        vector=(1.0, 0.0, 0.0),
+    )
     await likeness.save_all("default", broken)
     await likeness.save_all("other", portraits(MIN_INDEXED_VECTORS, OTHER))
     assert await close(env) == 1

@@ -72,9 +72,13 @@ async def answers(env: EventsFixture, keys):
             for key, start in spans
         ]
         await transaction.execute(
-            BACKFILL["record_disabled_classes"], tenant, [key.camera for key, _ in spans],
-            [start for _, start in spans], [key.partition for key, _ in spans], ["dog"],
-        )  # fmt: skip
+            BACKFILL["record_disabled_classes"],
+            tenant,
+            [key.camera for key, _ in spans],
+            [start for _, start in spans],
+            [key.partition for key, _ in spans],
+            ["dog"],
+        )
         found["estimate"] = await transaction.fetchrow(
             BACKFILL["sample_ranges"], tenant, [], FROM - 1, TO, ["dog"], SPAN, 100
         )
@@ -229,11 +233,13 @@ async def test_days_from_before_the_upgrade_are_folded(postgres, monkeypatch):
         env = EventsFixture(installation, database, control, None, None)
         for table in ("window_state", "stage_count"):
             await control.make_partition(SchemaLocation(), table, "2020-01-02")
-        await value(env, """
+        await value(
+            env,
+            """
             insert into window_state select 'default', 'gate', start, '1', start + '2 s', 'looked',
               3, 1, 1, start, null, '{"detector": [1, 0, 5]}'
             from generate_series(timestamptz '2020-01-02Z', '2020-01-02 23:59Z', '3 h') start""",
-        )  # fmt: skip
+        )
         before = await rows(env, "default", STORED, "gate")
         assert any("0023" in name for name in await control.migrate())
         await fold(env)

@@ -55,19 +55,27 @@ async def test_random_pictures_come_back_as_written(env: EventsFixture):
     def picture(at_us):
         scores = sorted(chance.sample(range(1001), chance.randint(0, 5)), reverse=True)
         boxes = [
-            JudgedBox(chance.choice(["car", 'Größe "x"']), score / 1000, box(),
-                      chance.choice(list(Verdict)), chance.choice(["", "an-id"]))
+            JudgedBox(
+                chance.choice(["car", 'Größe "x"']),
+                score / 1000,
+                box(),
+                chance.choice(list(Verdict)),
+                chance.choice(["", "an-id"]),
+            )
             for score in scores
-        ]  # fmt: skip
+        ]
         motion = tuple(box() for _ in range(chance.randint(0, 3)))
         return AnalysedPicture(at_us, motion, chance.random() < 0.5, tuple(boxes))
 
     results = [
-        replace(each, pictures=tuple(
-            picture(each.window.start_us + n * S // 5) for n in range(chance.randint(1, 10))
-        ))
+        replace(
+            each,
+            pictures=tuple(
+                picture(each.window.start_us + n * S // 5) for n in range(chance.randint(1, 10))
+            ),
+        )
         for each in map(make_result, range(60))
-    ]  # fmt: skip
+    ]
     assert await env.windows.write_many(results[:30]) == ([], [])
     await env.windows.write_all(results[30:-1])
     await env.windows.write(results[-1])
@@ -140,8 +148,11 @@ async def test_one_write_leaves_out_just_the_pictures_near_erased_times(env: Eve
         for start_us in (T0 + 20 * S, T0 + 60 * S):
             await transaction.execute(
                 "insert into erasure (tenant, camera, id, start, ends) values ($1, $2, $3, $4, $5)",
-                *GATE, str(start_us), start_us, start_us + 2 * S,
-            )  # fmt: skip
+                *GATE,
+                str(start_us),
+                start_us,
+                start_us + 2 * S,
+            )
     await env.windows.write_many([busy(number) for number in range(40)])
     kept = [n for n, pictures in enumerate(await stored(env)) if pictures == busy(n).pictures]
     assert kept == [*range(5), *range(16, 25), *range(36, 40)]

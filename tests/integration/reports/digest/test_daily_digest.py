@@ -92,8 +92,9 @@ async def test_digest_has_anomalies_with_their_best_event(
         "2 bears at yard at night, none at that time on the 7 days before",
     ]
     assert [each.event and each.event.id for each in digest.unusual] == [
-        None, best.objects[0].event_id,
-    ]  # fmt: skip
+        None,
+        best.objects[0].event_id,
+    ]
     mail = MailSettings(host="localhost", sender="a@shop.example", to=("b@shop.example",))
     for part in write_digest_email(digest, mail, BERLIN, {}).iter_parts():
         assert "The bear was in view" in part.get_content()
@@ -105,8 +106,9 @@ async def test_digest_has_anomalies_with_their_best_event(
     assert digest.classes == (("bear", 2), ("person", 1))
     assert digest.cameras == (("yard", 2), ("gate", 1))
     assert [(each.camera, each.gaps, each.is_missing) for each in digest.accounts] == [
-        ("gate", (), False), ("yard", (), False),
-    ]  # fmt: skip
+        ("gate", (), False),
+        ("yard", (), False),
+    ]
 
 
 async def test_digest_of_a_day_that_ends_within_an_hour_of_utc(days: EventsFixture) -> None:
@@ -150,8 +152,10 @@ async def test_digest_lists_hours_without_footage_of_expected_cameras(
         "dead": ((site_time_us(0), site_time_us(0, day=NEXT)),),
         "porch": ((site_time_us(1), site_time_us(4)),),
         "new": ((site_time_us(23), site_time_us(0, day=NEXT)),),
-        "gate": (), "shed": (), "yard": (),
-    }  # fmt: skip
+        "gate": (),
+        "shed": (),
+        "yard": (),
+    }
     assert list(gaps)[:3] == ["dead", "porch", "new"]
 
 

@@ -67,19 +67,30 @@ class BackfillFixture:
             stretch = (window.start_us, window.end_us)
             outcome = await self.pool.do(
                 AnalysisTask(
-                    key=key, window=window, previous=None, is_complete=True, footage_range=stretch,
-                    labels=labels, state=memory,
+                    key=key,
+                    window=window,
+                    previous=None,
+                    is_complete=True,
+                    footage_range=stretch,
+                    labels=labels,
+                    state=memory,
                 )
-            )  # fmt: skip
+            )
             memory = outcome.state
-            await storage.write_all([
-                WindowResult(
-                    window=window, version=PIPELINE_VERSION, partition=key.partition,
-                    position=StreamPosition(1, number), looked_us=window.end_us,
-                    objects=outcome.findings.objects, changed=outcome.findings.changed,
-                    stages=outcome.findings.stages,
-                )]
-            )  # fmt: skip
+            await storage.write_all(
+                [
+                    WindowResult(
+                        window=window,
+                        version=PIPELINE_VERSION,
+                        partition=key.partition,
+                        position=StreamPosition(1, number),
+                        looked_us=window.end_us,
+                        objects=outcome.findings.objects,
+                        changed=outcome.findings.changed,
+                        stages=outcome.findings.stages,
+                    )
+                ]
+            )
 
 
 @pytest_asyncio.fixture

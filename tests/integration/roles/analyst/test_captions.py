@@ -85,9 +85,13 @@ class CaptionScenario:
             tenant=key.tenant, camera=key.camera, start_us=start_us, end_us=start_us + 2 * S
         )
         result = WindowResult(
-            window=window, version=PIPELINE_VERSION, partition=key.partition,
-            position=StreamPosition(7, self._number), looked_us=start_us, objects=(seen,),
-        )  # fmt: skip
+            window=window,
+            version=PIPELINE_VERSION,
+            partition=key.partition,
+            position=StreamPosition(7, self._number),
+            looked_us=start_us,
+            objects=(seen,),
+        )
         await self._windows.write(result)
         self.service.looked(
             AnalysisSummary(
@@ -197,9 +201,12 @@ async def test_invalid_answers_store_nothing(
             await stage.until(lambda n=number: sum(_failed(counts).values()) == n)  # type: ignore[misc] # a default
             assert (await stage.event(event)).description == ""
         assert _failed(counts) == {
-            "failed_cut_off": 1, "failed_refused": 1, "failed_malformed": 2,
-            "failed_too_long": 1, "failed_empty": 1,
-        }  # fmt: skip
+            "failed_cut_off": 1,
+            "failed_refused": 1,
+            "failed_malformed": 2,
+            "failed_too_long": 1,
+            "failed_empty": 1,
+        }
         server.will(answers(b"", 429, "Retry-After: 30\r\n"), answers(b"x", 500), says("At last."))
         event = await stage.happens(square)
         await stage.until(lambda: counts["failed_busy"] == 1)

@@ -99,10 +99,13 @@ class Analyst:
 
     async def analyse(self, key, spans, enrichments=None, do=None):
         analysis = imports.ImportAnalysis(
-            database=self.database, workers=SimpleNamespace(do=do or self.pool.do), worker_count=2,
-            corrections=CorrectionCache(self.database, SystemClock()), classes=["person"],
+            database=self.database,
+            workers=SimpleNamespace(do=do or self.pool.do),
+            worker_count=2,
+            corrections=CorrectionCache(self.database, SystemClock()),
+            classes=["person"],
             enrichments=enrichments or Enrichments(),
-        )  # fmt: skip
+        )
         worker = OperationWorker(store := OperationStore(self.database))
         worker.add(OperationKind(ANALYSE_IMPORT_KIND, analysis.step, analysis.undo))
         self.order = await ImportAnalysisOrders(store).order(key, spans, str(uuid4()))

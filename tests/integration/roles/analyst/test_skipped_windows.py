@@ -53,14 +53,18 @@ async def order(env, from_us=T0, to_us=T0 + 16 * S):
 
 
 async def skip(env, reason, *starts_us):
-    await WindowWriter(env.database, PIPELINE_VERSION).skip([
-        SkippedWindow(
-            window=Window(tenant="default", camera="street", start_us=at, end_us=at + 2 * S),
-            version=PIPELINE_VERSION, partition=env.street.key.partition,
-            position=StreamPosition(1, 1), reason=reason,
-        )
-        for at in starts_us
-    ])  # fmt: skip
+    await WindowWriter(env.database, PIPELINE_VERSION).skip(
+        [
+            SkippedWindow(
+                window=Window(tenant="default", camera="street", start_us=at, end_us=at + 2 * S),
+                version=PIPELINE_VERSION,
+                partition=env.street.key.partition,
+                position=StreamPosition(1, 1),
+                reason=reason,
+            )
+            for at in starts_us
+        ]
+    )
 
 
 async def windows(env):
@@ -101,9 +105,13 @@ async def test_folded_and_missing_windows_are_analysed_once_despite_a_crash(
 
     found = await events(env)
     assert done.result == {
-        "analysed": 8, "events": len(found) - len(live), "unreadable": 1, "no_footage": 147,
-        "away": 0, "waiting": 0,
-    }  # fmt: skip
+        "analysed": 8,
+        "events": len(found) - len(live),
+        "unreadable": 1,
+        "no_footage": 147,
+        "away": 0,
+        "waiting": 0,
+    }
     assert await windows(env) == (10, 9, {"overload": 1})
     assert not await missing("default", ["street"], keys[1], T0 + 60 * S)
     late = Span(start_us=keys[1], end_us=keys[7])

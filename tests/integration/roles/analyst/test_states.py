@@ -112,10 +112,16 @@ class Yard:
 
         self.rules = CorrectionCache(self.database, self.clock)
         self.service = StateService(
-            ArchiveFootage(self.archive), self.clock, self.workers, self.store,
-            StatePeriodStore(self.database), masks_of, lambda: self.model,
-            self.rules.state_boxes, self.archive.gaps,
-        )  # fmt: skip
+            ArchiveFootage(self.archive),
+            self.clock,
+            self.workers,
+            self.store,
+            StatePeriodStore(self.database),
+            masks_of,
+            lambda: self.model,
+            self.rules.state_boxes,
+            self.archive.gaps,
+        )
 
     async def teach(self, second, state):
         task = BoxViewTask(key=KEY, at_us=0, box=BOX, footage=footage_at(second))
@@ -131,11 +137,18 @@ class Yard:
             window, task = window_at(second), GreyPictureTask(key=KEY, footage=footage_at(second))
             self.clock.now = window.end_us
             await self.rules.of_camera(KEY)
-            self.service.looked(AnalysisSummary(
-                key=KEY, window=window, gop_us=window.start_us, changed=None, has_audio=False,
-                has_moving_object=has_person, objects=(person_at(second),) * has_person,
-                grey=reduce_key_frame(PictureReader(), task).grey,
-            ))  # fmt: skip
+            self.service.looked(
+                AnalysisSummary(
+                    key=KEY,
+                    window=window,
+                    gop_us=window.start_us,
+                    changed=None,
+                    has_audio=False,
+                    has_moving_object=has_person,
+                    objects=(person_at(second),) * has_person,
+                    grey=reduce_key_frame(PictureReader(), task).grey,
+                )
+            )
             while request := self.service.take_urgent():
                 await self.service.run(request)
 
@@ -144,11 +157,19 @@ class Yard:
             await transaction.execute(query, *values)
 
     async def store_standing_person(self, second):
-        await WindowWriter(self.database, PIPELINE_VERSION).write_all([WindowResult(
-            window=window_at(second), version=PIPELINE_VERSION, partition=KEY.partition,
-            position=StreamPosition(1, second), looked_us=T0, changed=BOX,
-            objects=[person_at(second, still=True)],
-        )])  # fmt: skip
+        await WindowWriter(self.database, PIPELINE_VERSION).write_all(
+            [
+                WindowResult(
+                    window=window_at(second),
+                    version=PIPELINE_VERSION,
+                    partition=KEY.partition,
+                    position=StreamPosition(1, second),
+                    looked_us=T0,
+                    changed=BOX,
+                    objects=[person_at(second, still=True)],
+                )
+            ]
+        )
 
     async def work_out(self, from_s=-7200, to_s=160):
         store = OperationStore(self.database)

@@ -36,9 +36,12 @@ async def test_offline_and_wrong_clock_are_one_event_each_across_a_restart(api):
     async def run(seconds):
         """A new process."""
         monitor = CameraHealthMonitor(
-            api.stores.database, SimpleNamespace(figures=figures), clock=clock,
-            tenants=api.stores.fleet.tenant_ids, footage=api.stores.playback.footage,
-        )  # fmt: skip
+            api.stores.database,
+            SimpleNamespace(figures=figures),
+            clock=clock,
+            tenants=api.stores.fleet.tenant_ids,
+            footage=api.stores.playback.footage,
+        )
         for _ in range(seconds // 30 + 1):
             await monitor.check()
             clock.advance(30 * S)

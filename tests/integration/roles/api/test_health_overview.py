@@ -53,9 +53,14 @@ def report(api, cameras=None, *, warning="", roles=("recorder",), ready=True):
     lines = [{"tenant": k.tenant, "camera": k.camera, **asdict(s)} for k, s in statuses.items()]
     (run / "recorder-0.cameras.json").write_text(json.dumps(lines))
     disks = StorageReport(
-        id="north/0", at_us=now_us(), machine="north", used_bytes=1, capacity_bytes=2,
-        bytes_per_s=1, warning=warning,
-    )  # fmt: skip
+        id="north/0",
+        at_us=now_us(),
+        machine="north",
+        used_bytes=1,
+        capacity_bytes=2,
+        bytes_per_s=1,
+        warning=warning,
+    )
     StorageReport.file(run, "recorder-0").write_text(disks.model_dump_json())
     children = [{"name": f"{e}-0", "role": e, "ready": ready, "figures": {}} for e in roles]
     status = {"updated_us": now_us() + 600 * S, "children": children}
@@ -65,10 +70,14 @@ def report(api, cameras=None, *, warning="", roles=("recorder",), ready=True):
 def start_server(api, clock, model_problem="", machines=(), efforts=None):
     models = json.dumps({"items": [], "problem": model_problem})
     return health_operations(
-        api.installation, api.stores, api.application.health, clock=clock, efforts=efforts,
+        api.installation,
+        api.stores,
+        api.application.health,
+        clock=clock,
+        efforts=efforts,
         models=SimpleNamespace(machines=lambda: asyncio.sleep(0, machines)),
         model_report=lambda: asyncio.sleep(0, models),
-    )  # fmt: skip
+    )
 
 
 async def test_each_user_sees_only_own_problems(api):
@@ -84,9 +93,11 @@ async def test_each_user_sees_only_own_problems(api):
 
     whole = ok(await api.owner().get("/v1/health"))
     assert [(e["kind"], e["camera"] or e["subject"]) for e in whole["problems"]] == [
-        ("offline", "gate"), ("frozen", "yard"), ("short_of_space", "north"),
+        ("offline", "gate"),
+        ("frozen", "yard"),
+        ("short_of_space", "north"),
         ("output_failing", "hook"),
-    ]  # fmt: skip
+    ]
     assert whole["problems"][0]["since"] == format_time(DEAD.last_packet_us)
     assert whole["usage"]["capacity_bytes"] == 2
     brief = ok(await api.owner().get("/v1/health?brief=true"))
@@ -100,10 +111,12 @@ async def test_each_user_sees_only_own_problems(api):
 async def test_processes_and_cpu_load_are_those_of_all_machines(api, monkeypatch):
     report(api, ready=False)
     own, clock = api.installation.machine_name, FakeClock(T0)
-    states = MachineStates(machines=(
-        MachineState(name=own, state="running", not_ready=("recorder-0",), cpu_share=0.1),
-        MachineState(name="south", state="running", not_ready=("analyst-0",), cpu_share=0.73),
-    ))  # fmt: skip
+    states = MachineStates(
+        machines=(
+            MachineState(name=own, state="running", not_ready=("recorder-0",), cpu_share=0.1),
+            MachineState(name="south", state="running", not_ready=("analyst-0",), cpu_share=0.73),
+        )
+    )
     monkeypatch.setattr(MachineAdmin, "states", lambda _: asyncio.sleep(0, states))
     server = start_server(api, clock)
     await server.health(OWNER, HealthIn())
@@ -287,9 +300,11 @@ async def test_one_cause_is_one_problem(api):
     file.write_text(json.dumps(status))
     found = ok(await api.owner().get("/v1/health"))["problems"]
     assert {(each["kind"], each["camera"] or each["subject"]) for each in found} == {
-        ("offline", "yard"), ("onvif_failing", "gate"), ("short_of_space", "north"),
+        ("offline", "yard"),
+        ("onvif_failing", "gate"),
+        ("short_of_space", "north"),
         ("task_failing", "a (+2)"),
-    }  # fmt: skip
+    }
 
 
 async def test_kinds_of_problems_are_listed_in_each_language(api):
@@ -322,8 +337,9 @@ async def test_home_assistant_gets_the_list_of_its_tenant_without_details(api):
     await server.watch()
     state, listed = await published()
     assert (state, [(e["title"], e["camera"] or e["subject"]) for e in listed["problems"]]) == (
-        "ON", [("Offline", "gate"), ("Too little disk space", "north")]
-    )  # fmt: skip
+        "ON",
+        [("Offline", "gate"), ("Too little disk space", "north")],
+    )
     assert not any(each in str(listed) for each in ("2 days", "rtsp"))
     theirs = str(await published("other"))
     assert not any(each in theirs for each in ("gate", "north"))

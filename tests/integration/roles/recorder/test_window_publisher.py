@@ -312,9 +312,16 @@ async def test_windows_of_the_same_time_share_a_message(tmp_path: Path, server: 
 
 def test_message_id_is_the_same_for_the_same_windows() -> None:
     values: Mapping[str, object] = {
-        "tenant": GATE.tenant, "camera": GATE.camera, "session": 1, "epoch": 3, "start_us": 5,
-        "gop_us": 5, "complexity": 0.0, "bytes_before": 0, "codec": "h264",
-    }  # fmt: skip
+        "tenant": GATE.tenant,
+        "camera": GATE.camera,
+        "session": 1,
+        "epoch": 3,
+        "start_us": 5,
+        "gop_us": 5,
+        "complexity": 0.0,
+        "bytes_before": 0,
+        "codec": "h264",
+    }
     first = GopRef(**values, onset=0.0, durable=False)  # type: ignore[arg-type]  # as above
     again = GopRef(**values, onset=0.0, durable=True)  # type: ignore[arg-type]
     onset = GopRef(**values, onset=9.0, durable=False)  # type: ignore[arg-type]

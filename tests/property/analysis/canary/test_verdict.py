@@ -39,11 +39,15 @@ TALLIES = st.builds(
 )
 LIKE = st.builds(
     lambda looks, known, off: CanaryCounts(
-        looks=looks, cost_us=looks, candidate_cost_us=looks,
+        looks=looks,
+        cost_us=looks,
+        candidate_cost_us=looks,
         kinds={"person": DetectorAgreement(known=known, missed=off, found=known, extra=off)},
     ),
-    st.integers(900, 3000), st.integers(50, 3000), st.integers(0, 20),
-)  # fmt: skip
+    st.integers(900, 3000),
+    st.integers(50, 3000),
+    st.integers(0, 20),
+)
 """Counts that often lead to a promotion; random ones rarely do."""
 LASTED = st.sampled_from([0, LEAST_US])
 WORSE = st.sampled_from(["missed", "extra", "failed", "cost"])

@@ -35,9 +35,13 @@ def _range(start_us: int, end_us: int) -> BackfillRange:
         for at in range(start_us, end_us, 2 * S)
     ]
     return BackfillRange(
-        backfill="1", key=GATE, start_us=start_us, end_us=end_us, labels=frozenset({"dog"}),
+        backfill="1",
+        key=GATE,
+        start_us=start_us,
+        end_us=end_us,
+        labels=frozenset({"dog"}),
         windows=windows,
-    )  # fmt: skip
+    )
 
 
 class MemoryStorage:
@@ -93,9 +97,13 @@ async def _run(
     workers: FakeWorkers,
     on_saved: Callable[[Window, Sequence[Contribution]], None] = lambda *_: None,
 ) -> BackfillService:
-    service = BackfillService(workers=workers, sink=storage, partitions=lambda: [GATE.partition],
-                 on_saved=on_saved,
-                 options=BackfillOptions(poll_interval_s=0.01, retry_delay_s=0.0))  # fmt: skip
+    service = BackfillService(
+        workers=workers,
+        sink=storage,
+        partitions=lambda: [GATE.partition],
+        on_saved=on_saved,
+        options=BackfillOptions(poll_interval_s=0.01, retry_delay_s=0.0),
+    )
     running = asyncio.create_task(service.run())
     await storage.done.wait()
     running.cancel()

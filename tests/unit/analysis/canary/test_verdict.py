@@ -107,9 +107,12 @@ def test_counts_are_added_by_kind() -> None:
         kinds={"person": DetectorAgreement(known=2), "bag": DetectorAgreement(found=1)},
     )
     assert one + other == CanaryCounts(
-        looks=3, failed=3, cost_us=5, candidate_cost_us=6,
+        looks=3,
+        failed=3,
+        cost_us=5,
+        candidate_cost_us=6,
         kinds={"bag": DetectorAgreement(found=1), "person": DetectorAgreement(known=3)},
-    )  # fmt: skip
+    )
     assert (one + other).all_kinds == DetectorAgreement(known=3, found=1)
 
 

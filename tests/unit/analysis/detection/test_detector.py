@@ -71,9 +71,15 @@ def test_separate_boxes_have_no_overlap() -> None:
 
 def test_invalid_network_gives_a_one_line_error() -> None:
     manifest = ModelManifest(
-        name="junk", version="1", file="", sha256="", licence="", source="",
-        input=(1, 300, 300, 3), classes={0: "person"},
-    )  # fmt: skip
+        name="junk",
+        version="1",
+        file="",
+        sha256="",
+        licence="",
+        source="",
+        input=(1, 300, 300, 3),
+        classes={0: "person"},
+    )
     with pytest.raises(ModelError, match=r"junk@1.*kilocam setup") as caught:
         SsdliteDetector(Model(manifest=manifest, directory=Path(), network=b"junk"))
     assert "\n" not in str(caught.value)

@@ -111,11 +111,18 @@ async def test_verdict_waits_for_the_database_and_a_turn_is_no_fault():
             grey, blocks = picture(light, number)
             at_us = number * 6 * S
             window = Window(tenant="default", camera="gate", start_us=at_us, end_us=at_us)
-            service.looked(AnalysisSummary(
-                key=GATE, window=window,
-                gop_us=at_us, changed=None, has_moving_object=False, grey=grey, blocks=blocks,
-                has_audio=False,
-            ))  # fmt: skip
+            service.looked(
+                AnalysisSummary(
+                    key=GATE,
+                    window=window,
+                    gop_us=at_us,
+                    changed=None,
+                    has_moving_object=False,
+                    grey=grey,
+                    blocks=blocks,
+                    has_audio=False,
+                )
+            )
 
     service = PictureHealthService(save)
     show(SCENE, range(1, 13))
@@ -159,10 +166,18 @@ class RestartedCamera:
             self.count += 1
             (grey, blocks), at_us = picture(light, self.count), self.count * 6 * S
             window = Window(tenant="default", camera="gate", start_us=at_us, end_us=at_us)
-            self.service.looked(AnalysisSummary(
-                key=GATE, window=window, gop_us=at_us, changed=None, has_moving_object=False,
-                grey=grey, blocks=blocks, has_audio=False,
-            ))  # fmt: skip
+            self.service.looked(
+                AnalysisSummary(
+                    key=GATE,
+                    window=window,
+                    gop_us=at_us,
+                    changed=None,
+                    has_moving_object=False,
+                    grey=grey,
+                    blocks=blocks,
+                    has_audio=False,
+                )
+            )
             await self.service.flush()
         return self.lasting
 

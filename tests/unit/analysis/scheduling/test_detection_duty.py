@@ -42,9 +42,18 @@ class BusyCamera:
     def offer(self, second: int) -> None:
         start_us = T0 + second * S
         ref = GopRef(
-            tenant=KEY.tenant, camera=KEY.camera, session=1, epoch=1, start_us=start_us,
-            gop_us=start_us, complexity=1.0, onset=0.0, bytes_before=0, codec="h264", durable=False,
-        )  # fmt: skip
+            tenant=KEY.tenant,
+            camera=KEY.camera,
+            session=1,
+            epoch=1,
+            start_us=start_us,
+            gop_us=start_us,
+            complexity=1.0,
+            onset=0.0,
+            bytes_before=0,
+            codec="h264",
+            durable=False,
+        )
         self.scheduler.offer(ref, StreamPosition(1, second), self.now_us)
         self.work()
 

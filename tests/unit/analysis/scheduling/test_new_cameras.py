@@ -22,10 +22,18 @@ def run(cameras: int, cost_us: int, seconds: int) -> list[tuple[float, bool]]:
         for number in range(cameras):
             now_us = start_us + 2 * S * number // cameras
             ref = GopRef(
-                tenant="default", camera=f"c{number}", session=1, epoch=1, start_us=now_us,
-                gop_us=now_us, complexity=noise.lognormvariate(5, 0.05), onset=0.0,
-                bytes_before=0, codec="h264", durable=False,
-            )  # fmt: skip
+                tenant="default",
+                camera=f"c{number}",
+                session=1,
+                epoch=1,
+                start_us=now_us,
+                gop_us=now_us,
+                complexity=noise.lognormvariate(5, 0.05),
+                onset=0.0,
+                bytes_before=0,
+                codec="h264",
+                durable=False,
+            )
             scheduler.offer(ref, StreamPosition(1, now_us), now_us)
             while free_us <= now_us and (job := scheduler.take(now_us)):
                 scheduler.complete(job, cost_us=cost_us, changed=False, found=False)

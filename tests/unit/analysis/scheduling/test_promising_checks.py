@@ -42,9 +42,13 @@ def play(
             number = int(job.key.camera)
             cost_s, found = 0.005 if number in cheap else CHECK_S, moves(number, now_s)
             scheduler.complete(
-                job, cost_us=round(cost_s * S), changed=found, found=found, prefers_fresh=is_large,
+                job,
+                cost_us=round(cost_s * S),
+                changed=found,
+                found=found,
+                prefers_fresh=is_large,
                 pixel_count=pixel_count,
-            )  # fmt: skip
+            )
             free_s = now_s + cost_s
             if now_s >= 80 and job.queue is not WindowQueue.BACKLOG:
                 jobs[number].append(job)
@@ -76,8 +80,10 @@ def test_camera_with_a_visitor_is_followed_closely():
 def test_full_hd_is_followed_only_if_the_others_can_afford_it(visited, since_s, cheap, is_followed):
     jobs = play(
         moves=lambda camera, at_s: camera in visited and at_s > since_s,
-        pixel_count=1920 * 1080, cheap=cheap, workers=2,
-    )  # fmt: skip
+        pixel_count=1920 * 1080,
+        cheap=cheap,
+        workers=2,
+    )
     later = [job for job in jobs[7] if T0 + 95 * S < job.taken_us < T0 + 110 * S]
     assert {job.effort is Effort.MEDIUM for job in later} == {is_followed}
 
@@ -90,9 +96,15 @@ def test_new_cameras_go_by_their_packets_before_their_thresholds_are_learnt():
         for first in range(100, 110):
             camera.threshold.observe(first)
         camera.newest = PendingWindow(
-            T0, T0, StreamPosition(1, 1), busy=True, stands_out=False, end_us=T0 + 2 * S,
-            complexity=(complexity,), offered_us=T0,
-        )  # fmt: skip
+            T0,
+            T0,
+            StreamPosition(1, 1),
+            busy=True,
+            stands_out=False,
+            end_us=T0 + 2 * S,
+            complexity=(complexity,),
+            offered_us=T0,
+        )
         checks.add(camera)
         assert checks.choose(None, T0) is camera
 

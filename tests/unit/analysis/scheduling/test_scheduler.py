@@ -53,9 +53,12 @@ class SchedulerWithClock:
         audit_every: int = 1 << 40,
     ) -> None:
         options = SchedulerOptions(
-            workers=1, weight=weight, backlog_share=share, overload_backlog_share=share / 2,
+            workers=1,
+            weight=weight,
+            backlog_share=share,
+            overload_backlog_share=share / 2,
             audit_every=audit_every,
-        )  # fmt: skip
+        )
         self.scheduler = Scheduler(options, learnt)
         self.now = 0.0
         self.positions = 0

@@ -85,5 +85,8 @@ def test_other_picture_size_is_refused(text):
 
 def test_codec_has_several_names():
     assert [parse_codec(each) for each in ("H.264", "avc", "h265", "HEVC")] == [
-        "h264", "h264", "h265", "h265",
-    ]  # fmt: skip
+        "h264",
+        "h264",
+        "h265",
+        "h265",
+    ]

@@ -33,10 +33,15 @@ V2 = "30 22 0:26 / @ rw,nosuid shared:4 - cgroup2 cgroup2 rw,nsdelegate\n"
 
 def test_limits_of_parent_groups_apply(tmp_path: Path) -> None:
     files = {
-        "a/cpu.max": "250000 100000", "a/b/cpu.max": "max 100000", "a/b/c/cpu.max": "400000 50000",
-        "a/memory.max": 900 * MB, "a/b/memory.high": 700 * MB, "a/b/c/memory.max": "max",
-        "other/cpu.max": "1000 100000", "other/memory.max": MB,
-    }  # fmt: skip
+        "a/cpu.max": "250000 100000",
+        "a/b/cpu.max": "max 100000",
+        "a/b/c/cpu.max": "400000 50000",
+        "a/memory.max": 900 * MB,
+        "a/b/memory.high": 700 * MB,
+        "a/b/c/memory.max": "max",
+        "other/cpu.max": "1000 100000",
+        "other/memory.max": MB,
+    }
     own = process(tmp_path, "0::/a/b/c\n", V2, files)
     assert (machine_cores(own), machine_memory(own)) == (2.5, 700 * MB)
 
@@ -54,10 +59,12 @@ def test_version_1_in_a_container_without_a_namespace(tmp_path: Path) -> None:
         "32 22 0:28 /docker/1f @/memory ro master:9 - cgroup cgroup rw,memory\n"
     )
     files = {
-        "cpu,cpuacct/cpu.cfs_quota_us": -1, "cpu,cpuacct/cpu.cfs_period_us": 100_000,
-        "cpu,cpuacct/unit/cpu.cfs_quota_us": 75_000, "cpu,cpuacct/unit/cpu.cfs_period_us": 50_000,
+        "cpu,cpuacct/cpu.cfs_quota_us": -1,
+        "cpu,cpuacct/cpu.cfs_period_us": 100_000,
+        "cpu,cpuacct/unit/cpu.cfs_quota_us": 75_000,
+        "cpu,cpuacct/unit/cpu.cfs_period_us": 50_000,
         "memory/memory.limit_in_bytes": 512 * MB,
-    }  # fmt: skip
+    }
     own = process(tmp_path, groups, mounts, files)
     assert (machine_cores(own), machine_memory(own)) == (1.5, 512 * MB)
 

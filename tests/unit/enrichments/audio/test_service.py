@@ -37,9 +37,14 @@ def _session(codec: str = "pcmu") -> CameraSession:
 def _summary(at_us: int, session: CameraSession, key: CameraKey = GATE) -> AnalysisSummary:
     window = Window(tenant=key.tenant, camera=key.camera, start_us=at_us, end_us=at_us + 2 * S)
     return AnalysisSummary(
-        key=key, window=window, gop_us=at_us, changed=None, has_moving_object=False, grey=None,
+        key=key,
+        window=window,
+        gop_us=at_us,
+        changed=None,
+        has_moving_object=False,
+        grey=None,
         has_audio=has_supported_audio(session),
-    )  # fmt: skip
+    )
 
 
 class FakeFootage:
@@ -111,9 +116,13 @@ class MemoryStorage:
             self.rows.append(SavedRange(at_us, at_us, None))
 
     async def save_transcript(
-        self, key: CameraKey, start_us: int, from_us: int, until_us: int,
+        self,
+        key: CameraKey,
+        start_us: int,
+        from_us: int,
+        until_us: int,
         contributions: Sequence[Contribution],
-    ) -> bool:  # fmt: skip
+    ) -> bool:
         del key
         self._here()
         [row] = [row for row in self.rows if row.start_us == start_us]

@@ -59,8 +59,8 @@ def _model(shape: tuple[int, ...] = (1, 1, 96, BANDS)) -> Model:
     network = helper.make_model(graph, opset_imports=[helper.make_opsetid("", 13)], ir_version=8)
     onnx.checker.check_model(network)
     manifest = ModelManifest(
-        name=SOUND_MODEL, version="1", file="x.onnx", sha256="", licence="", source="", input=shape,
-    )  # fmt: skip
+        name=SOUND_MODEL, version="1", file="x.onnx", sha256="", licence="", source="", input=shape
+    )
     return Model(manifest=manifest, directory=Path(), network=network.SerializeToString())
 
 
@@ -145,9 +145,10 @@ def test_late_audio_is_waited_for_but_not_for_ever(named) -> None:
 
 
 @pytest.mark.parametrize("delay_s", [0, 0.13, 0.25, 0.38])
-@pytest.mark.parametrize(("hertz", "in_threes", "is_alarm"), [
-    (3100, True, True), (3100, False, False), (2000, True, False),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("hertz", "in_threes", "is_alarm"),
+    [(3100, True, True), (3100, False, False), (2000, True, False)],
+)
 def test_smoke_alarm_needs_its_rhythm_and_its_tone(named, delay_s, hertz, in_threes, is_alarm):
     found = _heard(named, silence(delay_s), in_room(beeps(hertz, 4, in_threes=in_threes)))
     assert any(label == "smoke alarm" for label, *_ in found) is is_alarm

@@ -273,12 +273,26 @@ async def test_every_event_is_counted_once() -> None:
             await scenario.settled()
             scenario.clock.advance(600 * S)
         counts = scenario.counts
-        ends = ("unreadable", "uncut", "refused", "described", "failed_malformed", "failed_empty",
-                "gone", "over_budget")  # fmt: skip
+        ends = (
+            "unreadable",
+            "uncut",
+            "refused",
+            "described",
+            "failed_malformed",
+            "failed_empty",
+            "gone",
+            "over_budget",
+        )
         assert {name: counts[name] for name in ends} == {
-            "unreadable": 1, "uncut": 1, "refused": 1, "described": 2, "failed_malformed": 1,
-            "failed_empty": 1, "gone": 1, "over_budget": 1,
-        }  # fmt: skip
+            "unreadable": 1,
+            "uncut": 1,
+            "refused": 1,
+            "described": 2,
+            "failed_malformed": 1,
+            "failed_empty": 1,
+            "gone": 1,
+            "over_budget": 1,
+        }
         assert counts["met"] == counts["taken"] == sum(counts[name] for name in ends)
         assert counts["asked"] == 5
 

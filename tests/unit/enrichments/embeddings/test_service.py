@@ -185,9 +185,13 @@ async def test_best_picture_of_each_object_is_embedded() -> None:
         await scenario.counted(wished=2, kept=2)
         first, second = scenario.storage.saved
         assert first == ObjectEmbedding(
-            window=_window(4 * S), event_id=event_id(GATE, 0, 0), label="person", at_us=4 * S,
-            model="eye@1", vector=(0.6, 0.8),
-        )  # fmt: skip
+            window=_window(4 * S),
+            event_id=event_id(GATE, 0, 0),
+            label="person",
+            at_us=4 * S,
+            model="eye@1",
+            vector=(0.6, 0.8),
+        )
         assert second.at_us == 6 * S
         task = scenario.workers.tasks[0]
         assert (task.key, task.at_us, task.box) == (GATE, 4 * S, BOX)

@@ -72,10 +72,15 @@ class Camera:
             at_us = self.second * S
             objects = [replace(mover, boxes=[replace(mover.best, at_us=at_us)])] if mover else []
             summary = AnalysisSummary(
-                key=GATE, gop_us=at_us, changed=changed, grey=grey, has_audio=False,
+                key=GATE,
+                gop_us=at_us,
+                changed=changed,
+                grey=grey,
+                has_audio=False,
                 window=Window(tenant="default", camera="gate", start_us=at_us, end_us=at_us + S),
-                has_moving_object=bool(mover), objects=tuple(objects),
-            )  # fmt: skip
+                has_moving_object=bool(mover),
+                objects=tuple(objects),
+            )
             self.queue.add_summary(summary, at_us)
             self._read(at_us)
             self.second += 2 if seconds < 1000 else 60

@@ -88,10 +88,15 @@ async def running(
     parts: Parts, embedder: Embedder | None, *, has_detector: bool = True, **more: object
 ) -> AsyncIterator[StrongLookService]:
     service = StrongLookService(
-        footage=parts, workers=parts, sink=parts, states=DetectionStateStore(),
-        clock=SystemClock(), is_installed=lambda: has_detector,
-        find_embedder=lambda: embedder, **more,
-    )  # fmt: skip
+        footage=parts,
+        workers=parts,
+        sink=parts,
+        states=DetectionStateStore(),
+        clock=SystemClock(),
+        is_installed=lambda: has_detector,
+        find_embedder=lambda: embedder,
+        **more,
+    )
     async with asyncio.timeout(60), asyncio.TaskGroup() as tasks:
         task = tasks.create_task(runner_of(service, 0.25, advance_s=20.0).run())
         yield service
@@ -102,9 +107,16 @@ def summary(*objects: Contribution, has_motion: bool = False) -> AnalysisSummary
     night = np.zeros((32, 32, 3), np.uint8)
     motion = find_unexplained_motion(cells_under([LEFT]), [], night, 10 * S)
     return AnalysisSummary(
-        key=KEY, window=WINDOW, gop_us=0, changed=None, has_moving_object=True, grey=None,
-        has_audio=False, objects=objects, unexplained=motion if has_motion else None,
-    )  # fmt: skip
+        key=KEY,
+        window=WINDOW,
+        gop_us=0,
+        changed=None,
+        has_moving_object=True,
+        grey=None,
+        has_audio=False,
+        objects=objects,
+        unexplained=motion if has_motion else None,
+    )
 
 
 @pytest.mark.asyncio

@@ -86,16 +86,29 @@ class Parts:
 async def test_looks_at_one_walk_make_one_event_of_an_enabled_class() -> None:
     parts, states = Parts(), DetectionStateStore()
     service = StrongLookService(
-        footage=parts, workers=parts, sink=parts, states=states, clock=SystemClock(),
-        is_installed=lambda: True, labels=lambda _: frozenset({"person"}),
-    )  # fmt: skip
+        footage=parts,
+        workers=parts,
+        sink=parts,
+        states=states,
+        clock=SystemClock(),
+        is_installed=lambda: True,
+        labels=lambda _: frozenset({"person"}),
+    )
 
     def offer(at: int) -> None:
         window = _window("gate", at)
-        service.looked(AnalysisSummary(
-            key=window.key, window=window, gop_us=0, changed=None, has_moving_object=False,
-            grey=None, has_audio=False, unexplained=_motion(NIGHT, at=at),
-        ))  # fmt: skip
+        service.looked(
+            AnalysisSummary(
+                key=window.key,
+                window=window,
+                gop_us=0,
+                changed=None,
+                has_moving_object=False,
+                grey=None,
+                has_audio=False,
+                unexplained=_motion(NIGHT, at=at),
+            )
+        )
 
     async with asyncio.timeout(30), asyncio.TaskGroup() as tasks:
         runner = runner_of(service)

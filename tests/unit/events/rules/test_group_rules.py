@@ -17,9 +17,11 @@ LEFT = {"kind": "left_object", "zone": "hall", "seconds": 30}
 
 
 def stays(
-    event: str, seconds: Iterable[float], at: tuple[float, float] = (0.5, 0.5),
+    event: str,
+    seconds: Iterable[float],
+    at: tuple[float, float] = (0.5, 0.5),
     label: str = "person",
-) -> ObjectTrack:  # fmt: skip
+) -> ObjectTrack:
     x, y = at
     points = [TrackPoint(round(s * S), (x - 0.025, y - 0.2, 0.05, 0.2), label) for s in seconds]
     return build_track(event, label, points)

@@ -65,9 +65,7 @@ def test_jitter_on_a_line_counts_as_one_crossing() -> None:
 def test_crossing_and_returning_gives_two_hits() -> None:
     feet = [(0, 0.5, 0.3), (1, 0.5, 0.7), (2, 0.5, 0.3)]
     hits = found(walk(feet), ACROSS)
-    assert [(h.direction, h.ordinal) for h in hits] == [
-        ("left_to_right", 0), ("right_to_left", 1),
-    ]  # fmt: skip
+    assert [(h.direction, h.ordinal) for h in hits] == [("left_to_right", 0), ("right_to_left", 1)]
 
 
 def test_rule_ignores_other_classes() -> None:
@@ -102,8 +100,13 @@ def test_loitering_is_reported_after_the_set_time() -> None:
 
 
 def test_rule_without_its_zone_finds_nothing() -> None:
-    assert found(walk([(0, 0.5, 0.5), (9, 0.5, 0.5)]),
-                 {"kind": "loitering", "zone": "hall", "seconds": 5}) == []  # fmt: skip
+    assert (
+        found(
+            walk([(0, 0.5, 0.5), (9, 0.5, 0.5)]),
+            {"kind": "loitering", "zone": "hall", "seconds": 5},
+        )
+        == []
+    )
 
 
 def test_rule_finds_nothing_outside_its_schedule() -> None:

@@ -11,10 +11,22 @@ NOBODY = "00000000-0000-0000-0000-00000000000"
 def made_event(number: int) -> Event:
     id_ = f"{NOBODY}{number}"
     return Event(
-        id=id_, camera="gate", label="person", score=0.8, start_us=number, end_us=number + 1,
-        best_us=number, box=(0.1, 0.1, 0.1, 0.1), colours=(), text="", description="",
-        described_by="", still=False, zones=(), changed=ChangeCursor(1, id_),
-    )  # fmt: skip
+        id=id_,
+        camera="gate",
+        label="person",
+        score=0.8,
+        start_us=number,
+        end_us=number + 1,
+        best_us=number,
+        box=(0.1, 0.1, 0.1, 0.1),
+        colours=(),
+        text="",
+        description="",
+        described_by="",
+        still=False,
+        zones=(),
+        changed=ChangeCursor(1, id_),
+    )
 
 
 def _answer(*numbers: int, holds: tuple[str, ...] = ("red",)) -> SearchResult:
@@ -33,9 +45,11 @@ def _fused(answer: SearchResult, alike: list[int], limit: int = 10) -> list[tupl
 def test_events_in_both_lists_come_first() -> None:
     halves = [0.5, 1 / 4, 1 / 6]
     assert _fused(_answer(1, 2, 3), [2, 4]) == [
-        (2, pytest.approx(halves[1] + halves[0])), (1, halves[0]), (4, halves[1]),
+        (2, pytest.approx(halves[1] + halves[0])),
+        (1, halves[0]),
+        (4, halves[1]),
         (3, pytest.approx(halves[2])),
-    ]  # fmt: skip
+    ]
 
 
 def test_single_list_keeps_its_order() -> None:

@@ -14,14 +14,17 @@ def _found(*spans: tuple[int, int, str]) -> list[SearchMatch]:
     return [
         SearchMatch(
             event=replace(
-                made_event(number), camera=camera, start_us=start * MINUTE, end_us=end * MINUTE,
+                made_event(number),
+                camera=camera,
+                start_us=start * MINUTE,
+                end_us=end * MINUTE,
                 best_us=start * MINUTE,
             ),
             score=1 - number / 10,
             matched=frozenset(),
         )
         for number, (start, end, camera) in enumerate(spans)
-    ]  # fmt: skip
+    ]
 
 
 def _numbers(made: tuple[Incident, ...]) -> list[list[int]]:

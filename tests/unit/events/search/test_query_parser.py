@@ -224,8 +224,10 @@ def test_cameras_are_recognised_by_name(text: str, cameras: tuple[str, ...]) -> 
 def test_words_in_quotation_marks_are_phrases() -> None:
     query = ask('someone said "good morning" or “Stop!” at the gate, "" "abc-123"')
     assert [phrase.runs for phrase in query.phrases] == [
-        ("good", "morning"), ("stop",), ("abc", "123"),
-    ]  # fmt: skip
+        ("good", "morning"),
+        ("stop",),
+        ("abc", "123"),
+    ]
     assert (query.labels, query.cameras, query.words) == (("speech",), ("gate",), ())
     assert query.from_us is None
 

@@ -94,8 +94,17 @@ def test_each_codec_has_its_activity_meter(codec: str, fmtp: str, kind: type) ->
 
 
 def track(codec: str, fmtp: str) -> Track:
-    return Track(index=0, media="video", codec=codec, payload_type=96, clock_rate=90_000,
-                 channels=0, rtp_channel=0, rtcp_channel=1, fmtp=fmtp)  # fmt: skip
+    return Track(
+        index=0,
+        media="video",
+        codec=codec,
+        payload_type=96,
+        clock_rate=90_000,
+        channels=0,
+        rtp_channel=0,
+        rtcp_channel=1,
+        fmtp=fmtp,
+    )
 
 
 @pytest.mark.parametrize(

@@ -48,9 +48,11 @@ def put(tmp_path: Path) -> Put:
 
 
 def retention_of(
-    paths: Sequence[Path], clock: FakeClock, options: LogOptions | None = None,
+    paths: Sequence[Path],
+    clock: FakeClock,
+    options: LogOptions | None = None,
     disk: Disk | None = None,
-) -> Retention:  # fmt: skip
+) -> Retention:
     """Retention with known settings; no camera has its own."""
     retention = Retention(paths, options or LogOptions(reserve=0), disk or Disk(), clock)
     retention.set_retentions({})

@@ -100,5 +100,11 @@ def test_failed_write_is_truncated(tmp_path: Path) -> None:
     sealed = file.seal(START_US)
     file.close()
     assert [line.kind for line in list_records(sealed)] == [
-        "file", "session", "session", "piece", "piece", "index", "footer",
-    ]  # fmt: skip
+        "file",
+        "session",
+        "session",
+        "piece",
+        "piece",
+        "index",
+        "footer",
+    ]

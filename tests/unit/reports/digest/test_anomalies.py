@@ -26,9 +26,14 @@ def series(
     watched: tuple[bool, ...] = WEEK,
 ) -> EventCountSeries:
     return EventCountSeries(
-        camera=camera, label=label, part=part, count=count, whole=whole, earlier=earlier,
+        camera=camera,
+        label=label,
+        part=part,
+        count=count,
+        whole=whole,
+        earlier=earlier,
         watched=watched,
-    )  # fmt: skip
+    )
 
 
 def fleet(cameras: int, days: int, seed: int) -> Iterator[list[EventCountSeries]]:

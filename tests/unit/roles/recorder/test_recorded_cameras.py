@@ -16,9 +16,13 @@ MAIN, SUB = "rtsp://127.0.0.1:9/main", "rtsp://127.0.0.1:9/sub"
 
 def camera(name: str, record: str = "main", detect_url: str = SUB) -> AssignedCamera:
     return AssignedCamera(
-        tenant="default", camera=name, url=MAIN, detect_url=detect_url, keep_us=1,
+        tenant="default",
+        camera=name,
+        url=MAIN,
+        detect_url=detect_url,
+        keep_us=1,
         options=CameraOptions(record=record),
-    )  # fmt: skip
+    )
 
 
 @pytest.mark.parametrize(

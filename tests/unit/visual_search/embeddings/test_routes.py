@@ -32,8 +32,10 @@ def test_plates_outweigh_the_appearance() -> None:
     start, same = _event(5, plate="AB 12 CDE"), _event(1, "yard", "AB12CDE")
     other, misread = _event(7, plate="XY 98 ZZZ"), _event(8, plate="AB 12 CDF")
     assert _route(start, (other, 0.99), (misread, 0.8), (same, 0.1), plates=[start, same]) == [
-        (1, "plate"), (5, "start"), (8, "appearance")
-    ]  # fmt: skip
+        (1, "plate"),
+        (5, "start"),
+        (8, "appearance"),
+    ]
 
 
 @pytest.mark.parametrize("count", [30, 300, 3000])

@@ -134,9 +134,13 @@ class ResidualCheck:
             state = replace(state, wasted=min(MAX_WASTED, state.wasted + 1), wasted_us=at_us)
         changed_us = at_us if changed and not has_object else state.changed_us
         self.state = replace(
-            state, key_frame_us=at_us, changed_us=changed_us, restless=restless,
-            contrast=float(grey.std()), pixel_count=pixel_count,
-        )  # fmt: skip
+            state,
+            key_frame_us=at_us,
+            changed_us=changed_us,
+            restless=restless,
+            contrast=float(grey.std()),
+            pixel_count=pixel_count,
+        )
 
     def audit(self) -> None:
         """A moving object has come into a quiet scene; record whether the residual shows it."""

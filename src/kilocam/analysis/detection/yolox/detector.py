@@ -163,8 +163,11 @@ class YoloxDetector:
             ) from error
         _log.warning(
             "model %s runs at %d x %d for all cameras, because it cannot be reshaped: %s",
-            reference, self.width, self.height, format_error(cause),
-        )  # fmt: skip
+            reference,
+            self.width,
+            self.height,
+            format_error(cause),
+        )
 
 
 def _vote(box: Box, corners: Floats, scores: Floats) -> Box:

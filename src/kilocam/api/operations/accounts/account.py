@@ -77,18 +77,26 @@ class AccountOperations(OperationSet):
     guesses: GuessLimit
 
     @operation(
-        name="get_account", summary="Get your own user.",
-        method="GET", path="/v1/account", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="get_account",
+        summary="Get your own user.",
+        method="GET",
+        path="/v1/account",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def get(self, caller: Caller, _given: Nothing) -> UserOut:
         """The caller's user."""
         return user_out(self._user(caller))
 
     @operation(
-        name="change_password", summary="Change your password; all your sessions end.",
-        method="PUT", path="/v1/account/password", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        name="change_password",
+        summary="Change your password; all your sessions end.",
+        method="PUT",
+        path="/v1/account/password",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
         status=204,
-    )  # fmt: skip
+    )
     async def change_password(self, caller: Caller, given: ChangePassword) -> Nothing:
         """Set a new password."""
         id_ = await self._confirm(caller, given)
@@ -96,18 +104,26 @@ class AccountOperations(OperationSet):
         return Nothing()
 
     @operation(
-        name="propose_code_key", summary="Get a new key for one-time codes.",
-        method="POST", path="/v1/account/codes", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="propose_code_key",
+        summary="Get a new key for one-time codes.",
+        method="POST",
+        path="/v1/account/codes",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def propose_code_key(self, caller: Caller, _given: Nothing) -> CodeKeyOut:
         """A key, which has no effect before `set_code_key`."""
         key, uri = self.credentials.propose_code_key(self._user(caller))
         return CodeKeyOut(key=key, uri=uri)
 
     @operation(
-        name="set_code_key", summary="Turn one-time codes on or off.",
-        method="PUT", path="/v1/account/codes", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="set_code_key",
+        summary="Turn one-time codes on or off.",
+        method="PUT",
+        path="/v1/account/codes",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def set_code_key(self, caller: Caller, given: SetCodeKey) -> UserOut:
         """Store or remove the key."""
         id_ = await self._confirm(caller, given)
@@ -116,19 +132,27 @@ class AccountOperations(OperationSet):
         )
 
     @operation(
-        name="prepare_passkey", summary="Get the user handle for your passkeys.",
-        method="POST", path="/v1/account/passkey-handle", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="prepare_passkey",
+        summary="Get the user handle for your passkeys.",
+        method="POST",
+        path="/v1/account/passkey-handle",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def prepare_passkey(self, caller: Caller, _given: Nothing) -> PasskeyHandleOut:
         """The handle, which is made at the first call."""
         handle = await self.passkeys.user_handle(caller.tenant, self._user(caller).id)
         return PasskeyHandleOut(user_handle=handle)
 
     @operation(
-        name="add_passkey", summary="Add a passkey.",
-        method="POST", path="/v1/account/passkeys", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        name="add_passkey",
+        summary="Add a passkey.",
+        method="POST",
+        path="/v1/account/passkeys",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
         status=201,
-    )  # fmt: skip
+    )
     async def add_passkey(self, caller: Caller, given: AddPasskey) -> UserOut:
         """Store a passkey."""
         id_ = await self._confirm(caller, given)
@@ -139,9 +163,13 @@ class AccountOperations(OperationSet):
         )
 
     @operation(
-        name="remove_passkey", summary="Remove a passkey.",
-        method="DELETE", path="/v1/account/passkeys/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="remove_passkey",
+        summary="Remove a passkey.",
+        method="DELETE",
+        path="/v1/account/passkeys/{id}",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def remove_passkey(self, caller: Caller, given: OnePasskey) -> UserOut:
         """Remove a passkey."""
 

@@ -47,9 +47,13 @@ class HttpsOperations(OperationSet):
         self._is_in_settings = is_shared or listener.settings.tls_listen is not None
 
     @operation(
-        name="get_https", summary="Get the address at which phones reach the web UI.",
-        method="GET", path="/v1/https", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="get_https",
+        summary="Get the address at which phones reach the web UI.",
+        method="GET",
+        path="/v1/https",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def get(self, caller: Caller, _given: Nothing) -> HttpsOut:
         """The present state, also if another process has just changed it."""
         listener = self._listener
@@ -68,9 +72,12 @@ class HttpsOperations(OperationSet):
         )
 
     @operation(
-        name="set_https", summary="Open or close the HTTPS port; it applies at once.",
-        method="PUT", path="/v1/https", needs=Role.ADMIN,
-    )  # fmt: skip
+        name="set_https",
+        summary="Open or close the HTTPS port; it applies at once.",
+        method="PUT",
+        path="/v1/https",
+        needs=Role.ADMIN,
+    )
     async def put(self, caller: Caller, given: SetHttps) -> HttpsOut:
         """Listen there, also after a restart."""
         if not caller.is_owner:
@@ -85,10 +92,14 @@ class HttpsOperations(OperationSet):
         return await self.get(caller, Nothing())
 
     @operation(
-        name="get_certificate", summary="Get the self-signed certificate for a device.",
-        method="GET", path="/v1/https/kilocam.crt", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        name="get_certificate",
+        summary="Get the self-signed certificate for a device.",
+        method="GET",
+        path="/v1/https/kilocam.crt",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
         media_type="application/x-x509-ca-cert",
-    )  # fmt: skip
+    )
     async def certificate(self, _caller: Caller, _given: Nothing) -> BinaryAnswer:
         """The authority; its media type makes phones offer to install it."""
         port = self._listener.port

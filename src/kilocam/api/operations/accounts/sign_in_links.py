@@ -22,9 +22,13 @@ class SignInLinkOperations(OperationSet):
         self._sessions = sessions
 
     @operation(
-        name="create_link", summary="Create a link that signs a browser in, once.",
-        method="POST", path="/v1/session/links", needs=Role.ADMIN, status=201,
-    )  # fmt: skip
+        name="create_link",
+        summary="Create a link that signs a browser in, once.",
+        method="POST",
+        path="/v1/session/links",
+        needs=Role.ADMIN,
+        status=201,
+    )
     async def create(self, caller: Caller, given: Nothing) -> LinkOut:  # noqa: ARG002 - none given
         """A link for the caller. Its session ends with the caller's at the latest."""
         expires = format_time(now_us() + LINK_US)

@@ -36,18 +36,24 @@ class SiteListOperations(OperationSet):
         self._links = links
 
     @operation(
-        name="list_sites", summary="List the sites and regions whose cameras you see.",
-        method="GET", path="/v1/sites", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="list_sites",
+        summary="List the sites and regions whose cameras you see.",
+        method="GET",
+        path="/v1/sites",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def list_sites(self, caller: Caller, _: Nothing) -> SiteList:
         """A site without cameras is listed for those who see all cameras."""
         principal = caller.principal
         items = [
             SiteOut(
-                name=site.name, allow=site.allow, events=site.events,
+                name=site.name,
+                allow=site.allow,
+                events=site.events,
                 connected=self._links.is_connected(site),
                 cameras=sorted(filter(principal.sees, site.cameras - site.removed)),
             )
             for site in sorted(await self._links.sites(caller.tenant), key=lambda site: site.name)
-        ]  # fmt: skip
+        ]
         return SiteList(items=[each for each in items if each.cameras or principal.cameras is None])

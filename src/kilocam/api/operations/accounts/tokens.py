@@ -71,9 +71,14 @@ class TokenOperations(OperationSet):
         self._revoker = TokenRevoker(fleet.tokens, sessions)
 
     @operation(
-        name="create_token", summary="Create an API token; the answer alone shows it.",
-        method="POST", path="/v1/tokens", needs=Role.ADMIN, status=201, in_system=True,
-    )  # fmt: skip
+        name="create_token",
+        summary="Create an API token; the answer alone shows it.",
+        method="POST",
+        path="/v1/tokens",
+        needs=Role.ADMIN,
+        status=201,
+        in_system=True,
+    )
     async def create(self, caller: Caller, given: CreateToken) -> NewTokenOut:
         """A new token with its secret."""
         expires = None
@@ -81,24 +86,32 @@ class TokenOperations(OperationSet):
         if given.expires_in is not None:
             expires = now_us() + parse_duration(given.expires_in)
         created = await self._tokens.create(
-            caller.tenant, Role(given.role), actor=caller.actor, name=given.name,
-            expires_us=expires,
-        )  # fmt: skip
+            caller.tenant, Role(given.role), actor=caller.actor, name=given.name, expires_us=expires
+        )
         return NewTokenOut(**_token_out(created.token).model_dump(), token=created.secret)
 
     @operation(
-        name="list_tokens", summary="List the API tokens of a tenant, also revoked ones.",
-        method="GET", path="/v1/tokens", needs=Role.ADMIN, in_system=True,
-    )  # fmt: skip
+        name="list_tokens",
+        summary="List the API tokens of a tenant, also revoked ones.",
+        method="GET",
+        path="/v1/tokens",
+        needs=Role.ADMIN,
+        in_system=True,
+    )
     async def list(self, caller: Caller, given: ListTokens) -> TokenList:
         """A page of the tenant's tokens."""
         page = await self._tokens.list(caller.tenant, cursor=given.cursor, limit=given.limit)
         return TokenList(items=[_token_out(t) for t in page.items], next_cursor=page.next_cursor)
 
     @operation(
-        name="revoke_token", summary="Revoke an API token.",
-        method="DELETE", path="/v1/tokens/{id}", needs=Role.ADMIN, status=204, in_system=True,
-    )  # fmt: skip
+        name="revoke_token",
+        summary="Revoke an API token.",
+        method="DELETE",
+        path="/v1/tokens/{id}",
+        needs=Role.ADMIN,
+        status=204,
+        in_system=True,
+    )
     async def revoke(self, caller: Caller, given: OneToken) -> Nothing:
         """Revoke a token, and end its sessions and playlists."""
         try:

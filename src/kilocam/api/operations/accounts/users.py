@@ -89,18 +89,25 @@ class UserOperations(OperationSet):
     authors: LinkAuthors
 
     @operation(
-        name="list_users", summary="List the users.",
-        method="GET", path="/v1/users", needs=Role.ADMIN,
-    )  # fmt: skip
+        name="list_users",
+        summary="List the users.",
+        method="GET",
+        path="/v1/users",
+        needs=Role.ADMIN,
+    )
     async def list(self, caller: Caller, _given: Nothing) -> UserList:
         """All users."""
         users = sorted(self.users.users(caller.tenant).values(), key=lambda e: e.name.casefold())
         return UserList(items=[user_out(each) for each in users])
 
     @operation(
-        name="invite_user", summary="Add a user or a wall screen, and get the invitation.",
-        method="POST", path="/v1/users", needs=Role.ADMIN, status=201,
-    )  # fmt: skip
+        name="invite_user",
+        summary="Add a user or a wall screen, and get the invitation.",
+        method="POST",
+        path="/v1/users",
+        needs=Role.ADMIN,
+        status=201,
+    )
     async def invite(self, caller: Caller, given: InviteUser) -> InvitationOut:
         """A new user."""
         user = _check_permissions(User(id=user_id(given.name), **dict(given)))
@@ -111,9 +118,13 @@ class UserOperations(OperationSet):
         return await self.renew_invitation(caller, OneUser(id=user.id))
 
     @operation(
-        name="renew_invitation", summary="Invite a user again, also to reset a password.",
-        method="POST", path="/v1/users/{id}/invitation", needs=Role.ADMIN, status=201,
-    )  # fmt: skip
+        name="renew_invitation",
+        summary="Invite a user again, also to reset a password.",
+        method="POST",
+        path="/v1/users/{id}/invitation",
+        needs=Role.ADMIN,
+        status=201,
+    )
     async def renew_invitation(self, caller: Caller, given: OneUser) -> InvitationOut:
         """A link with the secret in its fragment, which reaches no log of a server."""
         user, invitation = await self.credentials.invite(
@@ -132,9 +143,12 @@ class UserOperations(OperationSet):
         )
 
     @operation(
-        name="change_user", summary="Change the permissions of a user, or disable the user.",
-        method="PATCH", path="/v1/users/{id}", needs=Role.ADMIN,
-    )  # fmt: skip
+        name="change_user",
+        summary="Change the permissions of a user, or disable the user.",
+        method="PATCH",
+        path="/v1/users/{id}",
+        needs=Role.ADMIN,
+    )
     async def change(self, caller: Caller, given: ChangeUser) -> UserOut:
         """Change a user; open sessions get the new permissions."""
         _refuse_self(caller, given.id)
@@ -151,9 +165,13 @@ class UserOperations(OperationSet):
         return user_out(await self.users.change(caller.tenant, given.id, edit))
 
     @operation(
-        name="remove_user", summary="Remove a user with private layouts, rules and links.",
-        method="DELETE", path="/v1/users/{id}", needs=Role.ADMIN, status=204,
-    )  # fmt: skip
+        name="remove_user",
+        summary="Remove a user with private layouts, rules and links.",
+        method="DELETE",
+        path="/v1/users/{id}",
+        needs=Role.ADMIN,
+        status=204,
+    )
     async def remove(self, caller: Caller, given: OneUser) -> UserOut:
         """Remove a user; the result is for the audit log."""
         _refuse_self(caller, given.id)

@@ -58,10 +58,16 @@ class AlertPlanOperations(OperationSet):
     """The operation `create_alert`."""
 
     def __init__(
-        self, service: NotificationService, camera_rules: CameraRuleStore, read_alert: ReadAlert,
-        judge: EventJudge, regions: Regions, *, conditions: RegionConditions,
+        self,
+        service: NotificationService,
+        camera_rules: CameraRuleStore,
+        read_alert: ReadAlert,
+        judge: EventJudge,
+        regions: Regions,
+        *,
+        conditions: RegionConditions,
         targets: ConditionTargets,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._service = service
         self._searches = service.searches
         self._rules = service.rules
@@ -73,9 +79,15 @@ class AlertPlanOperations(OperationSet):
         self._targets = targets
 
     @operation(
-        name="create_alert", summary="Confirm an alert that ask has proposed, and be notified.",
-        method="POST", path="/v1/alerts", needs=Role.OPERATOR, status=201, tool=True, writes=True,
-    )  # fmt: skip
+        name="create_alert",
+        summary="Confirm an alert that ask has proposed, and be notified.",
+        method="POST",
+        path="/v1/alerts",
+        needs=Role.OPERATOR,
+        status=201,
+        tool=True,
+        writes=True,
+    )
     async def create(self, caller: Caller, given: CreateAlert) -> CreatedAlert:
         """Save the search, then its rule; a repeated call adds what is missing."""
         tenant, user_id = caller.tenant, given.user or caller.principal.user
@@ -127,7 +139,10 @@ class AlertPlanOperations(OperationSet):
         for name in condition.zones:
             if find_zone_obstacle([name], zones, condition.wanted_classes):
                 check_zones_known(caller)
-                raise InvalidEventRequest(translate(
-                    'The cameras of this alert have no zone "{zone}" for these objects. Draw it '
-                    "first.", zone=name,
-                ))  # fmt: skip
+                raise InvalidEventRequest(
+                    translate(
+                        'The cameras of this alert have no zone "{zone}" for these objects. Draw '
+                        "it first.",
+                        zone=name,
+                    )
+                )

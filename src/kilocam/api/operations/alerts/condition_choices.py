@@ -33,9 +33,13 @@ class ConditionChoiceOperations(OperationSet):
         self._cameras = cameras
 
     @operation(
-        name="list_condition_choices", summary="List the sounds and names that an alert can have.",
-        method="GET", path="/v1/conditions/choices", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="list_condition_choices",
+        summary="List the sounds and names that an alert can have.",
+        method="GET",
+        path="/v1/conditions/choices",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def choices(self, caller: Caller, _given: Nothing) -> ConditionChoicesOut:
         """People come before plates."""
         known, user = await self._cameras.known_names(caller), caller.principal

@@ -24,9 +24,12 @@ class ConditionTargets:
     """For notification rules and saved searches alike."""
 
     def __init__(
-        self, service: NotificationService, camera_rules: CameraRuleStore, cameras: CameraLookup,
+        self,
+        service: NotificationService,
+        camera_rules: CameraRuleStore,
+        cameras: CameraLookup,
         regions: Regions,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._service = service
         self._cameras = cameras
         self._regions = regions
@@ -43,10 +46,12 @@ class ConditionTargets:
         abilities, unanswered = await self._abilities.load(caller) if needs_abilities else ((), ())
         return RuleTargets(
             cameras={id_: self._service.users.groups(caller.tenant, id_) for id_ in cameras},
-            zones=zones, searches={each.name: each for each in searches},
+            zones=zones,
+            searches={each.name: each for each in searches},
             drawn_rules=await self._zones.drawn_rules(caller) if has_drawn else (),
-            abilities=abilities, unanswered_cameras=frozenset(unanswered),
-        )  # fmt: skip
+            abilities=abilities,
+            unanswered_cameras=frozenset(unanswered),
+        )
 
     async def watched_cameras(self, user: Principal, condition: Condition) -> list[str]:
         """The cameras of a user at which an event can fit: those that are set up for it."""
@@ -98,9 +103,10 @@ class ConditionTargets:
 
     async def _recognised(self, targets: RuleTargets, user: Principal) -> RecognisedTargets:
         return RecognisedTargets(
-            abilities=targets.abilities, unanswered_cameras=targets.unanswered_cameras,
+            abilities=targets.abilities,
+            unanswered_cameras=targets.unanswered_cameras,
             names=await self._service.known_names(user),
-        )  # fmt: skip
+        )
 
     async def check(self, caller: Caller, given: Condition, before: Condition = _NOTHING) -> None:
         """Check all but its places. What it had `before` may stay, so that a pause always works."""

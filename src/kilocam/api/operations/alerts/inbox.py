@@ -125,9 +125,13 @@ class InboxOperations(OperationSet):
         self._inbox = sender.inbox
 
     @operation(
-        name="list_notifications", summary="List your notifications.",
-        method="GET", path="/v1/notifications", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="list_notifications",
+        summary="List your notifications.",
+        method="GET",
+        path="/v1/notifications",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def list(self, caller: Caller, given: ListNotifications) -> NotificationList:
         """A page of notifications."""
         before = int(given.cursor) if given.cursor else None
@@ -135,41 +139,63 @@ class InboxOperations(OperationSet):
         page = found[: given.limit]
         items = [
             NotificationOut(
-                id=each.id, rule_name=each.rule_name, kind=each.kind, camera=each.camera,
-                label=each.subject, event_id=each.event, at=format_time(each.at_us),
-                count=each.count, acknowledged=each.acknowledged, problem=each.problem,
-                not_checked=each.not_checked, cause=each.detail.get("cause", ""),
+                id=each.id,
+                rule_name=each.rule_name,
+                kind=each.kind,
+                camera=each.camera,
+                label=each.subject,
+                event_id=each.event,
+                at=format_time(each.at_us),
+                count=each.count,
+                acknowledged=each.acknowledged,
+                problem=each.problem,
+                not_checked=each.not_checked,
+                cause=each.detail.get("cause", ""),
                 detail=each.detail if each.kind in ("event", "search") else {},
-                problem_kind=problem_of(each.kind)[0], is_over=problem_of(each.kind)[1],
+                problem_kind=problem_of(each.kind)[0],
+                is_over=problem_of(each.kind)[1],
             )
             for each in (await self._events.with_labels(caller, page) if self._events else page)
-        ]  # fmt: skip
+        ]
         return NotificationList(
             items=items, next_cursor=str(items[-1].id) if len(found) > len(items) else None
         )
 
     @operation(
-        name="acknowledge_notifications", summary="Mark notifications as seen.",
-        method="POST", path="/v1/notifications/acknowledge", needs=Role.VIEWER,
-        reach=Reach.PERMITTED, status=204,
-    )  # fmt: skip
+        name="acknowledge_notifications",
+        summary="Mark notifications as seen.",
+        method="POST",
+        path="/v1/notifications/acknowledge",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        status=204,
+    )
     async def acknowledge(self, caller: Caller, given: Acknowledge) -> Nothing:
         """Mark notifications."""
         await self._inbox.acknowledge(caller.tenant, caller.actor, given.ids)
         return Nothing()
 
     @operation(
-        name="get_push_key", summary="Get the key for web push.",
-        method="GET", path="/v1/push", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="get_push_key",
+        summary="Get the key for web push.",
+        method="GET",
+        path="/v1/push",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def push_key(self, _caller: Caller, _given: Nothing) -> PushKeyOut:
         """The public key."""
         return PushKeyOut(key=self._sender.push.public_key)
 
     @operation(
-        name="add_push_device", summary="Get your notifications on a device by web push.",
-        method="POST", path="/v1/push", needs=Role.VIEWER, reach=Reach.PERMITTED, status=204,
-    )  # fmt: skip
+        name="add_push_device",
+        summary="Get your notifications on a device by web push.",
+        method="POST",
+        path="/v1/push",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        status=204,
+    )
     async def add_device(self, caller: Caller, given: AddPushDevice) -> Nothing:
         """Store a subscription; it belongs to the last user who sent it."""
         user = caller.principal
@@ -185,9 +211,14 @@ class InboxOperations(OperationSet):
         return Nothing()
 
     @operation(
-        name="mark_reviewed", summary="Mark events as reviewed, for yourself.",
-        method="POST", path="/v1/reviewed", needs=Role.VIEWER, reach=Reach.PERMITTED, status=204,
-    )  # fmt: skip
+        name="mark_reviewed",
+        summary="Mark events as reviewed, for yourself.",
+        method="POST",
+        path="/v1/reviewed",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        status=204,
+    )
     async def mark_reviewed(self, caller: Caller, given: MarkReviewed) -> Nothing:
         """Set or remove marks."""
         events = [str(each) for each in given.events]
@@ -197,9 +228,13 @@ class InboxOperations(OperationSet):
         return Nothing()
 
     @operation(
-        name="list_reviewed", summary="Find out which of some events you have reviewed.",
-        method="GET", path="/v1/reviewed", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="list_reviewed",
+        summary="Find out which of some events you have reviewed.",
+        method="GET",
+        path="/v1/reviewed",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def reviewed(self, caller: Caller, given: ListReviewed) -> ReviewedOut:
         """The marked events."""
         events = split_names(given.events)

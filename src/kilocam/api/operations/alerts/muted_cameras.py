@@ -40,9 +40,13 @@ class MutedCameraOperations(OperationSet):
         self._fleet = fleet
 
     @operation(
-        name="list_muted_cameras", summary="List the cameras whose notifications are off.",
-        method="GET", path="/v1/muted-cameras", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="list_muted_cameras",
+        summary="List the cameras whose notifications are off.",
+        method="GET",
+        path="/v1/muted-cameras",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def list_all(self, caller: Caller, _given: Nothing) -> MutedCameraList:
         """Those that exist, and that the caller sees."""
         muted = await load_muted_cameras(self._fleet.documents, caller.tenant)
@@ -52,10 +56,14 @@ class MutedCameraOperations(OperationSet):
         return MutedCameraList(items=ids, until=ends)
 
     @operation(
-        name="mute_camera", summary="Switch a camera's notifications off, for all users.",
-        method="PUT", path="/v1/muted-cameras/{id}", needs=Role.OPERATOR, status=204,
+        name="mute_camera",
+        summary="Switch a camera's notifications off, for all users.",
+        method="PUT",
+        path="/v1/muted-cameras/{id}",
+        needs=Role.OPERATOR,
+        status=204,
         needs_body=False,
-    )  # fmt: skip
+    )
     async def mute(self, caller: Caller, given: MuteCamera) -> Nothing:
         """Switch notifications off."""
         if given.until is not None and given.until <= now_us():
@@ -63,9 +71,13 @@ class MutedCameraOperations(OperationSet):
         return await self._switch(caller.tenant, given.id, muted=True, until_us=given.until)
 
     @operation(
-        name="unmute_camera", summary="Switch a camera's notifications on again.",
-        method="DELETE", path="/v1/muted-cameras/{id}", needs=Role.OPERATOR, status=204,
-    )  # fmt: skip
+        name="unmute_camera",
+        summary="Switch a camera's notifications on again.",
+        method="DELETE",
+        path="/v1/muted-cameras/{id}",
+        needs=Role.OPERATOR,
+        status=204,
+    )
     async def unmute(self, caller: Caller, given: OneCamera) -> Nothing:
         """Switch notifications on."""
         return await self._switch(caller.tenant, given.id, muted=False)

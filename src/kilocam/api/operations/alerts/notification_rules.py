@@ -186,9 +186,13 @@ class NotificationRuleOperations(OperationSet):
         self._documents = service.documents
 
     @operation(
-        name="list_notification_rules", summary="List notification rules, and get the mode.",
-        method="GET", path="/v1/notification-rules", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="list_notification_rules",
+        summary="List notification rules, and get the mode.",
+        method="GET",
+        path="/v1/notification-rules",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def list(self, caller: Caller, _given: Nothing) -> NotificationRuleList:
         """The rules that the caller may change."""
         rules = await self._documents.list(caller.tenant, NotificationRule)
@@ -203,9 +207,13 @@ class NotificationRuleOperations(OperationSet):
         )
 
     @operation(
-        name="put_notification_rule", summary="Save or pause a notification rule.",
-        method="PUT", path="/v1/notification-rules/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="put_notification_rule",
+        summary="Save or pause a notification rule.",
+        method="PUT",
+        path="/v1/notification-rules/{id}",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def put(self, caller: Caller, given: PutNotificationRule) -> NotificationRuleOut:
         """Add or replace a rule."""
         conditions = {name: getattr(given, name) for name in RuleConditions.model_fields}
@@ -242,10 +250,14 @@ class NotificationRuleOperations(OperationSet):
         return await self._out(caller, rule, targets, fired.get(rule.id), plans)
 
     @operation(
-        name="remove_notification_rule", summary="Remove a notification rule.",
-        method="DELETE", path="/v1/notification-rules/{id}", needs=Role.VIEWER,
-        reach=Reach.PERMITTED, status=204,
-    )  # fmt: skip
+        name="remove_notification_rule",
+        summary="Remove a notification rule.",
+        method="DELETE",
+        path="/v1/notification-rules/{id}",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        status=204,
+    )
     async def remove(self, caller: Caller, given: OneNotificationRule) -> RuleConditions:
         """Remove a rule and its work; the inbox stays. The result is for the audit log."""
         rule = await self._get(caller, given.id)
@@ -253,26 +265,39 @@ class NotificationRuleOperations(OperationSet):
         return RuleConditions(name=rule.name)
 
     @operation(
-        name="send_test_notification", summary="Test the receivers and actions of a rule.",
-        method="POST", path="/v1/notification-rules/{id}/test", needs=Role.VIEWER,
+        name="send_test_notification",
+        summary="Test the receivers and actions of a rule.",
+        method="POST",
+        path="/v1/notification-rules/{id}/test",
+        needs=Role.VIEWER,
         reach=Reach.PERMITTED,
-    )  # fmt: skip
+    )
     async def send_test(self, caller: Caller, given: OneNotificationRule) -> DeliveryOut:
         """Send a message now, once."""
         rule = await self._get(caller, given.id)
         test = Notification(
-            id=0, rule=rule.id, rule_name=rule.name, kind="test", camera="", label="", event="",
+            id=0,
+            rule=rule.id,
+            rule_name=rule.name,
+            kind="test",
+            camera="",
+            label="",
+            event="",
             at_us=now_us(),
-        )  # fmt: skip
+        )
         user = self._service.receiver(caller.tenant, rule.user)
         sent = await self._service.sender.send(user, rule, test)
         return DeliveryOut(reached=len(sent.reached), problem=sent.problem)
 
     @operation(
-        name="preview_notification_rule", summary="Count a rule's messages for the last week.",
-        method="POST", path="/v1/notification-previews", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        name="preview_notification_rule",
+        summary="Count a rule's messages for the last week.",
+        method="POST",
+        path="/v1/notification-previews",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
         repeats=True,
-    )  # fmt: skip
+    )
     async def preview(self, caller: Caller, given: PreviewNotificationRule) -> RulePreviewOut:
         """Apply a rule to stored events, as the caller sees them."""
         rule = NotificationRule(owner=caller.actor, **dict(given.rule))
@@ -294,9 +319,13 @@ class NotificationRuleOperations(OperationSet):
         return RulePreviewOut(messages=count, since=format_time(since_us) if since_us else None)
 
     @operation(
-        name="list_zones", summary="List the zones that notification rules can name.",
-        method="GET", path="/v1/zones", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="list_zones",
+        summary="List the zones that notification rules can name.",
+        method="GET",
+        path="/v1/zones",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def zones(self, caller: Caller, _given: Nothing) -> ZoneList:
         """The zones of the caller's cameras."""
         targets = await self._targets.load(caller)
@@ -323,9 +352,12 @@ class NotificationRuleOperations(OperationSet):
         return ZoneList(items=items)
 
     @operation(
-        name="set_mode", summary="Switch between home and away.",
-        method="PUT", path="/v1/mode", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="set_mode",
+        summary="Switch between home and away.",
+        method="PUT",
+        path="/v1/mode",
+        needs=Role.OPERATOR,
+    )
     async def set_mode(self, caller: Caller, given: PresenceMode) -> PresenceMode:
         """Set the mode for all users of the tenant."""
         if (await self._documents.get_or(caller.tenant, Presence())).mode != given.mode:
@@ -351,9 +383,13 @@ class NotificationRuleOperations(OperationSet):
                 raise InvalidField("search", "no saved search has this name: save one first")
 
     async def _out(
-        self, caller: Caller, rule: NotificationRule, targets: RuleTargets, fired_us: int | None,
+        self,
+        caller: Caller,
+        rule: NotificationRule,
+        targets: RuleTargets,
+        fired_us: int | None,
         plans: Mapping[str, RegionPlan],
-    ) -> NotificationRuleOut:  # fmt: skip
+    ) -> NotificationRuleOut:
         is_paused = rule.active_from_us > now_us()
         obstacle = targets.find_obstacle(rule, user := self._owner(caller, rule))
         search = targets.searches.get(rule.search) if rule.trigger == "search" else None

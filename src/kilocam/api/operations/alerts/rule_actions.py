@@ -170,9 +170,13 @@ class RuleActions:
         return create_client_context()
 
     async def _call_webhook(
-        self, caller: Caller, rule: NotificationRule, notification: Notification, url: str,
+        self,
+        caller: Caller,
+        rule: NotificationRule,
+        notification: Notification,
+        url: str,
         message: NotificationMessage,
-    ) -> str:  # fmt: skip
+    ) -> str:
         shown, tenant = f"webhook at {rule.webhook_host}", caller.tenant
         if caller.principal.role is not Role.ADMIN:
             return f"{shown} was not called: this needs the role admin"
@@ -231,10 +235,19 @@ def _context(tenant: str) -> str:
 def _webhook_body(sent: Notification, message: NotificationMessage, event: Event | None) -> bytes:
     kind, is_over = problem_of(sent.kind)
     subject = "" if sent.camera else sent.label
-    return json.dumps({
-        "schema": "kilocam.notification", "version": 1, "id": message.tag, "rule": sent.rule,
-        "title": message.title, "text": message.body, "kind": sent.kind, "camera": sent.camera,
-        "at": format_time(sent.at_us), "detail": sent.detail,
-        "event": event_out(event).model_dump(mode="json", by_alias=True) if event else None,
-        "problem": {"kind": kind, "subject": subject, "is_over": is_over} if kind else None,
-    }).encode()  # fmt: skip
+    return json.dumps(
+        {
+            "schema": "kilocam.notification",
+            "version": 1,
+            "id": message.tag,
+            "rule": sent.rule,
+            "title": message.title,
+            "text": message.body,
+            "kind": sent.kind,
+            "camera": sent.camera,
+            "at": format_time(sent.at_us),
+            "detail": sent.detail,
+            "event": event_out(event).model_dump(mode="json", by_alias=True) if event else None,
+            "problem": {"kind": kind, "subject": subject, "is_over": is_over} if kind else None,
+        }
+    ).encode()

@@ -144,11 +144,17 @@ class SavedSearchOperations(OperationSet):
     """The operations on saved searches."""
 
     def __init__(
-        self, searches: SavedSearchStore, cameras: CameraLookup, read_alert: ReadAlert, *,
+        self,
+        searches: SavedSearchStore,
+        cameras: CameraLookup,
+        read_alert: ReadAlert,
+        *,
         remove_rules: Callable[[str, str], Awaitable[None]] | None = None,
-        regions: Regions | None = None, targets: ConditionTargets | None = None,
-        conditions: RegionConditions | None = None, has_captions: bool = False,
-    ) -> None:  # fmt: skip
+        regions: Regions | None = None,
+        targets: ConditionTargets | None = None,
+        conditions: RegionConditions | None = None,
+        has_captions: bool = False,
+    ) -> None:
         """`remove_rules` removes the notification rules that belong to a tenant's search."""
         self._remove_rules = remove_rules
         self._read_alert = read_alert
@@ -160,9 +166,13 @@ class SavedSearchOperations(OperationSet):
         self._reader = AlertReader(searches, cameras, regions or Regions())
 
     @operation(
-        name="save_search", summary="Save a search; each new event that matches is an alert.",
-        method="POST", path="/v1/searches", needs=Role.OPERATOR, status=201,
-    )  # fmt: skip
+        name="save_search",
+        summary="Save a search; each new event that matches is an alert.",
+        method="POST",
+        path="/v1/searches",
+        needs=Role.OPERATOR,
+        status=201,
+    )
     async def save(self, caller: Caller, given: SaveSearch) -> SavedOut:
         """Save a search."""
         if given.condition is not None:
@@ -213,9 +223,14 @@ class SavedSearchOperations(OperationSet):
         return saved
 
     @operation(
-        name="list_searches", summary="List saved searches.",
-        method="GET", path="/v1/searches", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
-    )  # fmt: skip
+        name="list_searches",
+        summary="List saved searches.",
+        method="GET",
+        path="/v1/searches",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        tool=True,
+    )
     async def list(self, caller: Caller, given: Nothing) -> SavedList:
         """The saved searches, except those with cameras or names that the caller may not see."""
         del given
@@ -224,9 +239,13 @@ class SavedSearchOperations(OperationSet):
         return SavedList(items=[saved_out(each) for each in visible])
 
     @operation(
-        name="remove_search", summary="Remove a saved search and its alerts.",
-        method="DELETE", path="/v1/searches/{name:text}", needs=Role.OPERATOR, status=204,
-    )  # fmt: skip
+        name="remove_search",
+        summary="Remove a saved search and its alerts.",
+        method="DELETE",
+        path="/v1/searches/{name:text}",
+        needs=Role.OPERATOR,
+        status=204,
+    )
     async def remove(self, caller: Caller, given: OneSearch) -> Nothing:
         """Remove a saved search; its rules go first, so that a crash leaves none without it."""
         if self._remove_rules is not None:
@@ -237,9 +256,14 @@ class SavedSearchOperations(OperationSet):
         return Nothing()
 
     @operation(
-        name="list_alerts", summary="List the alerts of saved searches.",
-        method="GET", path="/v1/alerts", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
-    )  # fmt: skip
+        name="list_alerts",
+        summary="List the alerts of saved searches.",
+        method="GET",
+        path="/v1/alerts",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        tool=True,
+    )
     async def alerts(self, caller: Caller, given: ListAlerts) -> AlertList:
         """A page of alerts."""
         # The newest alerts may be those of cameras that the caller does not see.
@@ -254,10 +278,13 @@ async def check_words(searches: SavedSearchStore, caller: Caller, condition: Con
     """Refuse the words of a sentence if full-text search ignores them all."""
     words = " ".join(condition.words)
     if words and not await searches.can_find(caller.tenant, words):
-        raise InvalidEventRequest(translate(
-            'This alert would never fire, because I cannot recognise "{words}". Put spoken or '
-            "written words in quotation marks.", words=words,
-        ))  # fmt: skip
+        raise InvalidEventRequest(
+            translate(
+                'This alert would never fire, because I cannot recognise "{words}". Put spoken or '
+                "written words in quotation marks.",
+                words=words,
+            )
+        )
 
 
 def alert_out(alert: Alert) -> AlertOut:

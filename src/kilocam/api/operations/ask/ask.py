@@ -269,18 +269,37 @@ class AskOperations:
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
         self._catalogue = catalogue
-        catalogue.add(Operation(
-            name="ask",
-            summary="Answer a question, summarise a time or propose an alert, with its footage.",
-            method="POST", path="/v1/ask", needs=Role.VIEWER, tool=True,
-            takes=AskIn, gives=AskOut, call=self.ask, stream=self.stream, reach=Reach.PERMITTED,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="read_condition", summary="Read an alert in plain words; nothing is saved.",
-            method="POST", path="/v1/conditions/read", needs=Role.VIEWER, tool=True,
-            takes=ReadCondition, gives=ConditionOut, call=self.read_condition,
-            reach=Reach.PERMITTED, repeats=True,
-        ))  # fmt: skip
+        catalogue.add(
+            Operation(
+                name="ask",
+                summary="Answer a question, summarise a time or propose an alert, with its "
+                "footage.",
+                method="POST",
+                path="/v1/ask",
+                needs=Role.VIEWER,
+                tool=True,
+                takes=AskIn,
+                gives=AskOut,
+                call=self.ask,
+                stream=self.stream,
+                reach=Reach.PERMITTED,
+            )
+        )
+        catalogue.add(
+            Operation(
+                name="read_condition",
+                summary="Read an alert in plain words; nothing is saved.",
+                method="POST",
+                path="/v1/conditions/read",
+                needs=Role.VIEWER,
+                tool=True,
+                takes=ReadCondition,
+                gives=ConditionOut,
+                call=self.read_condition,
+                reach=Reach.PERMITTED,
+                repeats=True,
+            )
+        )
 
     async def read_condition(self, caller: Caller, given: ReadCondition) -> ConditionOut:
         """The condition of a sentence."""
@@ -334,9 +353,13 @@ class AskOperations:
         self, caller: Caller, given: AskIn, zone: tzinfo, report_step: ReportStep
     ) -> Reply:
         question = Question(
-            text=given.question, plan=given.plan, previous=given.previous, zone=zone,
-            language=_known_language(given.language), last_visit_us=given.last_visit,
-        )  # fmt: skip
+            text=given.question,
+            plan=given.plan,
+            previous=given.previous,
+            zone=zone,
+            language=_known_language(given.language),
+            last_visit_us=given.last_visit,
+        )
 
         async def answer(open_data: OpenData, reads: RegionalReads) -> Reply:
             without_plates = reads.inquiry.caller.regions_without_plates
@@ -357,10 +380,15 @@ class AskOperations:
         async def run(inquiry: Inquiry) -> _Answer:
             reads = RegionalReads(self._shared, inquiry, self._queries.open(inquiry))
             open_data = partial(
-                PermittedData, sources=self._sources, caller=inquiry.caller, limit=self._limit,
-                translator=self._translator, reads=reads if inquiry.regions else None,
-                zones=self._zones, preview=preview,
-            )  # fmt: skip
+                PermittedData,
+                sources=self._sources,
+                caller=inquiry.caller,
+                limit=self._limit,
+                translator=self._translator,
+                reads=reads if inquiry.regions else None,
+                zones=self._zones,
+                preview=preview,
+            )
             return await answer(open_data, reads)
 
         try:
@@ -374,10 +402,11 @@ class AskOperations:
         caller_name = f"{caller.principal.tenant} {caller.actor}"
         if self._running[caller_name] >= MAX_QUESTIONS_PER_CALLER:
             raise Problem(
-                429, "too-many-requests",
+                429,
+                "too-many-requests",
                 f"{MAX_QUESTIONS_PER_CALLER} questions of yours are being answered; try again soon",
                 headers={"Retry-After": "1"},
-            )  # fmt: skip
+            )
         if self._running.total() >= MAX_QUESTIONS:
             raise Problem(
                 503, "busy", f"{MAX_QUESTIONS} questions are being answered; ask again soon"

@@ -186,20 +186,26 @@ class PermittedData:
     ) -> tuple[Sequence[Event], bool]:
         """Matching events, newest first, and whether these are all."""
         given = {
-            "camera": ",".join(wanted.cameras), "class": ",".join(wanted.labels),
-            "zone": ",".join(wanted.zones), "text": wanted.text, **_times(wanted),
+            "camera": ",".join(wanted.cameras),
+            "class": ",".join(wanted.labels),
+            "zone": ",".join(wanted.zones),
+            "text": wanted.text,
+            **_times(wanted),
             "limit": PAGE_SIZE,
             **{name: ",".join(each) for name, each in wanted.attributes.by_attribute().items()},
-        }  # fmt: skip
+        }
         found: list[Event] = []
         cursor: str | None = None
         while len(found) < (1 if newest_only else _MAX_EVENTS):
             with self._read("list_events", {**given, "cursor": cursor}) as summary:
                 check_time_order(wanted.from_us, wanted.to_us)
                 page = await self._reads.events.events(
-                    self._tenant, self._narrow(wanted), cursor=cursor, limit=PAGE_SIZE,
+                    self._tenant,
+                    self._narrow(wanted),
+                    cursor=cursor,
+                    limit=PAGE_SIZE,
                     access_filter=access_filter(self._caller, self._sources.cameras.redact_events),
-                )  # fmt: skip
+                )
                 summary.count(page.items, page.next_cursor)
             found = countable_events([*found, *page.items], wanted.text, wanted.labels)
             cursor = page.next_cursor
@@ -227,16 +233,22 @@ class PermittedData:
     async def search(self, query: str, wanted: EventFilter, limit: int) -> Sequence[SearchMatch]:
         """The best matches of a search."""
         given = {
-            "query": query, "cameras": wanted.cameras, "classes": wanted.labels, **_times(wanted),
+            "query": query,
+            "cameras": wanted.cameras,
+            "classes": wanted.labels,
+            **_times(wanted),
             "limit": limit,
-        }  # fmt: skip
+        }
         with self._read("search", given) as summary:
             check_time_order(wanted.from_us, wanted.to_us)
             answer = await self._reads.events.search(
-                self._tenant, query, self._narrow(wanted), limit=limit,
+                self._tenant,
+                query,
+                self._narrow(wanted),
+                limit=limit,
                 access_filter=access_filter(self._caller, self._sources.cameras.redact_results),
                 context=QueryContext(permitted=self._caller.principal.cameras),
-            )  # fmt: skip
+            )
             summary.count(answer.found)
         events = [each.event for each in answer.found]
         kept = {each.id for each in countable_events(events, query, wanted.labels)}
@@ -465,6 +477,8 @@ def _times(wanted: EventFilter) -> dict[str, object]:
 
 def _hits_of(rule: CameraRule, from_us: int, to_us: int) -> dict[str, object]:
     return {
-        "id": rule.camera, "rule": rule.name,
-        "from": format_time(from_us), "to": format_time(to_us),
-    }  # fmt: skip
+        "id": rule.camera,
+        "rule": rule.name,
+        "from": format_time(from_us),
+        "to": format_time(to_us),
+    }

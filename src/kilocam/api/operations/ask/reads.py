@@ -155,9 +155,12 @@ class LocalReads:
         if self._caller.is_forwarded:
             searches = searches.of_central
         found = await searches.alerts_between(
-            self._tenant, wanted.from_us or 0, wanted.to_us or now_us(),
-            self._caller.narrow(wanted.cameras), limit=PAGE_SIZE,
-        )  # fmt: skip
+            self._tenant,
+            wanted.from_us or 0,
+            wanted.to_us or now_us(),
+            self._caller.narrow(wanted.cameras),
+            limit=PAGE_SIZE,
+        )
         return list(await visible_alerts(searches, self._sources.cameras, self._caller, found))
 
     async def picture_models(self) -> PictureModels:

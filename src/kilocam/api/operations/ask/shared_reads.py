@@ -100,21 +100,29 @@ class SharedReads:
         self.rules = share("ask_rules", CamerasInTime, list[CameraRule], self._rules)
         self.visits = share("ask_visits", dict[str, int], list[_Visit], self._visits)
         self.analysis = share(
-            "ask_analysis", CamerasInTime, list[AnalysisCoverage],
+            "ask_analysis",
+            CamerasInTime,
+            list[AnalysisCoverage],
             lambda caller, given: reads(caller).analysis(given.cameras, given.from_us),
-        )  # fmt: skip
+        )
         self.hit_counts = share(
-            "ask_hit_counts", RuleInTime, list[HitCount],
+            "ask_hit_counts",
+            RuleInTime,
+            list[HitCount],
             lambda caller, given: reads(caller).hit_counts(given.rule, given.from_us, given.to_us),
-        )  # fmt: skip
+        )
         self.hits = share(
-            "ask_hits", RuleInTime, ResultPage[RuleHit],
+            "ask_hits",
+            RuleInTime,
+            ResultPage[RuleHit],
             lambda caller, given: reads(caller).hits(given.rule, given.from_us, given.to_us),
-        )  # fmt: skip
+        )
         self.counts = share(
-            "ask_counts", CountsBetween, list[EventCounts],
+            "ask_counts",
+            CountsBetween,
+            list[EventCounts],
             lambda caller, given: reads(caller).counts(given.wanted, given.bounds),
-        )  # fmt: skip
+        )
         self.alerts = share(
             "ask_alerts", EventFilter, list[Alert], lambda caller, e: reads(caller).alerts(e)
         )
@@ -128,10 +136,12 @@ class SharedReads:
             "ask_action", ActionOfEvent, ActionCaption, self._caption, longest_s=ASK_TIMEOUT_S
         )
         self.look_now = share(
-            "ask_now", QuestionAboutNow, tuple[bool | None, int],
+            "ask_now",
+            QuestionAboutNow,
+            tuple[bool | None, int],
             lambda caller, e: reads(caller).look_now(e.camera, e.question, e.limit_s),
             longest_s=ASK_TIMEOUT_S,
-        )  # fmt: skip
+        )
 
     async def _footage(self, caller: Caller, given: CamerasInTime) -> _Footage:
         found, reads = {}, self._reads(caller)

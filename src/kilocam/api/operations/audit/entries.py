@@ -85,9 +85,12 @@ class AuditOperations(OperationSet):
         self._documents = documents
 
     @operation(
-        name="list_audit_entries", summary="List views, exports and changes, with authors.",
-        method="GET", path="/v1/audit", needs=Role.ADMIN,
-    )  # fmt: skip
+        name="list_audit_entries",
+        summary="List views, exports and changes, with authors.",
+        method="GET",
+        path="/v1/audit",
+        needs=Role.ADMIN,
+    )
     async def entries(self, caller: Caller, given: ListAudit) -> AuditList:
         """A page of entries."""
         page, wording = await self._read(caller.tenant, given, given.cursor, given.limit)
@@ -97,9 +100,13 @@ class AuditOperations(OperationSet):
         return AuditList(items=items, next_cursor=page.next_cursor)
 
     @operation(
-        name="export_audit_entries", summary="Get the audit log as a CSV file.",
-        method="GET", path="/v1/audit.csv", needs=Role.ADMIN, media_type="text/csv",
-    )  # fmt: skip
+        name="export_audit_entries",
+        summary="Get the audit log as a CSV file.",
+        method="GET",
+        path="/v1/audit.csv",
+        needs=Role.ADMIN,
+        media_type="text/csv",
+    )
     async def export(self, caller: Caller, given: AuditFilter) -> BinaryAnswer:
         """Each entry in a row of its own. The file is written while it is sent."""
         first = await self._read(caller.tenant, given)
@@ -128,9 +135,13 @@ class AuditOperations(OperationSet):
         with use_language(given.language):
             actions = find_actions(given.text) if given.language and given.text else []
         page = await self._log.entries(
-            tenant, text=given.text, actions=actions, span=(given.start, given.end), cursor=cursor,
+            tenant,
+            text=given.text,
+            actions=actions,
+            span=(given.start, given.end),
+            cursor=cursor,
             limit=limit,
-        )  # fmt: skip
+        )
         fields = [(each.action, read_fields(each)) for each in page.items]
         ids = [id_ for _, e in fields if (id_ := str(e.get("id", ""))) and id_.isprintable()]
         names = {str(e.get("id")): str(e.get("name")) for a, e in fields if a == "remove_case"}
@@ -144,19 +155,32 @@ class AuditOperations(OperationSet):
 def _entry_out(line: Sequence[AuditEntry], wording: AuditWording) -> AuditEntryOut:
     first, (sentence, facts) = line[0], wording.describe(line)
     return AuditEntryOut(
-        at=format_time(max(each.at_us for each in line)), actor=first.actor,
-        actor_name=first.actor_name, address=first.address, action=first.action,
-        camera=first.camera, detail=first.detail, sentence=sentence, facts=facts,
-    )  # fmt: skip
+        at=format_time(max(each.at_us for each in line)),
+        actor=first.actor,
+        actor_name=first.actor_name,
+        address=first.address,
+        action=first.action,
+        camera=first.camera,
+        detail=first.detail,
+        sentence=sentence,
+        facts=facts,
+    )
 
 
 def _row(entry: AuditEntry, wording: AuditWording) -> Sequence[str]:
     sentence, facts = wording.describe([entry])
     at = datetime.fromtimestamp(entry.at_us // 1_000_000, wording.zone).isoformat(" ")
     return (
-        at, name_actor(entry), sentence, " · ".join(facts), wording.name_camera(entry.camera),
-        entry.address, entry.actor, entry.action, entry.detail,
-    )  # fmt: skip
+        at,
+        name_actor(entry),
+        sentence,
+        " · ".join(facts),
+        wording.name_camera(entry.camera),
+        entry.address,
+        entry.actor,
+        entry.action,
+        entry.detail,
+    )
 
 
 def _write_rows(rows: Iterable[Sequence[str]]) -> str:

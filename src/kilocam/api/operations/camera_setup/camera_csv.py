@@ -151,9 +151,13 @@ class CameraCsvOperations(OperationSet):
         self._catalogue = catalogue
 
     @operation(
-        name="export_cameras", summary="Get all cameras as CSV, without passwords.",
-        method="GET", path="/v1/cameras.csv", needs=Role.OPERATOR, media_type="text/csv",
-    )  # fmt: skip
+        name="export_cameras",
+        summary="Get all cameras as CSV, without passwords.",
+        method="GET",
+        path="/v1/cameras.csv",
+        needs=Role.OPERATOR,
+        media_type="text/csv",
+    )
     async def export(self, caller: Caller, _given: Nothing) -> BinaryAnswer:
         """A file whose import changes nothing."""
         return BinaryAnswer(
@@ -163,10 +167,14 @@ class CameraCsvOperations(OperationSet):
         )
 
     @operation(
-        name="import_cameras", summary="Add and change cameras from a CSV file.",
-        method="POST", path="/v1/cameras.csv", needs=Role.OPERATOR, accepts=("text/csv",),
+        name="import_cameras",
+        summary="Add and change cameras from a CSV file.",
+        method="POST",
+        path="/v1/cameras.csv",
+        needs=Role.OPERATOR,
+        accepts=("text/csv",),
         begin=lambda self: self._long.starter(self._prepare),
-    )  # fmt: skip
+    )
     async def import_file(self, caller: Caller, given: ImportCameras) -> ImportOut:
         """Check all rows, measure the footage that they delete, and apply them."""
         if not given.dry_run or caller.key:

@@ -64,8 +64,10 @@ class CameraDiscoveryOperations(OperationSet):
     @operation(
         name="discover_cameras",
         summary="Find the ONVIF cameras of a network; not for further tenants.",
-        method="POST", path="/v1/cameras/discover", needs=Role.OPERATOR,
-    )  # fmt: skip
+        method="POST",
+        path="/v1/cameras/discover",
+        needs=Role.OPERATOR,
+    )
     async def discover(self, caller: Caller, given: DiscoverCameras) -> DiscoveryOut:
         """Search a network. The server's networks belong to its owner, not to other tenants."""
         if caller.principal.tenant not in (SYSTEM, DEFAULT_TENANT):

@@ -176,9 +176,12 @@ class CameraSetupOperations(OperationSet):
         self._probing = asyncio.Semaphore(_MAX_PROBES)
 
     @operation(
-        name="list_brands", summary="List the brands of cameras with known addresses.",
-        method="GET", path="/v1/brands", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="list_brands",
+        summary="List the brands of cameras with known addresses.",
+        method="GET",
+        path="/v1/brands",
+        needs=Role.OPERATOR,
+    )
     async def brands(self, _caller: Caller, _given: Nothing) -> BrandList:
         """All brands."""
         return BrandList(
@@ -186,9 +189,12 @@ class CameraSetupOperations(OperationSet):
         )
 
     @operation(
-        name="probe_camera", summary="Test an address: get a picture, codecs and advice.",
-        method="POST", path="/v1/probe", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="probe_camera",
+        summary="Test an address: get a picture, codecs and advice.",
+        method="POST",
+        path="/v1/probe",
+        needs=Role.OPERATOR,
+    )
     async def probe(self, caller: Caller, given: ProbeCamera) -> ProbeOut:
         """Play an address that could be added as a camera."""
         url = check_camera_url("new", given.full_url())
@@ -199,8 +205,10 @@ class CameraSetupOperations(OperationSet):
     @operation(
         name="find_streams",
         summary="Find and test the streams of a camera, by its host or its ONVIF address.",
-        method="POST", path="/v1/cameras/probe", needs=Role.OPERATOR,
-    )  # fmt: skip
+        method="POST",
+        path="/v1/cameras/probe",
+        needs=Role.OPERATOR,
+    )
     async def find_streams(self, caller: Caller, given: FindStreams) -> FoundStreamsOut:
         """Search only at the named host, with the checks for the address of a camera."""
         address = address_with_login(given.url.strip(), given.user, given.password)
@@ -212,8 +220,10 @@ class CameraSetupOperations(OperationSet):
     @operation(
         name="find_sub_stream",
         summary="Find a camera's sub stream, check that it shows the same scene, and use it.",
-        method="POST", path="/v1/cameras/{id}/sub-stream", needs=Role.OPERATOR,
-    )  # fmt: skip
+        method="POST",
+        path="/v1/cameras/{id}/sub-stream",
+        needs=Role.OPERATOR,
+    )
     async def find_sub_stream(self, caller: Caller, given: FindSubStream) -> SubStreamOut:
         """Search at the stored address. The server stores the result, as it may have a secret."""
         camera = await self._fleet.enabled_assignment(caller.tenant, given.id)
@@ -226,9 +236,13 @@ class CameraSetupOperations(OperationSet):
         if not url or given.use == "never" or (given.use == "without_advice" and result.advice):
             return result
         await self._fleet.update_camera(
-            caller.tenant, given.id, CameraChange(detect_url=url), actor=caller.actor,
-            expected=camera.version, check=address_check(self._networks, caller),
-        )  # fmt: skip
+            caller.tenant,
+            given.id,
+            CameraChange(detect_url=url),
+            actor=caller.actor,
+            expected=camera.version,
+            check=address_check(self._networks, caller),
+        )
         self._networks.note_change(caller.tenant)
         return result.model_copy(update={"used": True})
 
@@ -254,9 +268,12 @@ class CameraSetupOperations(OperationSet):
         return [each.id for each in cameras if each.url.replace(":554/", "/", 1) == shown]
 
     @operation(
-        name="get_storage", summary="Get the default retention and the space for footage.",
-        method="GET", path="/v1/storage", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="get_storage",
+        summary="Get the default retention and the space for footage.",
+        method="GET",
+        path="/v1/storage",
+        needs=Role.OPERATOR,
+    )
     async def storage(self, caller: Caller, _given: Nothing) -> StorageOut:
         """Settings and free space."""
         with suppress(FleetUnavailable):  # then the last known ones

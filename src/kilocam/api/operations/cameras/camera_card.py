@@ -67,9 +67,13 @@ class CameraCardOperations(OperationSet):
         self._reports = reports
 
     @operation(
-        name="get_card", summary="Get the gaps that were filled from a camera's SD card.",
-        method="GET", path="/v1/cameras/{id}/card", needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="get_card",
+        summary="Get the gaps that were filled from a camera's SD card.",
+        method="GET",
+        path="/v1/cameras/{id}/card",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def describe(self, caller: Caller, given: OneCamera) -> CardOut:
         """The last report about the camera's card."""
         camera = await self._fleet.camera(caller.tenant, given.id)

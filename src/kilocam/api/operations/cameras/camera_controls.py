@@ -94,19 +94,28 @@ class CameraControlOperations(OperationSet):
         self._controls = controls
 
     @operation(
-        name="get_controls", summary="Find out whether a camera can turn, zoom and talk.",
-        method="GET", path="/v1/cameras/{id}/controls", needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="get_controls",
+        summary="Find out whether a camera can turn, zoom and talk.",
+        method="GET",
+        path="/v1/cameras/{id}/controls",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def describe(self, caller: Caller, given: ControlledCamera) -> ControlsOut:
         """Ask the camera; this also prepares the connection for the first move."""
         ptz, has_speaker = await self._controls.describe(_key(caller, given))
         return ControlsOut(**asdict(ptz), talk=has_speaker)
 
     @operation(
-        name="move_camera", summary="Pan, tilt or zoom a camera for some seconds.",
-        method="POST", path="/v1/cameras/{id}/ptz/move", needs=Role.OPERATOR, reach=Reach.CAMERA,
-        status=204, repeats=True,
-    )  # fmt: skip
+        name="move_camera",
+        summary="Pan, tilt or zoom a camera for some seconds.",
+        method="POST",
+        path="/v1/cameras/{id}/ptz/move",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+        status=204,
+        repeats=True,
+    )
     async def move(self, caller: Caller, given: MoveCamera) -> Nothing:
         """Start a move."""
         velocity = Velocity(pan=given.pan, tilt=given.tilt, zoom=given.zoom)
@@ -114,56 +123,80 @@ class CameraControlOperations(OperationSet):
         return Nothing()
 
     @operation(
-        name="stop_camera", summary="Stop the movement of a camera.",
-        method="POST", path="/v1/cameras/{id}/ptz/stop", needs=Role.OPERATOR, reach=Reach.CAMERA,
-        status=204, repeats=True,
-    )  # fmt: skip
+        name="stop_camera",
+        summary="Stop the movement of a camera.",
+        method="POST",
+        path="/v1/cameras/{id}/ptz/stop",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+        status=204,
+        repeats=True,
+    )
     async def stop(self, caller: Caller, given: ControlledCamera) -> Nothing:
         """Stop all axes."""
         await self._controls.stop(_key(caller, given))
         return Nothing()
 
     @operation(
-        name="go_home", summary="Turn a camera to its home position.",
-        method="POST", path="/v1/cameras/{id}/ptz/home", needs=Role.OPERATOR, reach=Reach.CAMERA,
+        name="go_home",
+        summary="Turn a camera to its home position.",
+        method="POST",
+        path="/v1/cameras/{id}/ptz/home",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
         status=204,
-    )  # fmt: skip
+    )
     async def go_home(self, caller: Caller, given: ControlledCamera) -> Nothing:
         """Start the way to the home position."""
         await self._controls.go_home(_key(caller, given), caller.actor)
         return Nothing()
 
     @operation(
-        name="list_presets", summary="List the positions that a camera has stored.",
-        method="GET", path="/v1/cameras/{id}/presets", needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="list_presets",
+        summary="List the positions that a camera has stored.",
+        method="GET",
+        path="/v1/cameras/{id}/presets",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def list_presets(self, caller: Caller, given: ControlledCamera) -> PresetList:
         """The presets, in the camera's order."""
         presets = await self._controls.list_presets(_key(caller, given))
         return PresetList(items=[_shown(each) for each in presets])
 
     @operation(
-        name="save_preset", summary="Store the present position of a camera in it.",
-        method="POST", path="/v1/cameras/{id}/presets", needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="save_preset",
+        summary="Store the present position of a camera in it.",
+        method="POST",
+        path="/v1/cameras/{id}/presets",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def save_preset(self, caller: Caller, given: SavePreset) -> PresetOut:
         """Save the position."""
         return _shown(await self._controls.save_preset(_key(caller, given), given.name))
 
     @operation(
-        name="go_to_preset", summary="Turn a camera to a stored position.",
-        method="POST", path="/v1/cameras/{id}/ptz/preset", needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="go_to_preset",
+        summary="Turn a camera to a stored position.",
+        method="POST",
+        path="/v1/cameras/{id}/ptz/preset",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def go_to_preset(self, caller: Caller, given: OnePreset) -> PresetOut:
         """Start the way to a preset."""
         key = _key(caller, given)
         return _shown(await self._controls.go_to_preset(key, given.preset, caller.actor))
 
     @operation(
-        name="remove_preset", summary="Remove a stored position from a camera.",
-        method="DELETE", path="/v1/cameras/{id}/presets/{preset:text}", needs=Role.OPERATOR,
+        name="remove_preset",
+        summary="Remove a stored position from a camera.",
+        method="DELETE",
+        path="/v1/cameras/{id}/presets/{preset:text}",
+        needs=Role.OPERATOR,
         reach=Reach.CAMERA,
-    )  # fmt: skip
+    )
     async def remove_preset(self, caller: Caller, given: OnePreset) -> PresetOut:
         """Remove a preset; the answer names it."""
         return _shown(await self._controls.remove_preset(_key(caller, given), given.preset))

@@ -56,9 +56,13 @@ class CameraDeviceOperations(OperationSet):
         self._reports = reports
 
     @operation(
-        name="get_device", summary="Get a camera's ONVIF device: model, clock and detections.",
-        method="GET", path="/v1/cameras/{id}/device", needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="get_device",
+        summary="Get a camera's ONVIF device: model, clock and detections.",
+        method="GET",
+        path="/v1/cameras/{id}/device",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def describe(self, caller: Caller, given: OneCamera) -> DeviceOut:
         """The last report about the camera."""
         camera = await self._fleet.camera(caller.tenant, given.id)

@@ -285,9 +285,8 @@ _NO_DETAILS = CameraDetails(id="")
 UNREPORTED = "no recorder has reported it yet"
 """Reason for the state `unknown`."""
 _UNKNOWN = CameraStatusOut(
-    state="unknown", since=None, reason=UNREPORTED,
-    bitrate_bps=0, fps=0.0, last_packet_at=None,
-)  # fmt: skip
+    state="unknown", since=None, reason=UNREPORTED, bitrate_bps=0, fps=0.0, last_packet_at=None
+)
 _WITHOUT_ADDRESS = _UNKNOWN.model_copy(update={"state": IMPORTED_STATE, "reason": IMPORTED_REASON})
 
 
@@ -302,9 +301,14 @@ class CameraOperations(OperationSet):
     imported: ImportedTimes | None = None
 
     @operation(
-        name="list_cameras", summary="List the cameras with their state.",
-        method="GET", path="/v1/cameras", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
-    )  # fmt: skip
+        name="list_cameras",
+        summary="List the cameras with their state.",
+        method="GET",
+        path="/v1/cameras",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        tool=True,
+    )
     async def list(self, caller: Caller, given: ListCameras) -> CameraList:
         """A page of the tenant's cameras."""
         page = await self.fleet.cameras(
@@ -314,9 +318,13 @@ class CameraOperations(OperationSet):
         return CameraList(items=items, next_cursor=page.next_cursor)
 
     @operation(
-        name="add_camera", summary="Add a camera and record it.",
-        method="POST", path="/v1/cameras", needs=Role.OPERATOR, status=201,
-    )  # fmt: skip
+        name="add_camera",
+        summary="Add a camera and record it.",
+        method="POST",
+        path="/v1/cameras",
+        needs=Role.OPERATOR,
+        status=201,
+    )
     async def add(self, caller: Caller, given: AddCamera) -> CameraOut:
         """A new camera."""
         camera = await self.store_new(caller, given)
@@ -358,8 +366,11 @@ class CameraOperations(OperationSet):
     @operation(
         name="get_status",
         summary="Get the state of all recorded cameras; works without the database.",
-        method="GET", path="/v1/status", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        method="GET",
+        path="/v1/status",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def status(self, caller: Caller, given: ListStates) -> FleetStatusOut:
         """Recorded cameras by id; works without the database."""
         figures = await self.states.figures()
@@ -376,17 +387,26 @@ class CameraOperations(OperationSet):
         )
 
     @operation(
-        name="get_camera", summary="Get the settings and the state of a camera.",
-        method="GET", path="/v1/cameras/{id}", needs=Role.VIEWER, reach=Reach.CAMERA, tool=True,
-    )  # fmt: skip
+        name="get_camera",
+        summary="Get the settings and the state of a camera.",
+        method="GET",
+        path="/v1/cameras/{id}",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
+        tool=True,
+    )
     async def get(self, caller: Caller, given: OneCamera) -> CameraOut:
         """One camera."""
         return await self._show(caller, await self.fleet.camera(caller.tenant, given.id))
 
     @operation(
-        name="get_pipeline", summary="Get the GStreamer pipeline of a camera as a graph.",
-        method="GET", path="/v1/cameras/{id}/pipeline", needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="get_pipeline",
+        summary="Get the GStreamer pipeline of a camera as a graph.",
+        method="GET",
+        path="/v1/cameras/{id}/pipeline",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def pipeline(self, caller: Caller, given: OneCamera) -> PipelineOut:
         """The pipeline of a recorded camera; works without the database."""
         key = CameraKey(caller.tenant, given.id)
@@ -400,9 +420,12 @@ class CameraOperations(OperationSet):
         return PipelineOut(launch=figures.pipeline, graph=graph)
 
     @operation(
-        name="change_camera", summary="Change a camera.",
-        method="PATCH", path="/v1/cameras/{id}", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="change_camera",
+        summary="Change a camera.",
+        method="PATCH",
+        path="/v1/cameras/{id}",
+        needs=Role.OPERATOR,
+    )
     async def change(self, caller: Caller, given: ChangeCamera) -> CameraOut:
         """Change a camera; return its new settings."""
         camera = await self.store_change(caller, given)
@@ -420,9 +443,13 @@ class CameraOperations(OperationSet):
             camera = await self.fleet.camera(caller.tenant, given.id)
         else:
             camera = await self.fleet.update_camera(
-                caller.tenant, given.id, change, actor=caller.actor, expected=given.version,
+                caller.tenant,
+                given.id,
+                change,
+                actor=caller.actor,
+                expected=given.version,
                 check=address_check(self.networks, caller),
-            )  # fmt: skip
+            )
             self.networks.note_change(caller.tenant)
         if described:
             documents = self.fleet.documents
@@ -436,8 +463,11 @@ class CameraOperations(OperationSet):
     @operation(
         name="remove_camera",
         summary="Remove a camera; its footage stays until its retention ends.",
-        method="DELETE", path="/v1/cameras/{id}", needs=Role.OPERATOR, status=204,
-    )  # fmt: skip
+        method="DELETE",
+        path="/v1/cameras/{id}",
+        needs=Role.OPERATOR,
+        status=204,
+    )
     async def remove(self, caller: Caller, given: OneCamera) -> Nothing:
         """Remove a camera; its footage stays."""
         await self.fleet.remove_camera(caller.tenant, given.id, actor=caller.actor)
@@ -447,8 +477,10 @@ class CameraOperations(OperationSet):
     @operation(
         name="restore_camera",
         summary="Undo a change or the removal of a camera; name, groups and classes stay.",
-        method="POST", path="/v1/cameras/{id}/restore", needs=Role.OPERATOR,
-    )  # fmt: skip
+        method="POST",
+        path="/v1/cameras/{id}/restore",
+        needs=Role.OPERATOR,
+    )
     async def restore(self, caller: Caller, given: RestoreCamera) -> CameraOut:
         """Return to an earlier version, with its password."""
         check = address_check(self.networks, caller)

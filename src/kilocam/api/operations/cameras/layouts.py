@@ -90,9 +90,13 @@ class LayoutOperations(OperationSet):
         self._documents = documents
 
     @operation(
-        name="list_layouts", summary="List shared layouts and your own.",
-        method="GET", path="/v1/layouts", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="list_layouts",
+        summary="List shared layouts and your own.",
+        method="GET",
+        path="/v1/layouts",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def list(self, caller: Caller, _given: Nothing) -> LayoutList:
         """The layouts with at least one camera of the caller."""
         layouts = await self._documents.list(caller.tenant, _Layout)
@@ -100,9 +104,13 @@ class LayoutOperations(OperationSet):
         return LayoutList(items=[_out(caller, e) for e in layouts if e.is_visible_to(caller)])
 
     @operation(
-        name="put_layout", summary="Save a layout.",
-        method="PUT", path="/v1/layouts/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="put_layout",
+        summary="Save a layout.",
+        method="PUT",
+        path="/v1/layouts/{id}",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def put(self, caller: Caller, given: PutLayout) -> LayoutOut:
         """Add or replace a layout; its plan stays."""
         for camera in given.cameras:
@@ -117,10 +125,14 @@ class LayoutOperations(OperationSet):
         return _out(caller, layout)
 
     @operation(
-        name="remove_layout", summary="Remove a layout and its site plan.",
-        method="DELETE", path="/v1/layouts/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        name="remove_layout",
+        summary="Remove a layout and its site plan.",
+        method="DELETE",
+        path="/v1/layouts/{id}",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
         status=204,
-    )  # fmt: skip
+    )
     async def remove(self, caller: Caller, given: OneLayout) -> Nothing:
         """Remove a layout."""
         _check_changeable(caller, await self._documents.get(caller.tenant, _Layout, given.id))
@@ -129,10 +141,15 @@ class LayoutOperations(OperationSet):
         return Nothing()
 
     @operation(
-        name="put_plan", summary="Set the site plan of a layout (PNG or JPEG, up to 2 MiB).",
-        method="PUT", path="/v1/layouts/{id}/plan", needs=Role.OPERATOR, status=204,
-        accepts=tuple(_SIGNATURES), body_bytes=_MAX_PLAN_BYTES,
-    )  # fmt: skip
+        name="put_plan",
+        summary="Set the site plan of a layout (PNG or JPEG, up to 2 MiB).",
+        method="PUT",
+        path="/v1/layouts/{id}/plan",
+        needs=Role.OPERATOR,
+        status=204,
+        accepts=tuple(_SIGNATURES),
+        body_bytes=_MAX_PLAN_BYTES,
+    )
     async def put_plan(self, caller: Caller, given: PutPlan) -> Nothing:
         """Store a picture; the server never decodes it."""
         _check_changeable(caller, await self._documents.get(caller.tenant, _Layout, given.id))
@@ -148,10 +165,14 @@ class LayoutOperations(OperationSet):
         return Nothing()
 
     @operation(
-        name="get_plan", summary="Get the site plan of a layout.",
-        method="GET", path="/v1/layouts/{id}/plan", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        name="get_plan",
+        summary="Get the site plan of a layout.",
+        method="GET",
+        path="/v1/layouts/{id}/plan",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
         media_type="image/*",
-    )  # fmt: skip
+    )
     async def plan(self, caller: Caller, given: OneLayout) -> BinaryAnswer:
         """The picture."""
         layout = await self._documents.get(caller.tenant, _Layout, given.id)

@@ -73,8 +73,11 @@ class StreamOperations(OperationSet):
     @operation(
         name="get_streams",
         summary="List the main and the sub stream of a camera with their size and cost.",
-        method="GET", path="/v1/cameras/{id}/streams", needs=Role.VIEWER, reach=Reach.CAMERA,
-    )  # fmt: skip
+        method="GET",
+        path="/v1/cameras/{id}/streams",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
+    )
     async def streams(self, caller: Caller, given: OneCamera) -> CameraStreamsOut:
         """The streams, with the figures of their newest footage."""
         camera = await self.fleet.camera(caller.tenant, given.id)
@@ -129,9 +132,16 @@ class _Stream:
     ) -> CameraStreamOut:
         figures = self.figures
         return CameraStreamOut(
-            name=name, state=self.state, reason=redact_urls_for(caller, self.reason),
-            recorded=recorded, analysed=analysed, codec=figures.codec, width=figures.width,
-            height=figures.height, has_audio=figures.has_audio, fps=round(figures.fps, 1),
+            name=name,
+            state=self.state,
+            reason=redact_urls_for(caller, self.reason),
+            recorded=recorded,
+            analysed=analysed,
+            codec=figures.codec,
+            width=figures.width,
+            height=figures.height,
+            has_audio=figures.has_audio,
+            fps=round(figures.fps, 1),
             bitrate_bps=round(8 * figures.bytes_per_s),
             bytes_per_day=round(figures.bytes_per_s * DAY_S) if recorded else 0,
-        )  # fmt: skip
+        )

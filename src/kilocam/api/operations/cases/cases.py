@@ -76,10 +76,15 @@ class CaseOperations(OperationSet):
     authors: LinkAuthors
 
     @operation(
-        name="keep_footage", summary="Keep footage in a case, safe from retention.",
-        method="POST", path="/v1/cases", needs=Role.OPERATOR, reach=Reach.PERMITTED, status=201,
+        name="keep_footage",
+        summary="Keep footage in a case, safe from retention.",
+        method="POST",
+        path="/v1/cases",
+        needs=Role.OPERATOR,
+        reach=Reach.PERMITTED,
+        status=201,
         begin=lambda self: self.keeping.long.starter(self._prepare_keep),
-    )  # fmt: skip
+    )
     async def keep(self, caller: Caller, given: KeepFootage) -> CaseOut:
         """Copy the footage of all cameras, or of none."""
         prepare = partial(self._prepare_keep, site_wait_us=_SITE_WAIT_US)
@@ -97,14 +102,20 @@ class CaseOperations(OperationSet):
         name = given.name or (await self._get(caller, given.id)).name
         note = CaseNote(text=given.note, author=_author(caller))
         case = Case(
-            id=given.id or random_id(), name=name, author=_author(caller),
+            id=given.id or random_id(),
+            name=name,
+            author=_author(caller),
             events=await self._case_events(caller, given),
             notes=(note,) if given.note.strip() else (),
-        )  # fmt: skip
+        )
         order = KeepOrder(
-            case=case, is_new=not given.id, start_us=given.start, end_us=min(given.end, now_us()),
-            masked=given.masked, fetch_until_us=now_us() + site_wait_us,
-        )  # fmt: skip
+            case=case,
+            is_new=not given.id,
+            start_us=given.start,
+            end_us=min(given.end, now_us()),
+            masked=given.masked,
+            fetch_until_us=now_us() + site_wait_us,
+        )
         return await self.keeping.plan(caller.tenant, [*dict.fromkeys(given.cameras)], order)
 
     async def _case_events(self, caller: Caller, given: KeepFootage) -> tuple[CaseEvent, ...]:
@@ -117,9 +128,14 @@ class CaseOperations(OperationSet):
         return (CaseEvent(id=event.id, camera=event.camera, title=title, at_us=event.best_us),)
 
     @operation(
-        name="list_cases", summary="List cases with their kept clips, events and notes.",
-        method="GET", path="/v1/cases", needs=Role.OPERATOR, reach=Reach.PERMITTED, tool=True,
-    )  # fmt: skip
+        name="list_cases",
+        summary="List cases with their kept clips, events and notes.",
+        method="GET",
+        path="/v1/cases",
+        needs=Role.OPERATOR,
+        reach=Reach.PERMITTED,
+        tool=True,
+    )
     async def list(self, caller: Caller, _given: Nothing) -> CaseList:
         """The cases that the caller may see."""
         cases = await self.documents.list(caller.tenant, Case)
@@ -130,10 +146,14 @@ class CaseOperations(OperationSet):
         )
 
     @operation(
-        name="remove_case", summary="Delete a case with its clips and links, for good.",
-        method="DELETE", path="/v1/cases/{id}", needs=Role.OPERATOR, reach=Reach.PERMITTED,
+        name="remove_case",
+        summary="Delete a case with its clips and links, for good.",
+        method="DELETE",
+        path="/v1/cases/{id}",
+        needs=Role.OPERATOR,
+        reach=Reach.PERMITTED,
         status=204,
-    )  # fmt: skip
+    )
     async def remove(self, caller: Caller, given: OneCase) -> CaseOut:
         """Delete a case; the result is for the audit log."""
         case = await self._get(caller, given.id)
@@ -145,10 +165,14 @@ class CaseOperations(OperationSet):
         return case_out(case)
 
     @operation(
-        name="add_case_note", summary="Add a note to a case.",
-        method="POST", path="/v1/cases/{id}/notes", needs=Role.OPERATOR, reach=Reach.PERMITTED,
+        name="add_case_note",
+        summary="Add a note to a case.",
+        method="POST",
+        path="/v1/cases/{id}/notes",
+        needs=Role.OPERATOR,
+        reach=Reach.PERMITTED,
         status=201,
-    )  # fmt: skip
+    )
     async def add_note(self, caller: Caller, given: AddNote) -> CaseOut:
         """Add a note."""
         note = CaseNote(text=given.text, author=_author(caller))
@@ -157,19 +181,27 @@ class CaseOperations(OperationSet):
         )
 
     @operation(
-        name="get_kept_clip", summary="Get a kept clip as an MP4 file.",
-        method="GET", path="/v1/cases/{id}/clips/{clip}", needs=Role.OPERATOR,
-        reach=Reach.PERMITTED, media_type="video/mp4",
-    )  # fmt: skip
+        name="get_kept_clip",
+        summary="Get a kept clip as an MP4 file.",
+        method="GET",
+        path="/v1/cases/{id}/clips/{clip}",
+        needs=Role.OPERATOR,
+        reach=Reach.PERMITTED,
+        media_type="video/mp4",
+    )
     async def clip(self, caller: Caller, given: OneKeptClip) -> BinaryAnswer:
         """One file."""
         return clip_answer(self.files, caller.tenant, await self._get(caller, given.id), given.clip)
 
     @operation(
-        name="get_kept_picture", summary="Get a picture of a kept clip.",
-        method="GET", path="/v1/cases/{id}/clips/{clip}/picture.jpg", needs=Role.OPERATOR,
-        reach=Reach.PERMITTED, media_type="image/jpeg",
-    )  # fmt: skip
+        name="get_kept_picture",
+        summary="Get a picture of a kept clip.",
+        method="GET",
+        path="/v1/cases/{id}/clips/{clip}/picture.jpg",
+        needs=Role.OPERATOR,
+        reach=Reach.PERMITTED,
+        media_type="image/jpeg",
+    )
     async def picture(self, caller: Caller, given: OneKeptClip) -> BinaryAnswer:
         """A picture from a clip's file."""
         case = await self._get(caller, given.id)
@@ -185,29 +217,42 @@ class CaseOperations(OperationSet):
         return NewOperation(EXPORT, title=case.name, cameras=cameras, role=Role.OPERATOR)
 
     @operation(
-        name="export_case", summary="Get a case as a signed ZIP with a report and a verifier.",
-        method="GET", path="/v1/cases/{id}/export", needs=Role.OPERATOR, reach=Reach.PERMITTED,
-        gives=BinaryAnswer, media_type="application/zip",
+        name="export_case",
+        summary="Get a case as a signed ZIP with a report and a verifier.",
+        method="GET",
+        path="/v1/cases/{id}/export",
+        needs=Role.OPERATOR,
+        reach=Reach.PERMITTED,
+        gives=BinaryAnswer,
+        media_type="application/zip",
         begin=lambda self: self.exports.starter(
             "case", ExportCase, self.export, self._prepare_export
         ),
-    )  # fmt: skip
+    )
     async def export(self, caller: Caller, given: ExportCase) -> ExportAnswer:
         """All files."""
         case = await self._get(caller, given.id)
         description = case_out(case).model_dump_json(exclude={"links"}, indent=2)
         handover = Handover(
-            tenant=caller.tenant, case=case, description=description, language=given.language,
-            zone=self.users.zone(caller.tenant), sender=_author(caller),
-        )  # fmt: skip
+            tenant=caller.tenant,
+            case=case,
+            description=description,
+            language=given.language,
+            zone=self.users.zone(caller.tenant),
+            sender=_author(caller),
+        )
         return zip_answer(self.exporter, handover)
 
     @operation(
-        name="share_case", summary="Create a link that shows outsiders the clips of a case.",
-        method="POST", path="/v1/cases/{id}/links", needs=Role.OPERATOR, reach=Reach.PERMITTED,
+        name="share_case",
+        summary="Create a link that shows outsiders the clips of a case.",
+        method="POST",
+        path="/v1/cases/{id}/links",
+        needs=Role.OPERATOR,
+        reach=Reach.PERMITTED,
         status=201,
         subject=lambda link: link.case_name,
-    )  # fmt: skip
+    )
     async def share(self, caller: Caller, given: ShareCase) -> NewShareLinkOut:
         """A link with the secret in its fragment, which reaches no log of a server."""
         shared = await self._get(caller, given.id)
@@ -235,10 +280,13 @@ class CaseOperations(OperationSet):
         )
 
     @operation(
-        name="revoke_share_link", summary="End a link to a case now.",
-        method="DELETE", path="/v1/cases/{id}/links/{link}", needs=Role.OPERATOR,
+        name="revoke_share_link",
+        summary="End a link to a case now.",
+        method="DELETE",
+        path="/v1/cases/{id}/links/{link}",
+        needs=Role.OPERATOR,
         reach=Reach.PERMITTED,
-    )  # fmt: skip
+    )
     async def revoke_link(self, caller: Caller, given: OneShareLink) -> CaseOut:
         """Remove a link."""
 
@@ -302,7 +350,11 @@ def zip_answer(exporter: CaseExporter, handover: Handover) -> ExportAnswer:
     case, name = handover.case, name_zip(handover)
     size = max(1, sum(clip.size for clip in case.clips))
     return ExportAnswer(
-        content_type="application/zip", body=exporter.write_zip(handover), name=case.name,
-        headers=download_headers("attachment", name), file_name=name, case=case.id,
+        content_type="application/zip",
+        body=exporter.write_zip(handover),
+        name=case.name,
+        headers=download_headers("attachment", name),
+        file_name=name,
+        case=case.id,
         progress=lambda written: written / size,
-    )  # fmt: skip
+    )

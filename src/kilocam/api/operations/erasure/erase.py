@@ -30,28 +30,47 @@ class ErasureOperations(OperationSet):
         self._begin = long.starter(self._prepare)
 
     @operation(
-        name="preview_event_erasure", summary="Show what the erasure of an event would delete.",
-        method="GET", path="/v1/events/{id}/erasure", needs=Role.ADMIN, takes=EventToErase,
-    )  # fmt: skip
+        name="preview_event_erasure",
+        summary="Show what the erasure of an event would delete.",
+        method="GET",
+        path="/v1/events/{id}/erasure",
+        needs=Role.ADMIN,
+        takes=EventToErase,
+    )
     @operation(
-        name="preview_footage_erasure", summary="Show what the erasure of a time would delete.",
-        method="GET", path="/v1/cameras/{id}/erasure", needs=Role.ADMIN, reach=Reach.CAMERA,
+        name="preview_footage_erasure",
+        summary="Show what the erasure of a time would delete.",
+        method="GET",
+        path="/v1/cameras/{id}/erasure",
+        needs=Role.ADMIN,
+        reach=Reach.CAMERA,
         takes=RangeIn,
-    )  # fmt: skip
+    )
     async def preview(self, caller: Caller, given: EventToErase | RangeIn) -> ErasurePreview:
         """It changes nothing."""
         return await self._sites.preview(caller, await self._find_time(caller, given))
 
     @operation(
-        name="erase_event", summary="Erase the time of an event for good, with all else in it.",
-        method="DELETE", path="/v1/events/{id}", needs=Role.ADMIN, takes=EraseEvent,
-        begin=lambda self: self._begin, audits_itself=True,
-    )  # fmt: skip
+        name="erase_event",
+        summary="Erase the time of an event for good, with all else in it.",
+        method="DELETE",
+        path="/v1/events/{id}",
+        needs=Role.ADMIN,
+        takes=EraseEvent,
+        begin=lambda self: self._begin,
+        audits_itself=True,
+    )
     @operation(
-        name="erase_footage", summary="Erase a time of a camera for good, with its events.",
-        method="DELETE", path="/v1/cameras/{id}/footage", needs=Role.ADMIN, reach=Reach.CAMERA,
-        takes=EraseFootage, begin=lambda self: self._begin, audits_itself=True,
-    )  # fmt: skip
+        name="erase_footage",
+        summary="Erase a time of a camera for good, with its events.",
+        method="DELETE",
+        path="/v1/cameras/{id}/footage",
+        needs=Role.ADMIN,
+        reach=Reach.CAMERA,
+        takes=EraseFootage,
+        begin=lambda self: self._begin,
+        audits_itself=True,
+    )
     async def erase(self, caller: Caller, given: EraseEvent | EraseFootage) -> ErasureResult:
         """Answer when all that can be reached now is erased."""
         record = await self._long.run(caller, given, self._prepare)
@@ -66,9 +85,11 @@ class ErasureOperations(OperationSet):
         if isinstance(given, EventToErase):
             event = (await self._events.find(caller, given.id)).event
             return ErasureOrder(
-                camera=event.camera, start_us=event.start_us, end_us=event.end_us + 1,
+                camera=event.camera,
+                start_us=event.start_us,
+                end_us=event.end_us + 1,
                 event_id=event.id,
-            )  # fmt: skip
+            )
         if not await self._sites.site_of(caller.tenant, given.id):
             await self._cameras.key(caller.tenant, given.id)
         if given.end <= (start_us := max(0, given.start)):

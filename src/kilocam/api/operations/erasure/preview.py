@@ -29,11 +29,14 @@ class LocalPreview:
     async def describe(self, erasure: Erasure) -> ErasurePreview:
         """The whole preview."""
         return ErasurePreview(
-            camera=erasure.camera, start=format_time(erasure.start_us),
-            end=format_time(erasure.end_us), footage_seconds=await self._measure_s(erasure),
-            events=await self.rows.count_events(erasure), cases=await self.cases(erasure),
+            camera=erasure.camera,
+            start=format_time(erasure.start_us),
+            end=format_time(erasure.end_us),
+            footage_seconds=await self._measure_s(erasure),
+            events=await self.rows.count_events(erasure),
+            cases=await self.cases(erasure),
             unreachable=await self.unreachable(erasure.tenant),
-        )  # fmt: skip
+        )
 
     async def cases(self, erasure: Erasure) -> list[HoldingCase]:
         """The cases that block it."""

@@ -108,9 +108,12 @@ class ShiftOperations(OperationSet):
     @operation(
         name="shift_imported_footage",
         summary="Move imported footage with its events to another time, and erase the old time.",
-        method="POST", path="/v1/cameras/{id}/imports/shift", needs=Role.ADMIN, reach=Reach.CAMERA,
+        method="POST",
+        path="/v1/cameras/{id}/imports/shift",
+        needs=Role.ADMIN,
+        reach=Reach.CAMERA,
         begin=lambda self: self.long.starter(self._prepare),
-    )  # fmt: skip
+    )
     async def shift(self, caller: Caller, given: ShiftFootage) -> FootageImport:
         """Answers when the footage can be searched again; `camera` may be a new one."""
         record = await self.long.run(caller, given, self._prepare)

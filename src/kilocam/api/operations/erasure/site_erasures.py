@@ -52,9 +52,13 @@ class SiteErasures(OperationSet):
         self._long, self._local, self._cameras = long, local, cameras
         self._directory = regions.links.directory
         self._preview = regions.share(
-            "preview_erasure", PassedErasure, ErasurePreview, self._preview_here,
-            needs=Role.ADMIN, longest_s=60,
-        )  # fmt: skip
+            "preview_erasure",
+            PassedErasure,
+            ErasurePreview,
+            self._preview_here,
+            needs=Role.ADMIN,
+            longest_s=60,
+        )
         self._erase = regions.share(
             "erase_footage", _CentralErasure, ErasureReceipt, self._erase_here, needs=Role.ADMIN
         )
@@ -72,11 +76,14 @@ class SiteErasures(OperationSet):
         if isinstance(there, RemainingCopy):
             return here.model_copy(update={"unreachable": [*here.unreachable, there]})
         cases = [HoldingCase(id=central_id(site.name, e.id), name=e.name) for e in there.cases]
-        return here.model_copy(update={
-            "footage_seconds": max(here.footage_seconds, there.footage_seconds),
-            "events": {**here.events, **there.events}, "cases": [*here.cases, *cases],
-            "unreachable": [*here.unreachable, *locate(f"site {site.name}", there.unreachable)],
-        })  # fmt: skip
+        return here.model_copy(
+            update={
+                "footage_seconds": max(here.footage_seconds, there.footage_seconds),
+                "events": {**here.events, **there.events},
+                "cases": [*here.cases, *cases],
+                "unreachable": [*here.unreachable, *locate(f"site {site.name}", there.unreachable)],
+            }
+        )
 
     async def _ask(
         self, caller: Caller, site: LinkedSite, order: ErasureOrder
@@ -115,9 +122,12 @@ class SiteErasures(OperationSet):
         await retry.repeat(deliver_all, every_s=5 * DELIVER_EVERY_S)
 
     @operation(
-        name="tell_erasure", summary="For sites: have the copies of an erased time erased.",
-        method="POST", path="/v1/site/erasures", needs=Role.SITE,
-    )  # fmt: skip
+        name="tell_erasure",
+        summary="For sites: have the copies of an erased time erased.",
+        method="POST",
+        path="/v1/site/erasures",
+        needs=Role.SITE,
+    )
     async def receive(self, caller: Caller, given: SiteErasure) -> ErasureReceipt:
         """A site repeats this until it is done. It reaches only its own cameras."""
         names = await self._cameras.camera_names(caller.tenant, caller.principal.name)

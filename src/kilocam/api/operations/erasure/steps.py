@@ -129,9 +129,15 @@ class ErasureSteps:
             return await self._begin(run, order, erasure)
         # Rows go twice: until a machine has confirmed, it may have read the footage.
         stages: Sequence[_Stage] = (
-            self._hide, self._erase_events, self._erase_rows, self._await_machines,
-            self._erase_events, self._erase_rows, self._erase_messages, self._await_receipts,
-        )  # fmt: skip
+            self._hide,
+            self._erase_events,
+            self._erase_rows,
+            self._await_machines,
+            self._erase_events,
+            self._erase_rows,
+            self._erase_messages,
+            self._await_receipts,
+        )
         if order.repeats:  # the exports of a case end after it
             stages = (*stages, self._await_cases, self._erase_rows)
         progress = _Progress.model_validate(run.checkpoint)
@@ -167,10 +173,15 @@ class ErasureSteps:
         actor = run.record.actor
         deliveries = []
         if order.origin != "site" and (site := await self.sites.site_of(run.tenant, order.camera)):
-            deliveries.append(ErasureDelivery(
-                erasure=passed, site=site.name, reason=order.reason, actor=actor["subject"],
-                actor_name=actor["name"],
-            ))  # fmt: skip
+            deliveries.append(
+                ErasureDelivery(
+                    erasure=passed,
+                    site=site.name,
+                    reason=order.reason,
+                    actor=actor["subject"],
+                    actor_name=actor["name"],
+                )
+            )
         if order.origin != "central" and self.edge.centre and self.edge.tenant == run.tenant:
             deliveries.append(ErasureDelivery(erasure=passed))
         return deliveries
@@ -245,9 +256,13 @@ class ErasureSteps:
         if order.origin in ("site", "restore") and await self.local.cases(erasure):
             unreachable.append(RemainingCopy(kind="case", text=_CASE_STAYS))
         result = ErasureResult(
-            camera=order.camera, start=format_time(order.start_us), end=format_time(order.end_us),
-            events=progress.events, pending=progress.pending, unreachable=unreachable,
-        )  # fmt: skip
+            camera=order.camera,
+            start=format_time(order.start_us),
+            end=format_time(order.end_us),
+            events=progress.events,
+            pending=progress.pending,
+            unreachable=unreachable,
+        )
         return Finished(result.model_dump(mode="json"))
 
 
@@ -271,7 +286,11 @@ def _audit_entry(run: OperationRun, order: ErasureOrder) -> AuditEntry:
     facts += [f"{name}={to_json(text).decode()}" for name, text in texts.items() if text]
     actor = run.record.actor
     return AuditEntry(
-        tenant=run.tenant, actor=actor["subject"], actor_name=actor["name"],
-        address=actor["address"], action="erase_event" if order.event_id else "erase_footage",
-        camera=order.camera, detail=" ".join(facts),
-    )  # fmt: skip
+        tenant=run.tenant,
+        actor=actor["subject"],
+        actor_name=actor["name"],
+        address=actor["address"],
+        action="erase_event" if order.event_id else "erase_footage",
+        camera=order.camera,
+        detail=" ".join(facts),
+    )

@@ -86,21 +86,28 @@ class ExternalEventOperations(OperationSet):
         self._at_site = regions.share(_NAME, _NewEvent, Event, self._save, needs=Role.OPERATOR)
 
     @operation(
-        name=_NAME, summary="Add an event of another system, such as a doorbell or a till.",
-        method="POST", path="/v1/events", needs=Role.OPERATOR, reach=Reach.PERMITTED, status=201,
+        name=_NAME,
+        summary="Add an event of another system, such as a doorbell or a till.",
+        method="POST",
+        path="/v1/events",
+        needs=Role.OPERATOR,
+        reach=Reach.PERMITTED,
+        status=201,
         repeats=True,
         location=lambda event: f"/v1/events/{event.id}",
-    )  # fmt: skip
+    )
     async def add(self, caller: Caller, given: AddEvent) -> EventOut:
         """The event as it is stored. A site that sends its events also sends this one."""
         if given.start_us is None and given.end_us is not None:
             raise InvalidField("start", "an event with an end needs its start, too")
         start_us = now_us() if given.start_us is None else given.start_us
         event = _NewEvent(
-            camera=given.camera, label=normalise_label(given.label),
-            start_us=start_us, end_us=start_us if given.end_us is None else given.end_us,
+            camera=given.camera,
+            label=normalise_label(given.label),
+            start_us=start_us,
+            end_us=start_us if given.end_us is None else given.end_us,
             text=" ".join((given.text or "").split()),
-        )  # fmt: skip
+        )
         _check(caller, event)
         site = await self._regions.links.site_of(caller.tenant, event.camera)
         if site is not None and (site.events == "stay" or site.allow in ("operate", "admin")):
@@ -111,10 +118,14 @@ class ExternalEventOperations(OperationSet):
         _check(caller, given)  # a site does not rely on the central server
         await self._fleet.camera(caller.tenant, given.camera)
         event = ReportedEvent(
-            key=CameraKey(caller.tenant, given.camera), source=EventSource.EXTERNAL,
-            label=given.label, start_us=given.start_us, text=given.text, channel=given.text,
+            key=CameraKey(caller.tenant, given.camera),
+            source=EventSource.EXTERNAL,
+            label=given.label,
+            start_us=given.start_us,
+            text=given.text,
+            channel=given.text,
             end_us=min(given.end_us, given.start_us + HOUR_US),
-        )  # fmt: skip
+        )
         with map_event_errors():
             await self._store_in_its_day(event)
         if caller.is_forwarded:

@@ -40,12 +40,20 @@ class SkippedWindowOperations:
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operation to the catalogue."""
-        catalogue.add(Operation(
-            name="analyse_windows",
-            summary="Analyse stored footage that was skipped under overload or in an outage.",
-            method="POST", path="/v1/analysis/skipped", needs=Role.OPERATOR, status=202,
-            takes=AnalyseWindows, gives=OperationStatus, call=self._begin, begin=self._begin,
-        ))  # fmt: skip
+        catalogue.add(
+            Operation(
+                name="analyse_windows",
+                summary="Analyse stored footage that was skipped under overload or in an outage.",
+                method="POST",
+                path="/v1/analysis/skipped",
+                needs=Role.OPERATOR,
+                status=202,
+                takes=AnalyseWindows,
+                gives=OperationStatus,
+                call=self._begin,
+                begin=self._begin,
+            )
+        )
 
     async def _prepare(self, caller: Caller, given: AnalyseWindows) -> NewOperation:
         check_time_order(given.start, given.end)

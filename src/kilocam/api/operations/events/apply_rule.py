@@ -45,11 +45,14 @@ class RuleEvaluation(OperationSet):
         long.add(OperationKind(_KIND, self._step))
 
     @operation(
-        name="evaluate_rule", summary="Apply a rule to earlier events.",
-        method="POST", path="/v1/cameras/{id}/rules/{name}/evaluate", needs=Role.OPERATOR,
+        name="evaluate_rule",
+        summary="Apply a rule to earlier events.",
+        method="POST",
+        path="/v1/cameras/{id}/rules/{name}/evaluate",
+        needs=Role.OPERATOR,
         reach=Reach.CAMERA,
         begin=lambda self: self._long.starter(self._prepare),
-    )  # fmt: skip
+    )
     async def evaluate(self, caller: Caller, given: EvaluateRule) -> EvaluatedOut:
         """Wait for the results."""
         if given.end - given.start > DAY_US:
@@ -72,9 +75,13 @@ class RuleEvaluation(OperationSet):
         done = run.checkpoint or {"to_us": start_us, "events": 0, "hits": 0}
         to_us = min(end_us, done["to_us"] + HOUR_US)
         found = await self._hits.evaluate(
-            run.tenant, run.input["id"], rule, from_us=done["to_us"], to_us=to_us,
+            run.tenant,
+            run.input["id"],
+            rule,
+            from_us=done["to_us"],
+            to_us=to_us,
             since_us=run.checkpoint.get("to_us", 0),  # earlier steps took their events as a whole
-        )  # fmt: skip
+        )
         counts = {"events": done["events"] + found.events, "hits": done["hits"] + found.hits}
         if to_us < end_us:
             return NextStep({"to_us": to_us, **counts}, (to_us - start_us) / (end_us - start_us))

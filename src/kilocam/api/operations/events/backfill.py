@@ -109,18 +109,25 @@ class BackfillOperations(OperationSet):
     @operation(
         name="plan_operation",
         summary="Estimate a back-fill, which analyses stored footage for other classes.",
-        method="POST", path="/v1/operations/plan", needs=Role.VIEWER,
-    )  # fmt: skip
+        method="POST",
+        path="/v1/operations/plan",
+        needs=Role.VIEWER,
+    )
     async def plan(self, caller: Caller, given: LookAgain) -> PlanOut:
         """Estimate a back-fill; nothing starts."""
         scope = await self._scope(caller, given)
         return _plan(await self._backfills.estimate(caller.tenant, scope))
 
     @operation(
-        name="begin_operation", summary="Start a back-fill; Location names its state.",
-        method="POST", path="/v1/operations", needs=Role.OPERATOR, status=202, in_header=("key",),
+        name="begin_operation",
+        summary="Start a back-fill; Location names its state.",
+        method="POST",
+        path="/v1/operations",
+        needs=Role.OPERATOR,
+        status=202,
+        in_header=("key",),
         location=lambda made: f"/v1/operations/{made.id}",
-    )  # fmt: skip
+    )
     async def begin(self, caller: Caller, given: BeginOperation) -> OperationOut:
         """Start a back-fill, which the analyst processes run."""
         scope = await self._scope(caller, given)
@@ -148,9 +155,13 @@ class BackfillOperations(OperationSet):
 
 def _plan(plan: BackfillEstimate) -> PlanOut:
     return PlanOut(
-        stretches=plan.stretches, windows=plan.windows, looks=plan.looks,
-        core_seconds=plan.core_s, wall_seconds=plan.wall_s, basis=plan.basis,
-    )  # fmt: skip
+        stretches=plan.stretches,
+        windows=plan.windows,
+        looks=plan.looks,
+        core_seconds=plan.core_s,
+        wall_seconds=plan.wall_s,
+        basis=plan.basis,
+    )
 
 
 def _out(made: Backfill) -> OperationOut:

@@ -65,8 +65,11 @@ class EventAddressOperations(OperationSet):
     @operation(
         name="create_event_address",
         summary="Create a secret address that adds one class of event to one camera.",
-        method="POST", path="/v1/event-addresses", needs=Role.ADMIN, status=201,
-    )  # fmt: skip
+        method="POST",
+        path="/v1/event-addresses",
+        needs=Role.ADMIN,
+        status=201,
+    )
     async def create(self, caller: Caller, given: CreateEventAddress) -> NewEventAddressOut:
         """A new address with its secret."""
         label = normalise_label(given.label)
@@ -79,17 +82,24 @@ class EventAddressOperations(OperationSet):
         )
 
     @operation(
-        name="list_event_addresses", summary="List the event addresses, without their secrets.",
-        method="GET", path="/v1/event-addresses", needs=Role.ADMIN,
-    )  # fmt: skip
+        name="list_event_addresses",
+        summary="List the event addresses, without their secrets.",
+        method="GET",
+        path="/v1/event-addresses",
+        needs=Role.ADMIN,
+    )
     async def list(self, caller: Caller, _given: Nothing) -> EventAddressList:
         """All addresses of the tenant."""
         return EventAddressList(items=[_out(e) for e in await self._addresses.list(caller.tenant)])
 
     @operation(
-        name="revoke_event_address", summary="Revoke an event address.",
-        method="DELETE", path="/v1/event-addresses/{id}", needs=Role.ADMIN, status=204,
-    )  # fmt: skip
+        name="revoke_event_address",
+        summary="Revoke an event address.",
+        method="DELETE",
+        path="/v1/event-addresses/{id}",
+        needs=Role.ADMIN,
+        status=204,
+    )
     async def revoke(self, caller: Caller, given: OneEventAddress) -> EventAddressOut:
         """Revoke an address; the result is for the audit log."""
         return _out(await self._addresses.revoke(caller.tenant, given.id))

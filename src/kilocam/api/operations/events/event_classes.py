@@ -35,9 +35,13 @@ class EventClasses(OperationSet):
         self._everywhere = regions.share("event_classes", _Classes, _Classes, self._load)
 
     @operation(
-        name="list_event_classes", summary="List the classes of events from outside.",
-        method="GET", path="/v1/event-classes", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="list_event_classes",
+        summary="List the classes of events from outside.",
+        method="GET",
+        path="/v1/event-classes",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def list_all(self, caller: Caller, _given: Nothing) -> EventClassList:
         """The classes by name."""
         found = sorted(await self._gather(caller, ()))

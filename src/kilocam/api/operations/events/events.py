@@ -197,18 +197,28 @@ class EventOperations(OperationSet):
         self._cameras = cameras
 
     @operation(
-        name="list_events", summary="List events, newest first.",
-        method="GET", path="/v1/events", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
-    )  # fmt: skip
+        name="list_events",
+        summary="List events, newest first.",
+        method="GET",
+        path="/v1/events",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        tool=True,
+    )
     async def list(self, caller: Caller, given: ListEvents) -> EventList:
         """A page of events."""
         check_time_order(given.start, given.end)
         cameras = await permitted_cameras(self._cameras, caller, split_names(given.camera))
         wanted = await event_filter(self._cameras, caller, given)
         wanted = replace(
-            wanted, from_us=given.start, to_us=given.end, text=given.text,
-            zones=split_names(given.zone), cameras=cameras, attributes=_attribute_filter(given),
-        )  # fmt: skip
+            wanted,
+            from_us=given.start,
+            to_us=given.end,
+            text=given.text,
+            zones=split_names(given.zone),
+            cameras=cameras,
+            attributes=_attribute_filter(given),
+        )
 
         async def has_events(zone: str) -> bool:
             in_zone = EventFilter(cameras=cameras, zones=(zone,))
@@ -250,8 +260,11 @@ class EventOperations(OperationSet):
     @operation(
         name="poll_events",
         summary="Get events that changed since a cursor; waits for new ones (long polling).",
-        method="GET", path="/v1/events/poll", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        method="GET",
+        path="/v1/events/poll",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def poll(self, caller: Caller, given: PollEvents) -> Changes:
         """Changes after a cursor; empty if there are none within the time to wait."""
         await permitted_cameras(self._cameras, caller, split_names(given.camera))
@@ -266,9 +279,14 @@ class EventOperations(OperationSet):
         return Changes(items=[event_out(event) for _, event in changed], after=follower.cursor)
 
     @operation(
-        name="get_event", summary="Get an event with the track of its object.",
-        method="GET", path="/v1/events/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
-    )  # fmt: skip
+        name="get_event",
+        summary="Get an event with the track of its object.",
+        method="GET",
+        path="/v1/events/{id}",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        tool=True,
+    )
     async def get(self, caller: Caller, given: OneEvent) -> OneEventOut:
         """One event."""
         found = await self._lookup.find(caller, str(given.id))

@@ -26,9 +26,11 @@ def narrow_to_faces(wanted: EventFilter, faces: Sequence[str], known: KnownNames
         )
         raise Problem(403, "forbidden", detail)
     return replace(
-        wanted, cameras=tuple(sorted(cameras)), labels=wanted.labels or ("person",),
+        wanted,
+        cameras=tuple(sorted(cameras)),
+        labels=wanted.labels or ("person",),
         attributes=replace(wanted.attributes, faces=faces),
-    )  # fmt: skip
+    )
 
 
 def narrow_to_name(
@@ -44,6 +46,7 @@ def narrow_to_name(
     if match is None or (wanted.attributes.faces and not match.person_ids):
         return replace(wanted, plates=PlateFilter(keys=frozenset()))
     return replace(
-        wanted, plates=None if wanted.attributes.faces else match.plates,
+        wanted,
+        plates=None if wanted.attributes.faces else match.plates,
         attributes=replace(wanted.attributes, person_ids=match.person_ids),
-    )  # fmt: skip
+    )

@@ -157,18 +157,24 @@ class PlateListOperations(OperationSet):
     """The operations. They are for operators, from whom no mask hides a plate."""
 
     def __init__(
-        self, documents: DocumentStore, directory: PlateDirectory, zone_of: Callable[[str], tzinfo],
+        self,
+        documents: DocumentStore,
+        directory: PlateDirectory,
+        zone_of: Callable[[str], tzinfo],
         searches: SavedSearchStore,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._searches = searches
         self._zone_of = zone_of
         self._documents = documents
         self._directory = directory
 
     @operation(
-        name="list_plate_lists", summary="List the lists of known number plates.",
-        method="GET", path="/v1/plate-lists", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="list_plate_lists",
+        summary="List the lists of known number plates.",
+        method="GET",
+        path="/v1/plate-lists",
+        needs=Role.OPERATOR,
+    )
     async def list(self, caller: Caller, _given: Nothing) -> PlateLists:
         """All lists."""
         lists = await self._documents.list(caller.tenant, PlateList)
@@ -179,18 +185,24 @@ class PlateListOperations(OperationSet):
         )
 
     @operation(
-        name="get_plate_list", summary="Get the plates and names of a list.",
-        method="GET", path="/v1/plate-lists/{id}", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="get_plate_list",
+        summary="Get the plates and names of a list.",
+        method="GET",
+        path="/v1/plate-lists/{id}",
+        needs=Role.OPERATOR,
+    )
     async def get(self, caller: Caller, given: OnePlateList) -> PlateListDetails:
         """One list."""
         found = await self._documents.get(caller.tenant, PlateList, given.id)
         return _details(found, self._dates(caller))
 
     @operation(
-        name="put_plate_list", summary="Save a list of known number plates.",
-        method="PUT", path="/v1/plate-lists/{id}", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="put_plate_list",
+        summary="Save a list of known number plates.",
+        method="PUT",
+        path="/v1/plate-lists/{id}",
+        needs=Role.OPERATOR,
+    )
     async def put(self, caller: Caller, given: PutPlateList) -> PlateListDetails:
         """Add, rename or replace a list."""
         dates = self._dates(caller)
@@ -202,10 +214,13 @@ class PlateListOperations(OperationSet):
         return _details(await self._save(caller, given, edit), dates)
 
     @operation(
-        name="import_plates", summary="Add the plates of a CSV file or a text to a list.",
-        method="POST", path="/v1/plate-lists/{id}/import", needs=Role.OPERATOR,
+        name="import_plates",
+        summary="Add the plates of a CSV file or a text to a list.",
+        method="POST",
+        path="/v1/plate-lists/{id}/import",
+        needs=Role.OPERATOR,
         accepts=("text/csv", "text/plain"),
-    )  # fmt: skip
+    )
     async def import_text(self, caller: Caller, given: ImportPlates) -> PlateImport:
         """Add plates; one column or line that is not understood refuses the whole text."""
         chosen, dates = parse_roles(given.columns), self._dates(caller)
@@ -223,16 +238,24 @@ class PlateListOperations(OperationSet):
             if not given.dry_run:
                 raise
             return PlateImport(
-                id=given.id, name=given.name, count=0, entries=[], columns=columns,
+                id=given.id,
+                name=given.name,
+                count=0,
+                entries=[],
+                columns=columns,
                 problem=str(error),
-            )  # fmt: skip
+            )
         left_out = tuple(LeftOutPlate(**each._asdict()) for each in read.left_out)
         return PlateImport(**dict(_details(saved, dates)), columns=columns, left_out=left_out)
 
     @operation(
-        name="remove_plate_list", summary="Remove a list of known number plates.",
-        method="DELETE", path="/v1/plate-lists/{id}", needs=Role.OPERATOR, status=204,
-    )  # fmt: skip
+        name="remove_plate_list",
+        summary="Remove a list of known number plates.",
+        method="DELETE",
+        path="/v1/plate-lists/{id}",
+        needs=Role.OPERATOR,
+        status=204,
+    )
     async def remove(self, caller: Caller, given: OnePlateList) -> Nothing:
         """Remove a list that no alert names: for such an alert, all plates would become unknown."""
         await self._documents.get(caller.tenant, PlateList, given.id)
@@ -252,9 +275,13 @@ class PlateListOperations(OperationSet):
         return DateReader(zone=self._zone_of(caller.tenant), now_us=now_us())
 
     async def _save(
-        self, caller: Caller, given: PutPlateList | ImportPlates,
-        edit: Callable[[PlateList], PlateList], *, dry_run: bool = False,
-    ) -> PlateList:  # fmt: skip
+        self,
+        caller: Caller,
+        given: PutPlateList | ImportPlates,
+        edit: Callable[[PlateList], PlateList],
+        *,
+        dry_run: bool = False,
+    ) -> PlateList:
         def rename_and_edit(before: PlateList) -> PlateList:
             return edit(before.replace(name=given.name or before.name))
 
@@ -299,11 +326,14 @@ def _count_valid(found: PlateList) -> int:
 def _details(found: PlateList, dates: DateReader) -> PlateListDetails:
     valid, inactive = list[ListedPlate](), list[ListedPlate]()
     for each in sorted(found.entries, key=lambda each: (each.name.casefold(), each.plate)):
-        (valid if each.is_valid(dates.now_us) else inactive).append(ListedPlate(
-            plate=each.plate, name=each.name,
-            valid_from=format_limit(each.from_us, dates.zone, is_end=False),
-            valid_until=format_limit(each.until_us, dates.zone, is_end=True),
-        ))  # fmt: skip
+        (valid if each.is_valid(dates.now_us) else inactive).append(
+            ListedPlate(
+                plate=each.plate,
+                name=each.name,
+                valid_from=format_limit(each.from_us, dates.zone, is_end=False),
+                valid_until=format_limit(each.until_us, dates.zone, is_end=True),
+            )
+        )
     return PlateListDetails(
         id=found.id,
         name=found.name,

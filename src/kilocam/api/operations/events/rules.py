@@ -231,10 +231,14 @@ class RuleOperations(OperationSet):
         self._cameras = cameras
 
     @operation(
-        name="list_rules", summary="List the lines, zones, masks and other rules of a camera.",
-        method="GET", path="/v1/cameras/{id}/rules", needs=Role.VIEWER, reach=Reach.CAMERA,
+        name="list_rules",
+        summary="List the lines, zones, masks and other rules of a camera.",
+        method="GET",
+        path="/v1/cameras/{id}/rules",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
         tool=True,
-    )  # fmt: skip
+    )
     async def list(self, caller: Caller, given: RulesOfCamera) -> RuleList:
         """All rules of a camera."""
         every = await self._rules.rules(caller.tenant, given.id)
@@ -242,9 +246,13 @@ class RuleOperations(OperationSet):
         return RuleList(items=[*await self._out(caller, stored)])
 
     @operation(
-        name="get_rule", summary="Get a rule of a camera.",
-        method="GET", path="/v1/cameras/{id}/rules/{name}", needs=Role.VIEWER, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="get_rule",
+        summary="Get a rule of a camera.",
+        method="GET",
+        path="/v1/cameras/{id}/rules/{name}",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
+    )
     async def get(self, caller: Caller, given: OneRule) -> RuleOut:
         """One rule."""
         rule = await self._rules.rule(caller.tenant, given.id, given.name)
@@ -253,9 +261,13 @@ class RuleOperations(OperationSet):
         return (await self._out(caller, [rule]))[0]
 
     @operation(
-        name="put_rule", summary="Create or change a rule; it applies to new footage.",
-        method="PUT", path="/v1/cameras/{id}/rules/{name}", needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="put_rule",
+        summary="Create or change a rule; it applies to new footage.",
+        method="PUT",
+        path="/v1/cameras/{id}/rules/{name}",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def put(self, caller: Caller, given: PutRule) -> RuleOut:
         """Create or change a rule."""
         if PACKAGE in given.classes and given.kind != "zone":
@@ -276,11 +288,15 @@ class RuleOperations(OperationSet):
         return [_rule_out(rule, titles.get(rule.name, rule.name)) for rule in rules]
 
     @operation(
-        name="remove_rule", summary="Remove a rule; its earlier results stay.",
-        method="DELETE", path="/v1/cameras/{id}/rules/{name}", needs=Role.OPERATOR,
-        reach=Reach.CAMERA, status=204,
+        name="remove_rule",
+        summary="Remove a rule; its earlier results stay.",
+        method="DELETE",
+        path="/v1/cameras/{id}/rules/{name}",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+        status=204,
         subject=lambda rule: rule.title,
-    )  # fmt: skip
+    )
     async def remove(self, caller: Caller, given: OneRule) -> RuleTitle:
         """Remove a rule; its earlier results stay. The result is for the audit log."""
         untitled = RuleTitle(id=f"{given.id}/{given.name}", title=given.name)
@@ -290,27 +306,40 @@ class RuleOperations(OperationSet):
         return title
 
     @operation(
-        name="list_hits", summary="List the results of a camera's rules, newest first.",
-        method="GET", path="/v1/cameras/{id}/hits", needs=Role.VIEWER, reach=Reach.CAMERA,
+        name="list_hits",
+        summary="List the results of a camera's rules, newest first.",
+        method="GET",
+        path="/v1/cameras/{id}/hits",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
         tool=True,
-    )  # fmt: skip
+    )
     async def hits(self, caller: Caller, given: ListHits) -> HitList:
         """A page of results."""
         check_time_order(given.start, given.end)
         page = await self._hits.hits(
-            caller.tenant, given.id, rule=given.rule or None, from_us=given.start,
-            to_us=given.end, cursor=given.cursor, limit=given.limit,
-        )  # fmt: skip
+            caller.tenant,
+            given.id,
+            rule=given.rule or None,
+            from_us=given.start,
+            to_us=given.end,
+            cursor=given.cursor,
+            limit=given.limit,
+        )
         if not page.items:
             await self._refuse_unknown(caller.tenant, given.id, given.rule)
         items = [_hit(given.id, hit) for hit in page.items]
         return HitList(items=items, next_cursor=page.next_cursor)
 
     @operation(
-        name="count_hits", summary="Count the results of a camera's rules by direction and class.",
-        method="GET", path="/v1/cameras/{id}/counts", needs=Role.VIEWER, reach=Reach.CAMERA,
+        name="count_hits",
+        summary="Count the results of a camera's rules by direction and class.",
+        method="GET",
+        path="/v1/cameras/{id}/counts",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
         tool=True,
-    )  # fmt: skip
+    )
     async def counts(self, caller: Caller, given: CountHits) -> CountList:
         """Numbers of results, of one rule or of all."""
         check_time_order(given.start, given.end)

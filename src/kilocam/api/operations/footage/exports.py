@@ -97,9 +97,13 @@ class ExportOperations(OperationSet):
         assert isinstance(answer.body, AsyncGenerator)
         _, view = await self._cameras.view(caller, run.record.cameras[0])
         return ExportAnswer(
-            content_type=answer.content_type, body=answer.body, headers=answer.headers,
-            file_name=run.record.title, progress=lambda _: 0.0, masks=view.masks,
-        )  # fmt: skip
+            content_type=answer.content_type,
+            body=answer.body,
+            headers=answer.headers,
+            file_name=run.record.title,
+            progress=lambda _: 0.0,
+            masks=view.masks,
+        )
 
     async def _step(self, run: OperationRun) -> Finished:
         answer = await self._answer(run)
@@ -109,17 +113,24 @@ class ExportOperations(OperationSet):
             raise Problem(413, "too-large", str(error)) from None
         result = file.model_dump() | {
             "url": f"/v1/operations/{run.id}/file?tenant={run.tenant}",
-            "expires": format_time(now_us() + _KEEP_US), "file_name": answer.file_name,
-            "content_type": answer.content_type, "masks": answer.masks, "case": answer.case,
+            "expires": format_time(now_us() + _KEEP_US),
+            "file_name": answer.file_name,
+            "content_type": answer.content_type,
+            "masks": answer.masks,
+            "case": answer.case,
             "left_out": answer.headers.get("Kilocam-Left-Out", ""),
-        }  # fmt: skip
+        }
         return Finished(result, undo_after_s=_KEEP_US / 1e6)
 
     @operation(
-        name="get_export", summary="Get the file that an export has made.",
-        method="GET", path="/v1/operations/{id}/file", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        name="get_export",
+        summary="Get the file that an export has made.",
+        method="GET",
+        path="/v1/operations/{id}/file",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
         media_type="application/octet-stream",
-    )  # fmt: skip
+    )
     async def download(self, caller: Caller, given: OneExport) -> BinaryAnswer:
         """The file, for its author or an administrator, while they may see what it shows."""
         record = await self._long.store.get(caller.tenant, given.id)

@@ -52,12 +52,16 @@ class FetchOperations(OperationSet):
         long.add(OperationKind("fetch_footage", self._step, self._undo))
 
     @operation(
-        name="fetch_footage", summary="Fetch footage of a camera from its site.",
-        method="POST", path="/v1/cameras/{id}/fetch", needs=Role.VIEWER, reach=Reach.CAMERA,
+        name="fetch_footage",
+        summary="Fetch footage of a camera from its site.",
+        method="POST",
+        path="/v1/cameras/{id}/fetch",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
         status=202,
         begin=lambda self: self._begin,
         location=lambda made: f"/v1/fetches/{made.id}",
-    )  # fmt: skip
+    )
     async def fetch(self, caller: Caller, given: RangeIn) -> FetchOut:
         """Order footage; without a key, an equal order that is still open is returned again."""
         footage = caller.tenant, given.id, given.start, given.end
@@ -70,9 +74,13 @@ class FetchOperations(OperationSet):
         return _fetch_out(await self._sites.request(caller.tenant, begun.id))
 
     @operation(
-        name="get_fetch", summary="Get the progress of a fetch of footage from a site.",
-        method="GET", path="/v1/fetches/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="get_fetch",
+        summary="Get the progress of a fetch of footage from a site.",
+        method="GET",
+        path="/v1/fetches/{id}",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def fetched(self, caller: Caller, given: OneFetch) -> FetchOut:
         """The progress of a fetch."""
         request = await self._sites.request(caller.tenant, str(given.id))

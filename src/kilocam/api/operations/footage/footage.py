@@ -190,9 +190,12 @@ class FootageOperations(OperationSet):
     @operation(
         name="get_footage",
         summary="List the recorded ranges of a camera, and its gaps with their causes.",
-        method="GET", path="/v1/cameras/{id}/footage", needs=Role.VIEWER, reach=Reach.CAMERA,
+        method="GET",
+        path="/v1/cameras/{id}/footage",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
         tool=True,
-    )  # fmt: skip
+    )
     async def footage(self, caller: Caller, given: RangeIn) -> FootageOut:
         """Ranges and gaps."""
         check_range(given.start, given.end, MAX_FOOTAGE_US)
@@ -210,10 +213,14 @@ class FootageOperations(OperationSet):
         )
 
     @operation(
-        name="get_playlist", summary="Get an HLS playlist of a range.",
-        method="GET", path="/v1/cameras/{id}/hls/index.m3u8", needs=Role.VIEWER, reach=Reach.CAMERA,
+        name="get_playlist",
+        summary="Get an HLS playlist of a range.",
+        method="GET",
+        path="/v1/cameras/{id}/hls/index.m3u8",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
         media_type=CONTENT_TYPE,
-    )  # fmt: skip
+    )
     async def playlist(self, caller: Caller, given: PlaylistIn) -> BinaryAnswer:
         """A playlist; a range without playable footage gives a problem."""
         end = given.start + MAX_PLAYLIST_US if given.end is None else given.end
@@ -236,10 +243,15 @@ class FootageOperations(OperationSet):
         return BinaryAnswer(content_type=CONTENT_TYPE, body=text.encode(), headers=_PRIVATE)
 
     @operation(
-        name="get_snapshot", summary="Get the picture of a camera at a moment (JPEG).",
-        method="GET", path="/v1/cameras/{id}/snapshot.jpg", needs=Role.VIEWER, reach=Reach.CAMERA,
-        tool=True, media_type="image/jpeg",
-    )  # fmt: skip
+        name="get_snapshot",
+        summary="Get the picture of a camera at a moment (JPEG).",
+        method="GET",
+        path="/v1/cameras/{id}/snapshot.jpg",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
+        tool=True,
+        media_type="image/jpeg",
+    )
     async def snapshot(self, caller: Caller, given: SnapshotIn) -> BinaryAnswer:
         """A picture."""
         if caller.principal.live_only and given.at is not None:
@@ -283,11 +295,17 @@ class FootageOperations(OperationSet):
         return _file_name(what, given.start, self._zone_of(caller.tenant))
 
     @operation(
-        name="get_clip", summary="Get a range as an MP4 file.",
-        method="GET", path="/v1/cameras/{id}/clip.mp4", needs=Role.VIEWER, reach=Reach.CAMERA,
-        tool=True, gives=BinaryAnswer, media_type="video/mp4",
+        name="get_clip",
+        summary="Get a range as an MP4 file.",
+        method="GET",
+        path="/v1/cameras/{id}/clip.mp4",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
+        tool=True,
+        gives=BinaryAnswer,
+        media_type="video/mp4",
         begin=lambda self: self._starter("clip", ClipIn, self.clip),
-    )  # fmt: skip
+    )
     async def clip(self, caller: Caller, given: ClipIn) -> ExportAnswer:
         """An MP4 file, written while it is sent."""
         check_range(given.start, given.end, MAX_PLAYLIST_US)
@@ -306,18 +324,26 @@ class FootageOperations(OperationSet):
             return _sized(file, guard)
 
         return ExportAnswer(
-            content_type=made.mime, body=body, headers=headers, sized=sized, masks=view.masks,
+            content_type=made.mime,
+            body=body,
+            headers=headers,
+            sized=sized,
+            masks=view.masks,
             file_name=self._name_file(caller, given),
             progress=lambda _: made.progress.made_s * 1e6 / (given.end - given.start),
-        )  # fmt: skip
+        )
 
     @operation(
         name="get_timelapse",
         summary="Get a time-lapse of up to 31 days as an MP4 file without sound.",
-        method="GET", path="/v1/cameras/{id}/timelapse.mp4", needs=Role.VIEWER, reach=Reach.CAMERA,
-        gives=BinaryAnswer, media_type="video/mp4",
+        method="GET",
+        path="/v1/cameras/{id}/timelapse.mp4",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
+        gives=BinaryAnswer,
+        media_type="video/mp4",
         begin=lambda self: self._starter("timelapse", TimelapseIn, self.timelapse),
-    )  # fmt: skip
+    )
     async def timelapse(self, caller: Caller, given: TimelapseIn) -> ExportAnswer:
         """An MP4 file, written while it is sent."""
         check_range(given.start, given.end, MAX_TIMELAPSE_US)
@@ -339,19 +365,28 @@ class FootageOperations(OperationSet):
             return _sized(file, guard)
 
         return ExportAnswer(
-            content_type=made.mime, body=body, headers=headers, sized=sized, masks=view.masks,
+            content_type=made.mime,
+            body=body,
+            headers=headers,
+            sized=sized,
+            masks=view.masks,
             file_name=self._name_file(caller, given),
             progress=lambda _: made.progress.made_s / given.seconds,
-        )  # fmt: skip
+        )
 
     async def _stream(
         self, key: CameraKey, view: ViewOptions, given: ClipIn | PlaylistIn, end_us: int
     ) -> tuple[CameraKey, ViewOptions]:
         span = Span(start_us=given.start, end_us=end_us)
-        return await self._cameras.stream(StreamRequest(
-            key=key, view=given.shown(view), stream=given.stream, span=span,
-            takes_h265=given.h265 == "yes",
-        ))  # fmt: skip
+        return await self._cameras.stream(
+            StreamRequest(
+                key=key,
+                view=given.shown(view),
+                stream=given.stream,
+                span=span,
+                takes_h265=given.h265 == "yes",
+            )
+        )
 
     def _guard(self, caller: Caller, key: CameraKey, view: ViewOptions, given: RangeIn) -> _Guard:
         """Ends a download when its masks change, or when some of its time is erased."""

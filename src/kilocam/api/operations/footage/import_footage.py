@@ -91,10 +91,14 @@ class ImportOperations(OperationSet):
         long.add(OperationKind(IMPORT_KIND, self._step, self._undo))
 
     @operation(
-        name="import_footage", summary="Store and analyse uploaded video files as a camera's past.",
-        method="POST", path="/v1/cameras/{id}/imports", needs=Role.ADMIN, reach=Reach.CAMERA,
+        name="import_footage",
+        summary="Store and analyse uploaded video files as a camera's past.",
+        method="POST",
+        path="/v1/cameras/{id}/imports",
+        needs=Role.ADMIN,
+        reach=Reach.CAMERA,
         begin=lambda self: self._long.starter(self._prepare),
-    )  # fmt: skip
+    )
     async def import_footage(self, caller: Caller, given: ImportFootage) -> FootageImport:
         """Answers when the footage can be searched."""
         record = await self._long.run(caller, given, self._prepare)
@@ -115,9 +119,12 @@ class ImportOperations(OperationSet):
         times = [[id_, each.start_us, each.end_us] for id_, each in spans.items()]
         ahead_us = max(each.end_us for each in spans.values()) - now_us()
         return NewOperation(
-            IMPORT_KIND, {"camera": given.id, "times": times}, title=given.id,
-            cameras=[given.id], delay_s=max(0, ahead_us / 1e6 + 2),
-        )  # fmt: skip
+            IMPORT_KIND,
+            {"camera": given.id, "times": times},
+            title=given.id,
+            cameras=[given.id],
+            delay_s=max(0, ahead_us / 1e6 + 2),
+        )
 
     async def _step(self, run: OperationRun) -> NextStep | Finished:
         key = CameraKey(run.tenant, run.input["camera"])
@@ -222,10 +229,17 @@ def finish_import(
         report.add_note(note)
     start, end = format_time(report.start_us), format_time(report.end_us)
     result = FootageImport(
-        camera=key.camera, start=start, end=end, files=report.file_count,
-        stored_s=round(report.stored_us / 1e6, 3), existing_s=round(report.existing_us / 1e6, 3),
-        erased_s=round(report.erased_us / 1e6, 3), truncated=report.is_truncated,
-        converted=report.is_converted, events=counts.get("events", 0), notes=report.notes,
+        camera=key.camera,
+        start=start,
+        end=end,
+        files=report.file_count,
+        stored_s=round(report.stored_us / 1e6, 3),
+        existing_s=round(report.existing_us / 1e6, 3),
+        erased_s=round(report.erased_us / 1e6, 3),
+        truncated=report.is_truncated,
+        converted=report.is_converted,
+        events=counts.get("events", 0),
+        notes=report.notes,
         link=f"#/camera/{key.camera}?film={start},{end}",
-    )  # fmt: skip
+    )
     return Finished(result.model_dump(by_alias=True))

@@ -87,9 +87,13 @@ class KeepSteps:
         """A wait for the camera's site, or why its footage stays incomplete; empty if it is not."""
         try:
             fetched = await self.sites.request_footage(
-                run.tenant, camera, order.at_site[camera], order.end_us,
-                actor=run.record.actor["subject"], id_=_fetch_id(run, camera),
-            )  # fmt: skip
+                run.tenant,
+                camera,
+                order.at_site[camera],
+                order.end_us,
+                actor=run.record.actor["subject"],
+                id_=_fetch_id(run, camera),
+            )
         except (FleetNotFound, InvalidFleetRequest) as error:
             return str(error)
         if fetched.problem:
@@ -141,10 +145,15 @@ class KeepSteps:
         before = max(order.lengths_us[camera], _measure(footage))
         lost = _find_loss(name, before, await self._footage(run.tenant, camera, order))
         return KeptClip(
-            **file.model_dump(), camera=camera, camera_name=name, start_us=start_us, end_us=end_us,
-            recorded=round(_measure(footage)[0] / length_us, 4), masked=bool(view.hidden),
+            **file.model_dump(),
+            camera=camera,
+            camera_name=name,
+            start_us=start_us,
+            end_us=end_us,
+            recorded=round(_measure(footage)[0] / length_us, 4),
+            masked=bool(view.hidden),
             left_out="; ".join((*stream.left_out, *missing, *lost)),
-        )  # fmt: skip
+        )
 
 
 async def _write_case(run: OperationRun, caller: Caller, order: KeepOrder) -> Finished:
@@ -152,11 +161,15 @@ async def _write_case(run: OperationRun, caller: Caller, order: KeepOrder) -> Fi
     added = added.replace(clips=[clips[camera] for camera in run.record.cameras])
 
     def extend(case: Case) -> Case:
-        return check_case(caller, case).replace(
-            clips=(*case.clips, *added.clips),
-            events=(*case.events, *added.events),
-            notes=(*case.notes, *added.notes),
-        ).check_size()  # fmt: skip
+        return (
+            check_case(caller, case)
+            .replace(
+                clips=(*case.clips, *added.clips),
+                events=(*case.events, *added.events),
+                notes=(*case.notes, *added.notes),
+            )
+            .check_size()
+        )
 
     outcome = Finished({"id": added.id, "link": f"#/saved/{added.id}"})
     async with run.transaction(outcome) as transaction:

@@ -105,9 +105,12 @@ class UploadOperations(OperationSet):
         self._client, self._zone_of = client, zone_of
 
     @operation(
-        name="get_upload_limits", summary="Get the largest size of a video file to import.",
-        method="GET", path="/v1/uploads/limits", needs=Role.ADMIN,
-    )  # fmt: skip
+        name="get_upload_limits",
+        summary="Get the largest size of a video file to import.",
+        method="GET",
+        path="/v1/uploads/limits",
+        needs=Role.ADMIN,
+    )
     async def limits(self, caller: Caller, _: Nothing) -> UploadLimits:
         """For browsers, which cannot read a refusal before they have sent the file."""
         free_bytes = min(MAX_UPLOAD_BYTES, await self._client.largest_upload(caller.tenant))
@@ -118,9 +121,14 @@ class UploadOperations(OperationSet):
     @operation(
         name="upload_video",
         summary="Upload a video file of up to 64 GB for an import, and get its length and start.",
-        method="POST", path="/v1/uploads", needs=Role.ADMIN, status=201, repeats=True,
-        accepts=("application/octet-stream",), streams_body=True,
-    )  # fmt: skip
+        method="POST",
+        path="/v1/uploads",
+        needs=Role.ADMIN,
+        status=201,
+        repeats=True,
+        accepts=("application/octet-stream",),
+        streams_body=True,
+    )
     async def upload(self, caller: Caller, given: UploadVideo) -> VideoUpload:
         """Limits are checked before the first byte is read."""
         name = "".join(each if each.isprintable() else " " for each in given.name)
@@ -139,9 +147,14 @@ class UploadOperations(OperationSet):
             raise
 
     @operation(
-        name="delete_upload", summary="Delete an uploaded file that you do not want to import.",
-        method="DELETE", path="/v1/uploads/{id}", needs=Role.ADMIN, status=204, repeats=True,
-    )  # fmt: skip
+        name="delete_upload",
+        summary="Delete an uploaded file that you do not want to import.",
+        method="DELETE",
+        path="/v1/uploads/{id}",
+        needs=Role.ADMIN,
+        status=204,
+        repeats=True,
+    )
     async def delete(self, caller: Caller, given: OneUpload) -> Nothing:
         """An upload that is gone is no error."""
         await self._client.delete(caller.tenant, [given.id])
@@ -161,15 +174,24 @@ class UploadOperations(OperationSet):
         file.is_converted, file.start_us = facts.is_converted, times.start_us
         await self._client.keep(tenant, file)
         return VideoUpload(
-            id=file.id, name=file.name, size_bytes=size, duration_s=facts.duration_us / 1e6,
-            container=facts.container, video_codec=facts.video_codec, audio_codec=facts.audio_codec,
-            width=facts.width, height=facts.height, converted=facts.is_converted, notes=facts.notes,
+            id=file.id,
+            name=file.name,
+            size_bytes=size,
+            duration_s=facts.duration_us / 1e6,
+            container=facts.container,
+            video_codec=facts.video_codec,
+            audio_codec=facts.audio_codec,
+            width=facts.width,
+            height=facts.height,
+            converted=facts.is_converted,
+            notes=facts.notes,
             start=None if times.start_us is None else format_time(times.start_us),
             start_candidates=[
                 PossibleStart(start=format_time(e.start_us), origin=e.origin, reading=e.reading)
                 for e in times.candidates
             ],
-            timezone=str(zone), camera=frigate_camera(file.name) or "",
+            timezone=str(zone),
+            camera=frigate_camera(file.name) or "",
             expires=format_time(now_us() + UPLOAD_KEEP_US),
             suggested_camera=suggest_camera(file.name),
-        )  # fmt: skip
+        )

@@ -162,9 +162,12 @@ def _offline(camera: str, status: ReportedCameraStatus, now_us: int) -> HealthFi
     has_fault = any(each.label == "offline" for each in status.faults)
     is_dated = status.last_packet_us or has_fault or cause == "site_away"
     return HealthFinding(
-        kind=UNCHECKED if is_starting else "offline", camera=camera, cause=cause,
-        detail=status.reason, since_us=status.since_us if is_dated else None,
-    )  # fmt: skip
+        kind=UNCHECKED if is_starting else "offline",
+        camera=camera,
+        cause=cause,
+        detail=status.reason,
+        since_us=status.since_us if is_dated else None,
+    )
 
 
 def _faults(camera: str, status: ReportedCameraStatus) -> Iterator[HealthFinding]:

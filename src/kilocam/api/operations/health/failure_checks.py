@@ -63,9 +63,12 @@ def _finding(report: FailureReport, machine: str, tenant: str) -> HealthFinding:
     """A cause may name servers and paths, so further tenants learn only the kind."""
     if report.camera:
         return HealthFinding(
-            kind=report.kind, camera=report.camera, detail=report.detail,
-            since_us=report.since_us, detail_audience=Audience.OPERATORS,
-        )  # fmt: skip
+            kind=report.kind,
+            camera=report.camera,
+            detail=report.detail,
+            since_us=report.since_us,
+            detail_audience=Audience.OPERATORS,
+        )
     audience, other_tenant = Audience.OWNING_ADMINISTRATORS, ""
     if report.tenant == tenant:
         audience = Audience.ADMINISTRATORS

@@ -160,17 +160,32 @@ class HealthOperations:
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="get_health",
-            summary="Get what is wrong and since when; works without the database.",
-            method="GET", path="/v1/health", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=HealthIn, gives=HealthOut, call=self.health,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="list_problem_kinds", summary="List the kinds of problems that alerts can name.",
-            method="GET", path="/v1/problem-kinds", needs=Role.VIEWER, reach=Reach.PERMITTED,
-            takes=ListProblemKinds, gives=ProblemKindList, call=_list_kinds,
-        ))  # fmt: skip
+        catalogue.add(
+            Operation(
+                name="get_health",
+                summary="Get what is wrong and since when; works without the database.",
+                method="GET",
+                path="/v1/health",
+                needs=Role.VIEWER,
+                reach=Reach.PERMITTED,
+                takes=HealthIn,
+                gives=HealthOut,
+                call=self.health,
+            )
+        )
+        catalogue.add(
+            Operation(
+                name="list_problem_kinds",
+                summary="List the kinds of problems that alerts can name.",
+                method="GET",
+                path="/v1/problem-kinds",
+                needs=Role.VIEWER,
+                reach=Reach.PERMITTED,
+                takes=ListProblemKinds,
+                gives=ProblemKindList,
+                call=_list_kinds,
+            )
+        )
 
     async def health(self, caller: Caller, given: HealthIn) -> HealthOut:
         """The caller's part of the shared results."""
@@ -246,11 +261,12 @@ class HealthOperations:
             found = [HealthFinding(kind=UNCHECKED)]
         found = [
             replace(
-                each, area=check.area,
+                each,
+                area=check.area,
                 audience=check.audience if each.audience is Audience.ALL else each.audience,
             )
             for each in found
-        ]  # fmt: skip
+        ]
         key = owner, check.area
         return self._starts.setdefault(key, ProblemStarts(*key, self._clock)).date(found)
 
@@ -273,9 +289,14 @@ def _state(findings: Sequence[HealthFinding]) -> _AreaState:
 def _problem_out(caller: Caller, area: str, found: HealthFinding) -> HealthProblemOut:
     subject = f"{found.subject} (+{found.others})" if found.others else found.subject
     return HealthProblemOut(
-        area=area, kind=found.kind, camera=found.camera, subject=subject, cause=found.cause,
-        detail=redact_urls_for(caller, found.detail), since=format_time(found.since_us or 0),
-    )  # fmt: skip
+        area=area,
+        kind=found.kind,
+        camera=found.camera,
+        subject=subject,
+        cause=found.cause,
+        detail=redact_urls_for(caller, found.detail),
+        since=format_time(found.since_us or 0),
+    )
 
 
 async def _list_kinds(_caller: Caller, given: ListProblemKinds) -> ProblemKindList:

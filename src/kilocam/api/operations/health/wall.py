@@ -89,10 +89,14 @@ class WallOperations(OperationSet):
         )
 
     @operation(
-        name="get_still", summary="Get the last key frame of a camera, also of an offline one.",
-        method="GET", path="/v1/cameras/{id}/still.jpg", needs=Role.VIEWER, reach=Reach.CAMERA,
+        name="get_still",
+        summary="Get the last key frame of a camera, also of an offline one.",
+        method="GET",
+        path="/v1/cameras/{id}/still.jpg",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
         media_type="image/jpeg",
-    )  # fmt: skip
+    )
     async def still(self, caller: Caller, given: StillIn) -> BinaryAnswer:
         """A picture that all callers with the same masks share; works without the database."""
         key, view = await self._cameras.view(caller, given.id)
@@ -132,9 +136,13 @@ class WallOperations(OperationSet):
         return status.since_us if offline_reason(status.state) else None
 
     @operation(
-        name="list_active_cameras", summary="List the cameras in which an object moves now.",
-        method="GET", path="/v1/active-cameras", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="list_active_cameras",
+        summary="List the cameras in which an object moves now.",
+        method="GET",
+        path="/v1/active-cameras",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def active(self, caller: Caller, _given: Nothing) -> ActiveCameraList:
         """Those of the caller's cameras."""
         split = await split_cameras(self._regions, caller)

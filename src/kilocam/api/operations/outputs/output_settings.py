@@ -104,9 +104,12 @@ class OutputSettingOperations(OperationSet):
         self._statuses = statuses
 
     @operation(
-        name="list_outputs", summary="List outputs with their settings and their state.",
-        method="GET", path="/v1/outputs", needs=Role.ADMIN,
-    )  # fmt: skip
+        name="list_outputs",
+        summary="List outputs with their settings and their state.",
+        method="GET",
+        path="/v1/outputs",
+        needs=Role.ADMIN,
+    )
     async def list_all(self, caller: Caller, _given: Nothing) -> OutputList:
         """The outputs of the database and of the settings files."""
         states = {e.name: stream_out(e) for e in await self._statuses.statuses(caller.tenant)}
@@ -126,9 +129,13 @@ class OutputSettingOperations(OperationSet):
         return OutputList(items=[items[name] for name in sorted(items)], kinds=[*_kinds(caller)])
 
     @operation(
-        name="add_output", summary="Add an output; it begins within seconds.",
-        method="POST", path="/v1/outputs", needs=Role.ADMIN, status=204,
-    )  # fmt: skip
+        name="add_output",
+        summary="Add an output; it begins within seconds.",
+        method="POST",
+        path="/v1/outputs",
+        needs=Role.ADMIN,
+        status=204,
+    )
     async def add(self, caller: Caller, given: SetOutput) -> Nothing:
         """Store a new output."""
         await self._fleet.ensure_tenant(caller.tenant, actor=caller.actor)
@@ -145,9 +152,13 @@ class OutputSettingOperations(OperationSet):
         return Nothing()
 
     @operation(
-        name="change_output", summary="Change an output; it continues where it was.",
-        method="PUT", path="/v1/outputs/{name}", needs=Role.ADMIN, status=204,
-    )  # fmt: skip
+        name="change_output",
+        summary="Change an output; it continues where it was.",
+        method="PUT",
+        path="/v1/outputs/{name}",
+        needs=Role.ADMIN,
+        status=204,
+    )
     async def change(self, caller: Caller, given: SetOutput) -> Nothing:
         """Replace the settings. A stored secret never goes to a new address."""
         self._refuse_configured(caller, given.name)
@@ -162,9 +173,13 @@ class OutputSettingOperations(OperationSet):
         return Nothing()
 
     @operation(
-        name="remove_output", summary="Remove an output with its dead letters.",
-        method="DELETE", path="/v1/outputs/{name}", needs=Role.ADMIN, status=204,
-    )  # fmt: skip
+        name="remove_output",
+        summary="Remove an output with its dead letters.",
+        method="DELETE",
+        path="/v1/outputs/{name}",
+        needs=Role.ADMIN,
+        status=204,
+    )
     async def remove(self, caller: Caller, given: OneOutput) -> Nothing:
         """Remove an output; its Parquet files stay."""
         self._refuse_configured(caller, given.name)

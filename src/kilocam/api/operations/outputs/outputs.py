@@ -100,22 +100,44 @@ class OutputOperations:
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
-        catalogue.add(Operation(
-            name="list_streams", summary="List outputs with their state.",
-            method="GET", path="/v1/streams", needs=Role.ADMIN,
-            takes=Nothing, gives=StreamList, call=self.list,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="list_letters",
-            summary="List events that the receiver of an output refused, newest first.",
-            method="GET", path="/v1/streams/{name}/letters", needs=Role.ADMIN,
-            takes=ListLetters, gives=LetterList, call=self.letters,
-        ))  # fmt: skip
-        catalogue.add(Operation(
-            name="resend_dead_letters", summary="Send the refused events of an output again.",
-            method="POST", path="/v1/streams/{name}/letters/resend", needs=Role.ADMIN, status=202,
-            takes=OneStream, gives=OperationStatus, call=self._resend, begin=self._resend,
-        ))  # fmt: skip
+        catalogue.add(
+            Operation(
+                name="list_streams",
+                summary="List outputs with their state.",
+                method="GET",
+                path="/v1/streams",
+                needs=Role.ADMIN,
+                takes=Nothing,
+                gives=StreamList,
+                call=self.list,
+            )
+        )
+        catalogue.add(
+            Operation(
+                name="list_letters",
+                summary="List events that the receiver of an output refused, newest first.",
+                method="GET",
+                path="/v1/streams/{name}/letters",
+                needs=Role.ADMIN,
+                takes=ListLetters,
+                gives=LetterList,
+                call=self.letters,
+            )
+        )
+        catalogue.add(
+            Operation(
+                name="resend_dead_letters",
+                summary="Send the refused events of an output again.",
+                method="POST",
+                path="/v1/streams/{name}/letters/resend",
+                needs=Role.ADMIN,
+                status=202,
+                takes=OneStream,
+                gives=OperationStatus,
+                call=self._resend,
+                begin=self._resend,
+            )
+        )
 
     async def _prepare_resend(self, caller: Caller, given: OneStream) -> NewOperation:
         cursor = await self._statuses.find_cursor(caller.tenant, given.name)

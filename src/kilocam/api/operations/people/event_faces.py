@@ -59,9 +59,15 @@ class EventFaces:
     """Both sides of the calls to sites."""
 
     def __init__(
-        self, sampler: FaceSampler, events: EventQueries, store: EventFaceStore, *,
-        cameras: CameraLookup, masks: MaskAccess, regions: Regions,
-    ) -> None:  # fmt: skip
+        self,
+        sampler: FaceSampler,
+        events: EventQueries,
+        store: EventFaceStore,
+        *,
+        cameras: CameraLookup,
+        masks: MaskAccess,
+        regions: Regions,
+    ) -> None:
         self._sampler = sampler
         self._events = events
         self._store = store

@@ -68,9 +68,12 @@ class FaceSettingOperations(OperationSet):
         self._has_model = has_model
 
     @operation(
-        name="get_face_settings", summary="Get the cameras that recognise faces, and the notice.",
-        method="GET", path="/v1/faces", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="get_face_settings",
+        summary="Get the cameras that recognise faces, and the notice.",
+        method="GET",
+        path="/v1/faces",
+        needs=Role.OPERATOR,
+    )
     async def get(self, caller: Caller, given: InLanguage) -> FaceSettingsOut:
         """The settings."""
         own = await self._fleet.documents.get_or(caller.tenant, FaceSettings())
@@ -78,16 +81,23 @@ class FaceSettingOperations(OperationSet):
         with use_language(given.language or current_language()):
             notice = _notice()
         return FaceSettingsOut(
-            cameras=sorted(own.cameras), central_cameras=sorted(central.cameras),
-            viewers_see_names=own.viewers_see_names, outputs_get_names=own.outputs_get_names,
-            notice=notice, accepted_by=own.accepted_by, has_model=self._has_model(),
+            cameras=sorted(own.cameras),
+            central_cameras=sorted(central.cameras),
+            viewers_see_names=own.viewers_see_names,
+            outputs_get_names=own.outputs_get_names,
+            notice=notice,
+            accepted_by=own.accepted_by,
+            has_model=self._has_model(),
             accepted_at=format_time(own.accepted_us) if own.accepted_us else None,
-        )  # fmt: skip
+        )
 
     @operation(
-        name="set_face_settings", summary="Choose the cameras that recognise faces.",
-        method="PUT", path="/v1/faces", needs=Role.ADMIN,
-    )  # fmt: skip
+        name="set_face_settings",
+        summary="Choose the cameras that recognise faces.",
+        method="PUT",
+        path="/v1/faces",
+        needs=Role.ADMIN,
+    )
     async def put(self, caller: Caller, given: SetFaceSettings) -> FaceSettingsOut:
         """Store the settings, and pass them on to sites."""
         tenant, documents = caller.tenant, self._fleet.documents

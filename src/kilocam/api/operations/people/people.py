@@ -113,9 +113,15 @@ class PeopleOperations(OperationSet):
     """The operations. They are for operators of all cameras, from whom no mask hides a face."""
 
     def __init__(
-        self, stores: PeopleStores, sampler: FaceSampler, *, lookup: EventLookup,
-        faces: EventFaces, sites: SitePeople, copies: NameCopies,
-    ) -> None:  # fmt: skip
+        self,
+        stores: PeopleStores,
+        sampler: FaceSampler,
+        *,
+        lookup: EventLookup,
+        faces: EventFaces,
+        sites: SitePeople,
+        copies: NameCopies,
+    ) -> None:
         self._stores = stores
         self._sampler = sampler
         self._lookup = lookup
@@ -124,9 +130,12 @@ class PeopleOperations(OperationSet):
         self._copies = copies
 
     @operation(
-        name="list_people", summary="List the people who are known by their faces.",
-        method="GET", path="/v1/people", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="list_people",
+        summary="List the people who are known by their faces.",
+        method="GET",
+        path="/v1/people",
+        needs=Role.OPERATOR,
+    )
     async def list(self, caller: Caller, _given: Nothing) -> PersonList:
         """All people, also while faces are switched off: they can still be removed."""
         people = await self._stores.list_people(caller.tenant)
@@ -136,10 +145,15 @@ class PeopleOperations(OperationSet):
         )
 
     @operation(
-        name="enrol_from_photo", summary="Add a known person, or a further face, from a photo.",
-        method="POST", path="/v1/people/from-photo", needs=Role.OPERATOR,
-        accepts=_PHOTO_TYPES, body_bytes=MAX_PHOTO_BYTES, subject=attrgetter("id"),
-    )  # fmt: skip
+        name="enrol_from_photo",
+        summary="Add a known person, or a further face, from a photo.",
+        method="POST",
+        path="/v1/people/from-photo",
+        needs=Role.OPERATOR,
+        accepts=_PHOTO_TYPES,
+        body_bytes=MAX_PHOTO_BYTES,
+        subject=attrgetter("id"),
+    )
     async def from_photo(self, caller: Caller, given: EnrolFromPhoto) -> ChangedPerson:
         """Only the face is kept of the photo."""
         name = _check_name(given.person)
@@ -149,9 +163,13 @@ class PeopleOperations(OperationSet):
         return await self._enrol(caller, name, sample)
 
     @operation(
-        name="enrol_from_event", summary="Add a known person, or a further face, from an event.",
-        method="POST", path="/v1/people/from-event", needs=Role.OPERATOR, subject=attrgetter("id"),
-    )  # fmt: skip
+        name="enrol_from_event",
+        summary="Add a known person, or a further face, from an event.",
+        method="POST",
+        path="/v1/people/from-event",
+        needs=Role.OPERATOR,
+        subject=attrgetter("id"),
+    )
     async def from_event(self, caller: Caller, given: EnrolFromEvent) -> ChangedPerson:
         """The event gets the name, too."""
         name = _check_name(given.person)
@@ -165,9 +183,13 @@ class PeopleOperations(OperationSet):
         return person
 
     @operation(
-        name="remove_event_name", summary="Take a wrong name from an event.",
-        method="DELETE", path="/v1/events/{id}/name", needs=Role.OPERATOR, status=204,
-    )  # fmt: skip
+        name="remove_event_name",
+        summary="Take a wrong name from an event.",
+        method="DELETE",
+        path="/v1/events/{id}/name",
+        needs=Role.OPERATOR,
+        status=204,
+    )
     async def remove_name(self, caller: Caller, given: OneEvent) -> Nothing:
         """Its face then counts as not seen."""
         found = await self._lookup.find(caller, str(given.id))
@@ -175,9 +197,12 @@ class PeopleOperations(OperationSet):
         return Nothing()
 
     @operation(
-        name="rename_person", summary="Rename a known person.",
-        method="PATCH", path="/v1/people/{id}", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="rename_person",
+        summary="Rename a known person.",
+        method="PATCH",
+        path="/v1/people/{id}",
+        needs=Role.OPERATOR,
+    )
     async def rename(self, caller: Caller, given: RenamePerson) -> ChangedPerson:
         """Alerts follow the name."""
         before = await self._find(caller, given.id)
@@ -187,9 +212,12 @@ class PeopleOperations(OperationSet):
         return await self._publish(caller, after)
 
     @operation(
-        name="remove_person", summary="Remove a known person, also from all events.",
-        method="DELETE", path="/v1/people/{id}", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="remove_person",
+        summary="Remove a known person, also from all events.",
+        method="DELETE",
+        path="/v1/people/{id}",
+        needs=Role.OPERATOR,
+    )
     async def remove(self, caller: Caller, given: OnePerson) -> RemovedPerson:
         """It cannot be undone."""
         person = await self._find(caller, given.id)
@@ -199,10 +227,13 @@ class PeopleOperations(OperationSet):
         return RemovedPerson()
 
     @operation(
-        name="get_person_photo", summary="Get a photo of a known person.",
-        method="GET", path="/v1/people/{id}/photos/{photo_id}", needs=Role.OPERATOR,
+        name="get_person_photo",
+        summary="Get a photo of a known person.",
+        method="GET",
+        path="/v1/people/{id}/photos/{photo_id}",
+        needs=Role.OPERATOR,
         media_type="image/jpeg",
-    )  # fmt: skip
+    )
     async def photo(self, caller: Caller, given: OnePersonPhoto) -> BinaryAnswer:
         """No browser keeps it, so it is gone with the person."""
         try:
@@ -213,9 +244,12 @@ class PeopleOperations(OperationSet):
         return BinaryAnswer(content_type="image/jpeg", body=jpeg, headers=headers)
 
     @operation(
-        name="remove_person_photo", summary="Remove a photo of a known person, with its vector.",
-        method="DELETE", path="/v1/people/{id}/photos/{photo_id}", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="remove_person_photo",
+        summary="Remove a photo of a known person, with its vector.",
+        method="DELETE",
+        path="/v1/people/{id}/photos/{photo_id}",
+        needs=Role.OPERATOR,
+    )
     async def remove_photo(self, caller: Caller, given: OnePersonPhoto) -> ChangedPerson:
         """Events keep their names."""
         await self._find(caller, given.id)

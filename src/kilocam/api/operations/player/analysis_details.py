@@ -94,8 +94,11 @@ class AnalysisDetailOperations(OperationSet):
     @operation(
         name="get_analysis_details",
         summary="Get the tracks, motion and boxes of a moment, and why no event opened.",
-        method="GET", path="/v1/cameras/{id}/analysis", needs=Role.VIEWER, reach=Reach.CAMERA,
-    )  # fmt: skip
+        method="GET",
+        path="/v1/cameras/{id}/analysis",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
+    )
     async def details(self, caller: Caller, given: AnalysisDetailsIn) -> AnalysisDetailsOut:
         """Stored results; no footage is read."""
         check_time_order(given.start, given.end)
@@ -158,9 +161,11 @@ def _track_out(track: ObjectTrack) -> ObjectTrackOut:
 def _window_out(window: StoredWindow, removed: set[str]) -> AnalysedWindowOut:
     pictures = [_picture_out(each, removed) for each in window.pictures or ()]
     return AnalysedWindowOut(
-        start=format_time(window.start_us), end=format_time(window.end_us), outcome=window.outcome,
+        start=format_time(window.start_us),
+        end=format_time(window.end_us),
+        outcome=window.outcome,
         pictures=None if window.pictures is None else pictures,
-    )  # fmt: skip
+    )
 
 
 def _picture_out(picture: AnalysedPicture, removed: set[str]) -> AnalysedPictureOut:

@@ -133,9 +133,13 @@ class TimelineOperations(OperationSet):
         )
 
     @operation(
-        name="get_timeline", summary="Get the events of some cameras as marks for a timeline.",
-        method="GET", path="/v1/timeline", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="get_timeline",
+        summary="Get the events of some cameras as marks for a timeline.",
+        method="GET",
+        path="/v1/timeline",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def marks(self, caller: Caller, given: TimelineIn) -> TimelineOut:
         """Marks, whose number does not grow with that of the events."""
         check_range(given.start, given.end, MAX_FOOTAGE_US)
@@ -151,9 +155,13 @@ class TimelineOperations(OperationSet):
         return TimelineOut(items=sorted(marks, key=lambda each: each.start))
 
     @operation(
-        name="get_adjacent_event", summary="Get the next or previous event of some cameras.",
-        method="GET", path="/v1/timeline/adjacent", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="get_adjacent_event",
+        summary="Get the next or previous event of some cameras.",
+        method="GET",
+        path="/v1/timeline/adjacent",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def adjacent(self, caller: Caller, given: AdjacentEventIn) -> AdjacentEventOut:
         """The nearest event in one direction, however far away it is."""
         wanted, is_next = await self._filter(caller, given), given.direction == "next"
@@ -168,9 +176,13 @@ class TimelineOperations(OperationSet):
         return AdjacentEventOut(event=event_out(nearest[0]) if nearest else None)
 
     @operation(
-        name="search_area", summary="List the objects that passed a part of the picture.",
-        method="GET", path="/v1/cameras/{id}/passages", needs=Role.VIEWER, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="search_area",
+        summary="List the objects that passed a part of the picture.",
+        method="GET",
+        path="/v1/cameras/{id}/passages",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
+    )
     async def search_area(self, caller: Caller, given: AreaSearchIn) -> AreaSearchOut:
         """Passages by the stored tracks; no footage is read."""
         check_range(given.start, given.end, MAX_FOOTAGE_US)
@@ -199,11 +211,14 @@ class TimelineOperations(OperationSet):
         wanted, masked = await self._restrict(caller, request.wanted)
         return [
             TimelineMarkOut(
-                camera=mark.camera, label=mark.label, start=format_time(mark.start_us),
-                end=format_time(mark.end_us), events=mark.event_count,
+                camera=mark.camera,
+                label=mark.label,
+                start=format_time(mark.start_us),
+                end=format_time(mark.end_us),
+                events=mark.event_count,
             )
             for mark in await self._timeline.marks(caller.tenant, wanted, request.step_s, masked)
-        ]  # fmt: skip
+        ]
 
     async def _adjacent_here(self, caller: Caller, request: _AdjacentRequest) -> list[RegionEvent]:
         wanted, masked = await self._restrict(caller, request.wanted)

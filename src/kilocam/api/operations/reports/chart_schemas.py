@@ -110,10 +110,16 @@ def write_hours_csv(hours: Sequence[ChartHour], zone: tzinfo, silent: Sequence[s
     writer.writerow([*columns, *(f"count_{name}" for name in names), *remark])
     for hour in hours:
         out = chart_hour_out(hour)
-        writer.writerow([
-            f"{datetime.fromtimestamp(hour.start_us / 1e6, zone):%Y-%m-%d %H:%M}", out.start,
-            out.state, round(100 * out.analysed), out.usual, out.count,
-            *(None if out.count is None else out.parts.get(part, 0) for part in parts),
-            *remark.values(),
-        ])  # fmt: skip
+        writer.writerow(
+            [
+                f"{datetime.fromtimestamp(hour.start_us / 1e6, zone):%Y-%m-%d %H:%M}",
+                out.start,
+                out.state,
+                round(100 * out.analysed),
+                out.usual,
+                out.count,
+                *(None if out.count is None else out.parts.get(part, 0) for part in parts),
+                *remark.values(),
+            ]
+        )
     return text.getvalue().encode("utf-8-sig")

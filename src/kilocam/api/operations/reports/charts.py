@@ -76,9 +76,13 @@ class ChartOperations(OperationSet):
         )
 
     @operation(
-        name="count_by_hour", summary="Count a day's events by hour, beside a usual day.",
-        method="GET", path="/v1/charts/hours", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="count_by_hour",
+        summary="Count a day's events by hour, beside a usual day.",
+        method="GET",
+        path="/v1/charts/hours",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def count(self, caller: Caller, given: CountByHour) -> HourlyCountsOut:
         """The hours of a day."""
         day, zone = self._day(caller, given)
@@ -86,10 +90,14 @@ class ChartOperations(OperationSet):
         return HourlyCountsOut(day=str(day), hours=[chart_hour_out(each) for each in hours])
 
     @operation(
-        name="export_counts", summary="Get a day's counts by hour as CSV.",
-        method="GET", path="/v1/charts/hours.csv", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        name="export_counts",
+        summary="Get a day's counts by hour as CSV.",
+        method="GET",
+        path="/v1/charts/hours.csv",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
         media_type="text/csv",
-    )  # fmt: skip
+    )
     async def export(self, caller: Caller, given: CountByHour) -> BinaryAnswer:
         """The same as a file, whose name says what was counted."""
         day, zone = self._day(caller, given)
@@ -103,9 +111,13 @@ class ChartOperations(OperationSet):
         )
 
     @operation(
-        name="get_heat_map", summary="Count a day's tracks in each part of a camera's picture.",
-        method="GET", path="/v1/cameras/{id}/heat-map", needs=Role.VIEWER, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="get_heat_map",
+        summary="Count a day's tracks in each part of a camera's picture.",
+        method="GET",
+        path="/v1/cameras/{id}/heat-map",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
+    )
     async def heat_map(self, caller: Caller, given: HeatMapOf) -> HeatMapOut:
         """The heat map, without the areas that are masked for the caller."""
         day, zone = self._day(caller, given)
@@ -140,9 +152,12 @@ class ChartOperations(OperationSet):
 
         def request_for(region: str) -> _HoursRequest:
             return _HoursRequest(
-                scope=replace(scope, cameras=split.select(region, cameras)), day=day,
-                timezone=str(zone), with_usual=given.usual, only_with_zone=not given.camera,
-            )  # fmt: skip
+                scope=replace(scope, cameras=split.select(region, cameras)),
+                day=day,
+                timezone=str(zone),
+                with_usual=given.usual,
+                only_with_zone=not given.camera,
+            )
 
         if site := split.sites.get(split.region_of(given.camera)):  # it may refuse the zone or line
             return (await self._call.at(caller, site, request_for(site.name))).hours
@@ -166,14 +181,19 @@ class ChartOperations(OperationSet):
                 _, zones = await self._fleet.rules.zones(caller.tenant)
                 cameras &= {each.camera for each in zones if each.name == scope.zone}
             scope = replace(
-                scope, tenant=caller.tenant, cameras=tuple(sorted(cameras)),
+                scope,
+                tenant=caller.tenant,
+                cameras=tuple(sorted(cameras)),
                 is_whole_tenant=scope.is_whole_tenant and caller.principal.cameras is None,
-            )  # fmt: skip
+            )
             hours = await self._charts.hours(
-                scope, request.day, find_timezone(request.timezone), with_usual=request.with_usual,
+                scope,
+                request.day,
+                find_timezone(request.timezone),
+                with_usual=request.with_usual,
                 rule_changed_us=await self._check_rule(scope),
                 expected=await self._fleet.enabled_cameras(caller.tenant),
-            )  # fmt: skip
+            )
         return _Hours(hours, has_any_camera=bool(cameras))
 
     async def _choose_cameras(self, caller: Caller, given: CountByHour) -> tuple[str, ...]:
@@ -224,6 +244,10 @@ async def _scope(
     if given.zone_name and given.line:
         raise InvalidField("line", "name a zone or a line, not both")
     return ChartScope(
-        tenant=caller.tenant, cameras=cameras, is_whole_tenant=is_whole_tenant, labels=labels,
-        zone=given.zone_name, line=given.line,
-    )  # fmt: skip
+        tenant=caller.tenant,
+        cameras=cameras,
+        is_whole_tenant=is_whole_tenant,
+        labels=labels,
+        zone=given.zone_name,
+        line=given.line,
+    )

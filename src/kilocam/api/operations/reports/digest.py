@@ -201,9 +201,13 @@ class DigestOperations(OperationSet):
         self._cache = Cache[tuple[object, ...], Digest](_MAX_CACHED, clock)
 
     @operation(
-        name="show_digest", summary="Get the digest of a day: what was unusual, totals, gaps.",
-        method="GET", path="/v1/digest", needs=Role.VIEWER, tool=True,
-    )  # fmt: skip
+        name="show_digest",
+        summary="Get the digest of a day: what was unusual, totals, gaps.",
+        method="GET",
+        path="/v1/digest",
+        needs=Role.VIEWER,
+        tool=True,
+    )
     async def digest(self, caller: Caller, given: DigestIn) -> DigestOut:
         """The digest of a day."""
         tenant, zone = caller.tenant, self._zone_of(caller.tenant)

@@ -87,9 +87,13 @@ class CorrectionOperations(OperationSet):
     """All need the role operator, because the picture of a correction has no masks."""
 
     def __init__(
-        self, store: CorrectionStore, events: EventQueries, playback: Playback,
-        cameras: CameraLookup, users: UserDirectory,
-    ) -> None:  # fmt: skip
+        self,
+        store: CorrectionStore,
+        events: EventQueries,
+        playback: Playback,
+        cameras: CameraLookup,
+        users: UserDirectory,
+    ) -> None:
         self._store = store
         self._events = events
         self._playback = playback
@@ -97,9 +101,13 @@ class CorrectionOperations(OperationSet):
         self._users = users
 
     @operation(
-        name="correct_event", summary="Give an event another class, or dismiss it.",
-        method="PUT", path=_PATH + "/{event_id}", needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="correct_event",
+        summary="Give an event another class, or dismiss it.",
+        method="PUT",
+        path=_PATH + "/{event_id}",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def correct(self, caller: Caller, given: CorrectEvent) -> CorrectionOut:
         """Correct an event; a further request replaces the correction."""
         label, event_id, sample = _right_class(given), str(given.event_id), None
@@ -110,19 +118,27 @@ class CorrectionOperations(OperationSet):
         return self._out(caller, made)
 
     @operation(
-        name="undo_correction", summary="Make an event again what analysis found.",
-        method="DELETE", path=_PATH + "/{event_id}", needs=Role.OPERATOR, reach=Reach.CAMERA,
+        name="undo_correction",
+        summary="Make an event again what analysis found.",
+        method="DELETE",
+        path=_PATH + "/{event_id}",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
         status=204,
-    )  # fmt: skip
+    )
     async def undo(self, caller: Caller, given: OneCorrection) -> Nothing:
         """Remove a correction."""
         await self._store.undo(CameraKey(caller.tenant, given.id), str(given.event_id))
         return Nothing()
 
     @operation(
-        name="list_corrections", summary="List the corrections of a camera, newest first.",
-        method="GET", path=_PATH, needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="list_corrections",
+        summary="List the corrections of a camera, newest first.",
+        method="GET",
+        path=_PATH,
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def list(self, caller: Caller, given: ListCorrections) -> CorrectionList:
         """A page of corrections."""
         key = await self._cameras.key(caller.tenant, given.id)
@@ -131,10 +147,14 @@ class CorrectionOperations(OperationSet):
         return CorrectionList(items=items, next_cursor=page.next_cursor)
 
     @operation(
-        name="get_correction_picture", summary="Get the picture of a corrected object.",
-        method="GET", path=_PATH + "/{event_id}/picture.jpg", needs=Role.OPERATOR,
-        reach=Reach.CAMERA, media_type="image/jpeg",
-    )  # fmt: skip
+        name="get_correction_picture",
+        summary="Get the picture of a corrected object.",
+        method="GET",
+        path=_PATH + "/{event_id}/picture.jpg",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+        media_type="image/jpeg",
+    )
     async def picture(self, caller: Caller, given: OneCorrection) -> BinaryAnswer:
         """The stored picture, or else that of the footage."""
         key, view = await self._cameras.view(caller, given.id)
@@ -170,12 +190,17 @@ class CorrectionOperations(OperationSet):
 
     def _out(self, caller: Caller, correction: Correction) -> CorrectionOut:
         return CorrectionOut(
-            event_id=correction.event_id, camera=correction.camera, detected=correction.detected,
-            label=correction.label, is_remembered=correction.has_pattern,
-            start=format_time(correction.start_us), best=format_time(correction.best_us),
-            box=box_out(correction.box), at=format_time(correction.at_us),
+            event_id=correction.event_id,
+            camera=correction.camera,
+            detected=correction.detected,
+            label=correction.label,
+            is_remembered=correction.has_pattern,
+            start=format_time(correction.start_us),
+            best=format_time(correction.best_us),
+            box=box_out(correction.box),
+            at=format_time(correction.at_us),
             by=name_actor(self._users, caller.tenant, correction.actor),
-        )  # fmt: skip
+        )
 
 
 def _right_class(given: CorrectEvent) -> str | None:

@@ -42,10 +42,14 @@ class CropOperations(OperationSet):
         self._cache = Cache[Hashable, bytes](_CACHE_BYTES)
 
     @operation(
-        name="get_crop", summary="Get a part of a past picture, up to 640 pixels wide; cached.",
-        method="GET", path="/v1/cameras/{id}/crop.jpg", needs=Role.VIEWER, reach=Reach.CAMERA,
+        name="get_crop",
+        summary="Get a part of a past picture, up to 640 pixels wide; cached.",
+        method="GET",
+        path="/v1/cameras/{id}/crop.jpg",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
         media_type="image/jpeg",
-    )  # fmt: skip
+    )
     async def crop(self, caller: Caller, given: CropIn) -> BinaryAnswer:
         """The picture, with the caller's masks."""
         part = parse_picture_part(given.part)

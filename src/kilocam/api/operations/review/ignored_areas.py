@@ -64,18 +64,26 @@ class IgnoredAreaOperations(OperationSet):
         self._documents = fleet.documents
 
     @operation(
-        name="list_ignored_areas", summary="List the areas of a camera that detection ignores.",
-        method="GET", path=_PATH, needs=Role.VIEWER, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="list_ignored_areas",
+        summary="List the areas of a camera that detection ignores.",
+        method="GET",
+        path=_PATH,
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
+    )
     async def list(self, caller: Caller, given: RulesOfCamera) -> IgnoredAreaList:
         """All ignored areas of a camera."""
         areas = [*filter(_is_area, await self._rules.rules(caller.tenant, given.id))]
         return IgnoredAreaList(items=[*await self._out(caller, areas)])
 
     @operation(
-        name="put_ignored_area", summary="Create or change an area that detection ignores.",
-        method="PUT", path=_PATH + "/{name}", needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="put_ignored_area",
+        summary="Create or change an area that detection ignores.",
+        method="PUT",
+        path=_PATH + "/{name}",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def put(self, caller: Caller, given: PutIgnoredArea) -> IgnoredAreaOut:
         """Create or change an area."""
         check_classes(given.classes, also=[PACKAGE])
@@ -97,10 +105,14 @@ class IgnoredAreaOperations(OperationSet):
         return (await self._out(caller, [put]))[0]
 
     @operation(
-        name="remove_ignored_area", summary="Detect objects in an ignored area again.",
-        method="DELETE", path=_PATH + "/{name}", needs=Role.OPERATOR, reach=Reach.CAMERA,
+        name="remove_ignored_area",
+        summary="Detect objects in an ignored area again.",
+        method="DELETE",
+        path=_PATH + "/{name}",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
         status=204,
-    )  # fmt: skip
+    )
     async def remove(self, caller: Caller, given: OneRule) -> Nothing:
         """Remove an area."""
         if not _is_area(await self._rules.rule(caller.tenant, given.id, given.name)):

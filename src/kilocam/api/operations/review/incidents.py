@@ -130,9 +130,13 @@ class IncidentOperations(OperationSet):
         self._calls = RegionalReview(review, fleet, cameras, ReviewDigests(digests), self._regions)
 
     @operation(
-        name="list_incidents", summary="List incidents: events that belong together.",
-        method="GET", path="/v1/incidents", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="list_incidents",
+        summary="List incidents: events that belong together.",
+        method="GET",
+        path="/v1/incidents",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def page(self, caller: Caller, given: ListIncidents) -> IncidentList:
         """A page of incidents."""
         scope = await self._scope(caller, given)
@@ -159,24 +163,33 @@ class IncidentOperations(OperationSet):
         )
 
     @operation(
-        name="count_incidents", summary="Count incidents, up to 99.",
-        method="GET", path="/v1/incidents/count", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="count_incidents",
+        summary="Count incidents, up to 99.",
+        method="GET",
+        path="/v1/incidents/count",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def count(self, caller: Caller, given: CountIncidents) -> IncidentCount:
         """The number of incidents. All of a region are new if it was silent at `since`."""
         scope, since = await self._scope(caller, given), _parse_state(given.since)
         answers = await self._calls.count.gather(
-            caller, lambda region: replace(scope.of(region), since=since.get(region, 0)),
+            caller,
+            lambda region: replace(scope.of(region), since=since.get(region, 0)),
             scope.cameras,
-        )  # fmt: skip
+        )
         total = sum(max(0, count) for count, _ in answers.values())
         more = total > MAX_COUNT or any(more for _, more in answers.values())
         return IncidentCount(count=min(total, MAX_COUNT), more=more)
 
     @operation(
-        name="list_incident_days", summary="List the days that have incidents.",
-        method="GET", path="/v1/incidents/days", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="list_incident_days",
+        summary="List the days that have incidents.",
+        method="GET",
+        path="/v1/incidents/days",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def days(self, caller: Caller, given: IncidentView) -> IncidentDays:
         """The days with incidents."""
         scope = await self._scope(caller, given)
@@ -184,9 +197,13 @@ class IncidentOperations(OperationSet):
         return IncidentDays(days=sorted({str(day) for each in answers.values() for day in each}))
 
     @operation(
-        name="list_incident_events", summary="List the events of an incident.",
-        method="GET", path="/v1/incidents/events", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="list_incident_events",
+        summary="List the events of an incident.",
+        method="GET",
+        path="/v1/incidents/events",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def events(self, caller: Caller, given: ListIncidentEvents) -> EventList:
         """A page of an incident's events, which are all in one region."""
         scope = await self._scope(caller, given)
@@ -205,8 +222,11 @@ class IncidentOperations(OperationSet):
     @operation(
         name="get_review_notes",
         summary="Get unusual incidents of one or two days, and what was not analysed.",
-        method="GET", path="/v1/incidents/notes", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        method="GET",
+        path="/v1/incidents/notes",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def notes(self, caller: Caller, given: IncidentStories) -> ReviewNotes:
         """Unusual incidents, and times without analysis."""
         if given.days > _MAX_NOTE_DAYS:
@@ -225,16 +245,22 @@ class IncidentOperations(OperationSet):
         ]
         unusual, quieter = await self._unusual_out(caller, anomalies, scope)
         return ReviewNotes(
-            unusual=unusual, quieter=quieter, missing=blind_times_out(missing)[:_MAX_MISSING],
+            unusual=unusual,
+            quieter=quieter,
+            missing=blind_times_out(missing)[:_MAX_MISSING],
             missing_cameras=len({each.camera for each in missing}),
             analysed=any(each.is_analysed for _, each in answers),
-        )  # fmt: skip
+        )
 
     @operation(
-        name="mark_seen", summary="Mark incidents as seen or unseen, for the whole team.",
-        method="POST", path="/v1/incidents/marks", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        name="mark_seen",
+        summary="Mark incidents as seen or unseen, for the whole team.",
+        method="POST",
+        path="/v1/incidents/marks",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
         repeats=True,
-    )  # fmt: skip
+    )
     async def mark(self, caller: Caller, given: MarkSeen) -> SeenMark:
         """Mark some incidents, or all of the regions that answer."""
         if given.incidents is None and not given.seen:
@@ -251,10 +277,14 @@ class IncidentOperations(OperationSet):
         return SeenMark(id=id_)
 
     @operation(
-        name="undo_mark", summary="Take back one of your marks of incidents.",
-        method="DELETE", path="/v1/incidents/marks/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        name="undo_mark",
+        summary="Take back one of your marks of incidents.",
+        method="DELETE",
+        path="/v1/incidents/marks/{id}",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
         status=204,
-    )  # fmt: skip
+    )
     async def undo(self, caller: Caller, given: UndoMark) -> Nothing:
         """Take back a mark."""
         await self._calls.undo.gather(caller, given.id)
@@ -292,12 +322,14 @@ class IncidentOperations(OperationSet):
         if given.group:
             cameras &= _members(given.group, named)
         whole = ReviewScope(
-            cameras=cameras, timezone=str(zone), days=tuple(days),
+            cameras=cameras,
+            timezone=str(zone),
+            days=tuple(days),
             labels=frozenset(stored_labels(wanted.labels)),
             zones=frozenset(split_names(given.zone)),
             neighbours=tuple(CameraNeighbours(*each) for each in find_neighbours(named).items()),
             only_unseen=isinstance(given, IncidentView) and given.unseen,
-        )  # fmt: skip
+        )
         split = await split_cameras(self._regions, caller, cameras or [NO_CAMERA])
         if as_of := _parse_state(given.as_of):
             # The list was shown without these regions, so none of their incidents may be marked.

@@ -86,11 +86,14 @@ def blind_times_out(times: Iterable[BlindTime]) -> list[BlindTimeOut]:
     """In the form of the API, the longest first."""
     return [
         BlindTimeOut(
-            camera=each.camera, start=format_time(each.from_us), end=format_time(each.to_us),
-            cause=each.cause, share=round(each.share, 2),
+            camera=each.camera,
+            start=format_time(each.from_us),
+            end=format_time(each.to_us),
+            cause=each.cause,
+            share=round(each.share, 2),
         )
         for each in sorted(times, key=lambda e: (e.from_us - e.to_us) * e.share)
-    ]  # fmt: skip
+    ]
 
 
 def _join_gaps(

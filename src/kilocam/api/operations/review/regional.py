@@ -248,11 +248,17 @@ class RegionalReview:
             _, drawn = await self._fleet.rules.zones(caller.tenant)
             cameras = cameras & {e.camera for e in drawn if e.name in scope.zones} or cameras
         return Selection(
-            tenant=caller.tenant, cameras=cameras, from_us=from_us, to_us=to_us, as_of=as_of,
-            since=min(scope.since, as_of), labels=scope.labels, zones=scope.zones,
+            tenant=caller.tenant,
+            cameras=cameras,
+            from_us=from_us,
+            to_us=to_us,
+            as_of=as_of,
+            since=min(scope.since, as_of),
+            labels=scope.labels,
+            zones=scope.zones,
             only_unseen=scope.only_unseen,
             neighbours={each.camera: each.near_cameras for each in scope.neighbours},
-        )  # fmt: skip
+        )
 
 
 async def redact_card(cameras: CameraLookup, caller: Caller, card: IncidentCard) -> IncidentCard:

@@ -66,9 +66,14 @@ class SeenEventOperations(OperationSet):
         )
 
     @operation(
-        name="mark_events_seen", summary="Mark events as seen or unseen, for the whole team.",
-        method="POST", path="/v1/seen", needs=Role.VIEWER, reach=Reach.PERMITTED, repeats=True,
-    )  # fmt: skip
+        name="mark_events_seen",
+        summary="Mark events as seen or unseen, for the whole team.",
+        method="POST",
+        path="/v1/seen",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        repeats=True,
+    )
     async def mark(self, caller: Caller, given: MarkEventsSeen) -> SeenMark:
         """Mark events."""
         mark = _EventMark(id=uuid4(), **dict(given))
@@ -76,9 +81,13 @@ class SeenEventOperations(OperationSet):
         return SeenMark(id=mark.id)
 
     @operation(
-        name="list_seen_events", summary="Find out which of some events the team has seen.",
-        method="GET", path="/v1/seen", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="list_seen_events",
+        summary="Find out which of some events the team has seen.",
+        method="GET",
+        path="/v1/seen",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def seen(self, caller: Caller, given: ListReviewed) -> SeenEvents:
         """The seen events."""
         try:

@@ -103,9 +103,14 @@ class SearchOperations(OperationSet):
         self._zone_of = zone_of
 
     @operation(
-        name="search", summary="Search events with a question in plain English.",
-        method="POST", path="/v1/search", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
-    )  # fmt: skip
+        name="search",
+        summary="Search events with a question in plain English.",
+        method="POST",
+        path="/v1/search",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        tool=True,
+    )
     async def search(self, caller: Caller, given: Search) -> ResultList:
         """The best matches, or all matches in order of time."""
         check_time_order(given.start, given.end)
@@ -228,9 +233,11 @@ class _SearchRun:
     async def _list_events(self, wanted: EventFilter) -> Sequence[Event]:
         caller = self._inquiry.caller
         page = await self._events.events(
-            caller.tenant, wanted, limit=MAX_PAGE_SIZE,
+            caller.tenant,
+            wanted,
+            limit=MAX_PAGE_SIZE,
             access_filter=access_filter(caller, self._cameras.redact_events),
-        )  # fmt: skip
+        )
         return page.items
 
     async def _find_in_any_language(
@@ -260,9 +267,12 @@ class _SearchRun:
         """Whether all words are those of a sign, of speech or of a zone."""
         try:
             answer = await self._events.search(
-                caller.tenant, given.query, wanted, context=context,
+                caller.tenant,
+                given.query,
+                wanted,
+                context=context,
                 access_filter=access_filter(caller, self._cameras.redact_results),
-            )  # fmt: skip
+            )
         except InvalidEventRequest:
             return False
         return answer.matched_words.issuperset(answer.words)
@@ -273,14 +283,23 @@ class _SearchRun:
         visible: AccessFilter[SearchMatch] = access_filter(caller, self._cameras.redact_results)
         if self._hybrid is None:
             return await self._events.search(
-                caller.tenant, given.query, wanted, limit=given.limit, context=context,
+                caller.tenant,
+                given.query,
+                wanted,
+                limit=given.limit,
+                context=context,
                 access_filter=visible,
-            )  # fmt: skip
+            )
         return await self._hybrid.search(
-            caller.tenant, given.query, wanted, limit=given.limit, context=context,
-            access_filter=visible, wait_s=given.wait,
+            caller.tenant,
+            given.query,
+            wanted,
+            limit=given.limit,
+            context=context,
+            access_filter=visible,
+            wait_s=given.wait,
             picture_filter=access_filter(caller, self._cameras.redact_picture_matches),
-        )  # fmt: skip
+        )
 
 
 async def _to_english(context: QueryContext, text: str) -> str:
@@ -364,9 +383,12 @@ def _result(
 
 
 def _near_results(
-    answer: SearchResult, near: Sequence[SpeechMatch], given: Search, context: QueryContext,
+    answer: SearchResult,
+    near: Sequence[SpeechMatch],
+    given: Search,
+    context: QueryContext,
     inquiry: Inquiry,
-) -> ResultList:  # fmt: skip
+) -> ResultList:
     """One page: the near matches, and then the results that have fewer of the words."""
     assert answer.wanted is not None
     names, ids = {each.id: each.name for each in context.cameras}, {each.event.id for each in near}

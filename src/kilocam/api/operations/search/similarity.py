@@ -196,9 +196,13 @@ class SimilarityOperations(OperationSet):
     ) -> None:
         self._queries = queries or SharedQueries(Regions(), events, cameras)
         sources = SimilaritySources(
-            index=index, same_objects=same_objects, cameras=cameras, problem=problem,
-            encode=encode, documents=documents,
-        )  # fmt: skip
+            index=index,
+            same_objects=same_objects,
+            cameras=cameras,
+            problem=problem,
+            encode=encode,
+            documents=documents,
+        )
         self._search = SimilarEventSearch(self._queries, sources)
         self._cameras = cameras
         self._uploads: Counter[str] = Counter()
@@ -207,9 +211,12 @@ class SimilarityOperations(OperationSet):
     @operation(
         name="list_similar_events",
         summary="List events whose objects look similar to the object of an event.",
-        method="GET", path="/v1/events/{id}/similar", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        method="GET",
+        path="/v1/events/{id}/similar",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
         tool=True,
-    )  # fmt: skip
+    )
     async def similar(self, caller: Caller, given: SimilarTo) -> SimilarList:
         """The most similar events."""
         subject, find = (
@@ -228,9 +235,12 @@ class SimilarityOperations(OperationSet):
     @operation(
         name="get_route",
         summary="List the likely sightings of an event's person or vehicle, in order of time.",
-        method="GET", path="/v1/events/{id}/route", needs=Role.VIEWER, reach=Reach.PERMITTED,
+        method="GET",
+        path="/v1/events/{id}/route",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
         tool=True,
-    )  # fmt: skip
+    )
     async def route(self, caller: Caller, given: RouteOf) -> RouteOut:
         """Likely sightings in order of time."""
         subject, find = (
@@ -289,10 +299,15 @@ class SimilarityOperations(OperationSet):
         return await self._cameras.redact_event(caller, event), wanted
 
     @operation(
-        name="search_by_picture", summary="List events whose objects look similar to a picture.",
-        method="POST", path="/v1/search/picture", needs=Role.VIEWER, reach=Reach.PERMITTED,
-        accepts=("image/jpeg", "image/png", "image/webp"), body_bytes=MAX_UPLOAD_BYTES,
-    )  # fmt: skip
+        name="search_by_picture",
+        summary="List events whose objects look similar to a picture.",
+        method="POST",
+        path="/v1/search/picture",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        accepts=("image/jpeg", "image/png", "image/webp"),
+        body_bytes=MAX_UPLOAD_BYTES,
+    )
     async def like_picture(self, caller: Caller, given: LikePicture) -> SimilarList:
         """The most similar events."""
         check_time_order(given.start, given.end)

@@ -97,9 +97,13 @@ class SiteCameraStatuses:
                 continue
             reason = f"site {site} has not reported since {format_time(at_us)}"
             away = ReportedCameraStatus(
-                state="site_away", since_us=at_us, reason=reason, bitrate_bps=0, fps=0.0,
+                state="site_away",
+                since_us=at_us,
+                reason=reason,
+                bitrate_bps=0,
+                fps=0.0,
                 last_packet_us=0,
-            )  # fmt: skip
+            )
             found |= {k: e if e.state == IMPORTED_STATE else away for k, e in cameras.items()}
         return found
 
@@ -131,10 +135,11 @@ class SiteCameraStatuses:
         at_us, before = self._machines.get((tenant, site), (0, machine))
         if before != machine and now_us - at_us < _TAKEOVER_US:
             raise Problem(
-                409, "conflict",
+                409,
+                "conflict",
                 f"another machine reports as site {site!r}: give each machine its own token, with "
                 "`kilocam token create --role site`",
-            )  # fmt: skip
+            )
         self._machines[tenant, site] = now_us, machine
 
     def update_cameras(
@@ -169,9 +174,12 @@ class SiteOperations(OperationSet):
         """Only one part at a time is written to the disk."""
 
     @operation(
-        name="report_site", summary="For sites: report the state of the cameras and get orders.",
-        method="POST", path="/v1/site/report", needs=Role.SITE,
-    )  # fmt: skip
+        name="report_site",
+        summary="For sites: report the state of the cameras and get orders.",
+        method="POST",
+        path="/v1/site/report",
+        needs=Role.SITE,
+    )
     async def report(self, caller: Caller, given: SiteReport) -> SiteAnswer:
         """Store the report, add new cameras, and return the open requests."""
         tenant, site = caller.tenant, _site(caller)
@@ -192,15 +200,24 @@ class SiteOperations(OperationSet):
         if given.allow != "none":  # other sites leave out the cameras that are switched off
             enabled = {local_ids[camera.id]: camera.state != "off" for camera in present}
             await self._sites.sync_switches(tenant, site, enabled, actor=caller.actor)
-        await self._sharing.update_cameras(tenant, site, {
-            local_ids[camera.id]: _reported_status(camera)
-            for camera in present
-            if camera.state not in {"unreported", "off"} or camera.reason == IMPORTED_REASON
-        })  # fmt: skip
-        await self._sharing.update_site(LinkedSite(
-            tenant=tenant, name=site, allow=given.allow, events=given.events,
-            cameras=frozenset(local_ids.values()),
-        ))  # fmt: skip
+        await self._sharing.update_cameras(
+            tenant,
+            site,
+            {
+                local_ids[camera.id]: _reported_status(camera)
+                for camera in present
+                if camera.state not in {"unreported", "off"} or camera.reason == IMPORTED_REASON
+            },
+        )
+        await self._sharing.update_site(
+            LinkedSite(
+                tenant=tenant,
+                name=site,
+                allow=given.allow,
+                events=given.events,
+                cameras=frozenset(local_ids.values()),
+            )
+        )
         # Sites of all releases tell their time in this way.
         if newest_us := max(
             (e.last_packet_us for e in present if e.state == "recording"), default=0
@@ -208,27 +225,45 @@ class SiteOperations(OperationSet):
             note_clock(newest_us - now_us(), site, tenant)
         for order in given.orders:
             await self._sites.update_request(
-                tenant, site, str(order.id), order.come, order.size,
-                ended=order.ended, problem=order.problem,
-            )  # fmt: skip
-        orders = await self._sites.open_requests(tenant, site)
-        return SiteAnswer(orders=[
-            SiteOrderOut(
-                id=order.id, camera=order.camera.removeprefix(f"{site}-"),
-                start_us=order.start_us, end_us=order.end_us,
+                tenant,
+                site,
+                str(order.id),
+                order.come,
+                order.size,
+                ended=order.ended,
+                problem=order.problem,
             )
-            for order in orders
-        ])  # fmt: skip
+        orders = await self._sites.open_requests(tenant, site)
+        return SiteAnswer(
+            orders=[
+                SiteOrderOut(
+                    id=order.id,
+                    camera=order.camera.removeprefix(f"{site}-"),
+                    start_us=order.start_us,
+                    end_us=order.end_us,
+                )
+                for order in orders
+            ]
+        )
 
     @operation(
-        name="tell_events", summary="For sites: send events; sending them again changes nothing.",
-        method="POST", path="/v1/site/events", needs=Role.SITE, status=204, takes=SiteEvents,
-    )  # fmt: skip
+        name="tell_events",
+        summary="For sites: send events; sending them again changes nothing.",
+        method="POST",
+        path="/v1/site/events",
+        needs=Role.SITE,
+        status=204,
+        takes=SiteEvents,
+    )
     @operation(
-        name="tell_tagged_events", summary="For sites: send events with all their attributes.",
-        method="POST", path="/v1/site/tagged-events", needs=Role.SITE, status=204,
+        name="tell_tagged_events",
+        summary="For sites: send events with all their attributes.",
+        method="POST",
+        path="/v1/site/tagged-events",
+        needs=Role.SITE,
+        status=204,
         takes=TaggedSiteEvents,
-    )  # fmt: skip
+    )
     async def events(
         self, caller: Caller, given: SiteEvents | TaggedSiteEvents | ReadSiteEvents
     ) -> Nothing:
@@ -244,29 +279,39 @@ class SiteOperations(OperationSet):
         if len(storable) < len(given.events):
             _log.info(
                 "site %s: ignored %d events that are older than the retention or far ahead",
-                _site(caller), len(given.events) - len(storable),
-            )  # fmt: skip
+                _site(caller),
+                len(given.events) - len(storable),
+            )
         await self._events.save(caller.tenant, storable)
         return Nothing()
 
     @operation(
-        name="tell_hours", summary="For sites: send the counts of analysed windows.",
-        method="POST", path="/v1/site/hours", needs=Role.SITE, status=204,
-    )  # fmt: skip
+        name="tell_hours",
+        summary="For sites: send the counts of analysed windows.",
+        method="POST",
+        path="/v1/site/hours",
+        needs=Role.SITE,
+        status=204,
+    )
     async def hours(self, caller: Caller, given: SiteHours) -> Nothing:
         """Store the numbers of analysed windows."""
         await self._sharing.admit(_turn(caller, given))
         names = await self._sites.camera_names(caller.tenant, _site(caller))
         is_storable = await self._storable_times()
-        await self._events.save_window_counts(caller.tenant, [
-            _window_count(names, hour) for hour in given.hours if is_storable(hour.hour_us)
-        ])  # fmt: skip
+        await self._events.save_window_counts(
+            caller.tenant,
+            [_window_count(names, hour) for hour in given.hours if is_storable(hour.hour_us)],
+        )
         return Nothing()
 
     @operation(
-        name="tell_states", summary="For sites: send the state boxes with their present states.",
-        method="POST", path="/v1/site/states", needs=Role.SITE, status=204,
-    )  # fmt: skip
+        name="tell_states",
+        summary="For sites: send the state boxes with their present states.",
+        method="POST",
+        path="/v1/site/states",
+        needs=Role.SITE,
+        status=204,
+    )
     async def states(self, caller: Caller, given: SiteStates) -> Nothing:
         """Replace the last report."""
         await self._sharing.admit(_turn(caller, given))
@@ -278,8 +323,11 @@ class SiteOperations(OperationSet):
     @operation(
         name="tell_imports",
         summary="For sites: send imported times with their events, which notify nobody.",
-        method="POST", path="/v1/site/imports", needs=Role.SITE, status=204,
-    )  # fmt: skip
+        method="POST",
+        path="/v1/site/imports",
+        needs=Role.SITE,
+        status=204,
+    )
     async def imports(self, caller: Caller, given: SiteImports) -> Nothing:
         """Store what is on the days of the ranges. Its age counts from the import."""
         await self._sharing.admit(_turn(caller, given))
@@ -292,14 +340,18 @@ class SiteOperations(OperationSet):
         ]
         await self._events.save_imported_ranges(caller.tenant, ranges)
         days = {each.start_us // DAY_US for each in ranges}
-        await self._events.save(caller.tenant, [
-            _site_event(names.local_id(event.camera), event)
-            for event in given.events
-            if not event.sights or min(event.sights)[0] // DAY_US in days
-        ])  # fmt: skip
-        await self._events.save_window_counts(caller.tenant, [
-            _window_count(names, hour) for hour in given.hours if hour.hour_us // DAY_US in days
-        ])  # fmt: skip
+        await self._events.save(
+            caller.tenant,
+            [
+                _site_event(names.local_id(event.camera), event)
+                for event in given.events
+                if not event.sights or min(event.sights)[0] // DAY_US in days
+            ],
+        )
+        await self._events.save_window_counts(
+            caller.tenant,
+            [_window_count(names, hour) for hour in given.hours if hour.hour_us // DAY_US in days],
+        )
         return Nothing()
 
     @operation(
@@ -325,10 +377,13 @@ class SiteOperations(OperationSet):
         return lambda at_us: -keep_us <= at_us - now_us() <= tolerated_ahead_us(keep_us)
 
     @operation(
-        name="bring_footage", summary="For sites: send a part of a range of footage.",
-        method="PUT", path="/v1/site/parcels/{name}", needs=Role.SITE,
+        name="bring_footage",
+        summary="For sites: send a part of a range of footage.",
+        method="PUT",
+        path="/v1/site/parcels/{name}",
+        needs=Role.SITE,
         accepts=("application/octet-stream",),
-    )  # fmt: skip
+    )
     async def bring(self, caller: Caller, given: PartIn) -> PartOut:
         """Store a part of a file; the answer says where to continue."""
         site = _site(caller)
@@ -339,9 +394,13 @@ class SiteOperations(OperationSet):
         try:
             async with self._write_lock:
                 have = await asyncio.to_thread(
-                    self._receiver.add, f"{caller.tenant}.{site}/{given.name}", given.at,
-                    part, given.size, names,
-                )  # fmt: skip
+                    self._receiver.add,
+                    f"{caller.tenant}.{site}/{given.name}",
+                    given.at,
+                    part,
+                    given.size,
+                    names,
+                )
         except OSError as error:
             detail = f"footage cannot be stored here now: {error.strerror or error}"
             status, kind = (507, "no-room") if error.errno == ENOSPC else (503, "unavailable")

@@ -129,9 +129,13 @@ class StateBoxOperations(OperationSet):
     """The operations on boxes that need no model."""
 
     def __init__(
-        self, lookup: StateBoxLookup, events: EventQueries, fleet: Fleet, cameras: CameraLookup,
+        self,
+        lookup: StateBoxLookup,
+        events: EventQueries,
+        fleet: Fleet,
+        cameras: CameraLookup,
         sites: SiteLinks,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._lookup, self._store = lookup, lookup.store
         self._events = events
         self._fleet = fleet
@@ -141,8 +145,12 @@ class StateBoxOperations(OperationSet):
     @operation(
         name="list_state_boxes",
         summary="List taught gates, doors and bays with their present state, such as open or free.",
-        method="GET", path="/v1/state-boxes", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
-    )  # fmt: skip
+        method="GET",
+        path="/v1/state-boxes",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        tool=True,
+    )
     async def list_boxes(self, caller: Caller, given: ListStateBoxes) -> StateBoxList:
         """The boxes of the caller's cameras."""
         cameras = await permitted_cameras(self._cameras, caller, split_names(given.camera))
@@ -151,9 +159,14 @@ class StateBoxOperations(OperationSet):
         return StateBoxList(items=[*map(_box_out, boxes)])
 
     @operation(
-        name="add_state_box", summary="Add a box whose states you then teach with examples.",
-        method="POST", path=BOXES_PATH, needs=Role.OPERATOR, reach=Reach.CAMERA, status=201,
-    )  # fmt: skip
+        name="add_state_box",
+        summary="Add a box whose states you then teach with examples.",
+        method="POST",
+        path=BOXES_PATH,
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+        status=201,
+    )
     async def add(self, caller: Caller, given: AddStateBox) -> StateBoxOut:
         """Add a box without examples."""
         await self._fleet.camera(caller.tenant, given.id)
@@ -171,9 +184,13 @@ class StateBoxOperations(OperationSet):
         return _box_out(await self._store.add(key, given.name, box, states))
 
     @operation(
-        name="remove_state_box", summary="Remove a state box with its examples; its events stay.",
-        method="DELETE", path=BOX_PATH, needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="remove_state_box",
+        summary="Remove a state box with its examples; its events stay.",
+        method="DELETE",
+        path=BOX_PATH,
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def remove(self, caller: Caller, given: OneStateBox) -> StateBoxOut:
         """Remove a box, also of a removed camera."""
         box = await self._store.box(CameraKey(caller.tenant, given.id), given.box_id)
@@ -183,8 +200,12 @@ class StateBoxOperations(OperationSet):
     @operation(
         name="get_state_history",
         summary="Get when and how long a box had each state: of the last day, or of up to 31 days.",
-        method="GET", path=BOX_PATH + "/history", needs=Role.VIEWER, reach=Reach.CAMERA, tool=True,
-    )  # fmt: skip
+        method="GET",
+        path=BOX_PATH + "/history",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
+        tool=True,
+    )
     async def history(self, caller: Caller, given: StateBoxRange) -> StateHistoryOut:
         """The periods and their sums."""
         span_us = given.span_us(default_days=1, max_days=31)
@@ -240,11 +261,17 @@ def _check_name(field: str, name: str) -> str:
 def _box_out(box: StateBox) -> StateBoxOut:
     present = box.present(now_us())
     return StateBoxOut(
-        id=box.id, camera=box.camera, name=box.name, box=box_out(box.box), is_taught=box.is_taught,
+        id=box.id,
+        camera=box.camera,
+        name=box.name,
+        box=box_out(box.box),
+        is_taught=box.is_taught,
         states=[
             BoxStateOut(name=each.name, words=each.words, examples=count)
             for each, count in zip(box.states, box.example_counts, strict=False)
         ],
-        state=present.state or UNKNOWN_STATE, reason=present.reason, doubts=box.doubt_count,
+        state=present.state or UNKNOWN_STATE,
+        reason=present.reason,
+        doubts=box.doubt_count,
         since=format_time(present.since_us) if present.since_us else None,
-    )  # fmt: skip
+    )

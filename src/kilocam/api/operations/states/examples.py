@@ -87,9 +87,13 @@ class StateExampleOperations(OperationSet):
         self._past = past
 
     @operation(
-        name="offer_state_pictures", summary="Find varied pictures of a state box to sort.",
-        method="GET", path=BOX_PATH + "/pictures", needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="offer_state_pictures",
+        summary="Find varied pictures of a state box to sort.",
+        method="GET",
+        path=BOX_PATH + "/pictures",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def offer(self, caller: Caller, given: OfferStatePictures) -> StatePictureList:
         """Pictures that are unlike each other and unlike the examples."""
         key, span_us = CameraKey(caller.tenant, given.id), given.span_us(default_days=7, max_days=7)
@@ -97,10 +101,14 @@ class StateExampleOperations(OperationSet):
         return StatePictureList(items=[StatePictureOut(at=format_time(each)) for each in found])
 
     @operation(
-        name="get_state_picture", summary="Get the picture of a state box at a moment.",
-        method="GET", path=BOX_PATH + "/picture.jpg", needs=Role.OPERATOR, reach=Reach.CAMERA,
+        name="get_state_picture",
+        summary="Get the picture of a state box at a moment.",
+        method="GET",
+        path=BOX_PATH + "/picture.jpg",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
         media_type="image/jpeg",
-    )  # fmt: skip
+    )
     async def picture(self, caller: Caller, given: OneStatePicture) -> BinaryAnswer:
         """That of an example outlasts the footage."""
         key = CameraKey(caller.tenant, given.id)
@@ -108,9 +116,13 @@ class StateExampleOperations(OperationSet):
         return BinaryAnswer(content_type="image/jpeg", body=jpeg, headers=dict(_HEADERS))
 
     @operation(
-        name="get_state_examples", summary="Get the examples, score and doubts of a state box.",
-        method="GET", path=BOX_PATH + "/examples", needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="get_state_examples",
+        summary="Get the examples, score and doubts of a state box.",
+        method="GET",
+        path=BOX_PATH + "/examples",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def assess(self, caller: Caller, given: OneStateBox) -> StateExamplesOut:
         """An unknown verdict counts as a miss."""
         key = CameraKey(caller.tenant, given.id)
@@ -134,9 +146,13 @@ class StateExampleOperations(OperationSet):
         )
 
     @operation(
-        name="put_state_example", summary="Say which state a box has in a picture.",
-        method="PUT", path=BOX_PATH + "/examples", needs=Role.OPERATOR, reach=Reach.CAMERA,
-    )  # fmt: skip
+        name="put_state_example",
+        summary="Say which state a box has in a picture.",
+        method="PUT",
+        path=BOX_PATH + "/examples",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
     async def put(self, caller: Caller, given: SortStatePicture) -> StatePictureOut:
         """Add an example, or change its state."""
         key = CameraKey(caller.tenant, given.id)
@@ -149,10 +165,14 @@ class StateExampleOperations(OperationSet):
         return StatePictureOut(at=format_time(at_us))
 
     @operation(
-        name="remove_state_example", summary="Remove an example or a doubt of a state box.",
-        method="DELETE", path=BOX_PATH + "/examples", needs=Role.OPERATOR, reach=Reach.CAMERA,
+        name="remove_state_example",
+        summary="Remove an example or a doubt of a state box.",
+        method="DELETE",
+        path=BOX_PATH + "/examples",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
         status=204,
-    )  # fmt: skip
+    )
     async def remove(self, caller: Caller, given: OneStatePicture) -> Nothing:
         """A repeated request changes nothing."""
         taught = await self._store.taught_box(CameraKey(caller.tenant, given.id), given.box_id)

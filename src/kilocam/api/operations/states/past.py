@@ -41,9 +41,12 @@ class StatePastOperations(OperationSet):
     @operation(
         name="evaluate_state_box",
         summary="Begin to work out the past states of a box: of the last 2 days, or of up to 31.",
-        method="POST", path=BOX_PATH + "/evaluate", needs=Role.OPERATOR, reach=Reach.CAMERA,
+        method="POST",
+        path=BOX_PATH + "/evaluate",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
         status=202,
-    )  # fmt: skip
+    )
     async def evaluate(self, caller: Caller, given: StateBoxRange) -> StatePastOut:
         """Return at once; `get_state_examples` has the progress."""
         from_us, to_us = given.span_us(default_days=_DAYS, max_days=_MAX_DAYS)

@@ -88,9 +88,12 @@ class DefaultRetentionOperations(OperationSet):
         self._preview = preview
 
     @operation(
-        name="get_default_retention", summary="Get the default retention and the size limit.",
-        method="GET", path="/v1/retention/default", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="get_default_retention",
+        summary="Get the default retention and the size limit.",
+        method="GET",
+        path="/v1/retention/default",
+        needs=Role.OPERATOR,
+    )
     async def get(self, caller: Caller, _given: Nothing) -> DefaultRetentionOut:
         """The values that apply, and who decides them."""
         defaults = await load_defaults(self._fleet.documents, self._storage)
@@ -111,8 +114,10 @@ class DefaultRetentionOperations(OperationSet):
     @operation(
         name="forecast_default_retention",
         summary="Get how many days would fit with another default or size limit.",
-        method="GET", path="/v1/retention/default/forecast", needs=Role.OPERATOR,
-    )  # fmt: skip
+        method="GET",
+        path="/v1/retention/default/forecast",
+        needs=Role.OPERATOR,
+    )
     async def forecast(self, caller: Caller, given: ChangeDefaultRetention) -> RetentionOut:
         """Computed here, so it follows a change before the recorders report again."""
         # With values of its own, a further tenant could work the sizes out.
@@ -125,8 +130,10 @@ class DefaultRetentionOperations(OperationSet):
     @operation(
         name="preview_default_retention",
         summary="Get how much stored footage another default or size limit would delete.",
-        method="POST", path="/v1/retention/default/preview", needs=Role.ADMIN,
-    )  # fmt: skip
+        method="POST",
+        path="/v1/retention/default/preview",
+        needs=Role.ADMIN,
+    )
     async def preview(self, caller: Caller, given: ChangeDefaultRetention) -> DefaultLossOut:
         """The loss; nothing is changed."""
         await self._check(caller, given)
@@ -144,8 +151,10 @@ class DefaultRetentionOperations(OperationSet):
     @operation(
         name="change_default_retention",
         summary="Change the default retention or the size limit, also for stored footage.",
-        method="PATCH", path="/v1/retention/default", needs=Role.ADMIN,
-    )  # fmt: skip
+        method="PATCH",
+        path="/v1/retention/default",
+        needs=Role.ADMIN,
+    )
     async def change(self, caller: Caller, given: ChangeDefaultRetention) -> DefaultRetentionOut:
         """Store the values; the recorders of all machines follow within seconds."""
         await self._check(caller, given)

@@ -135,8 +135,10 @@ class RetentionOperations(OperationSet):
     @operation(
         name="get_retention",
         summary="Get how many days of footage fit, and warnings; works without the database.",
-        method="GET", path="/v1/retention", needs=Role.OPERATOR,
-    )  # fmt: skip
+        method="GET",
+        path="/v1/retention",
+        needs=Role.OPERATOR,
+    )
     async def forecast(self, caller: Caller, _given: Nothing) -> RetentionOut:
         """The reports of the recorders."""
         return await self.summarise(caller, await self.reports.current())
@@ -162,9 +164,12 @@ class RetentionOperations(OperationSet):
         )
 
     @operation(
-        name="list_retention_rules", summary="List the retention rules of groups and cameras.",
-        method="GET", path="/v1/retention/rules", needs=Role.OPERATOR,
-    )  # fmt: skip
+        name="list_retention_rules",
+        summary="List the retention rules of groups and cameras.",
+        method="GET",
+        path="/v1/retention/rules",
+        needs=Role.OPERATOR,
+    )
     async def rules(self, caller: Caller, _given: Nothing) -> RetentionRuleList:
         """The rules of the tenant."""
         default, stored = await self.default_rule(), await self.stored_rules(caller.tenant)
@@ -186,8 +191,10 @@ class RetentionOperations(OperationSet):
     @operation(
         name="change_retention_rule",
         summary="Change the retention of a camera or a group, also for stored footage.",
-        method="PATCH", path="/v1/retention/rules", needs=Role.OPERATOR,
-    )  # fmt: skip
+        method="PATCH",
+        path="/v1/retention/rules",
+        needs=Role.OPERATOR,
+    )
     async def change(self, caller: Caller, given: ChangeRetention) -> RetentionRuleOut:
         """Store the values; the recorders follow within seconds."""
         changes = given.changed_values()
@@ -237,9 +244,11 @@ class RetentionOperations(OperationSet):
             values = first.values
         except FleetConflict:
             changed = await documents.change(
-                tenant, StoredRetentionRule, id_,
+                tenant,
+                StoredRetentionRule,
+                id_,
                 lambda old: old.replace(values=old.values.model_copy(update=changes)),
-            )  # fmt: skip
+            )
             values = changed.values
         if not values.given:
             await documents.remove(tenant, StoredRetentionRule, id_)

@@ -60,8 +60,10 @@ class RetentionPreview(OperationSet):
     @operation(
         name="preview_retention",
         summary="Get how much stored footage changes of retention would delete.",
-        method="POST", path="/v1/retention/preview", needs=Role.OPERATOR,
-    )  # fmt: skip
+        method="POST",
+        path="/v1/retention/preview",
+        needs=Role.OPERATOR,
+    )
     async def preview(self, caller: Caller, given: PreviewRetention) -> FootageLossOut:
         """The loss of all cameras together; nothing is changed."""
         return sum_losses((await self.losses(caller.tenant, given.changes)).values())
@@ -174,10 +176,13 @@ def _loss(
     size = f", about {format_size(about_bytes)}" if about_bytes else ""
     scope = "1 camera" if cameras == 1 else f"{cameras} cameras"
     return FootageLossOut(
-        cameras=cameras, deleted_s=round(deleted_s, 1), thinned_s=round(thinned_s, 1),
-        about_bytes=about_bytes, is_upper_bound=is_upper_bound,
+        cameras=cameras,
+        deleted_s=round(deleted_s, 1),
+        thinned_s=round(thinned_s, 1),
+        about_bytes=about_bytes,
+        is_upper_bound=is_upper_bound,
         text=f"This {' and '.join(effects)} ({scope}{size})." if effects else "",
-    )  # fmt: skip
+    )
 
 
 def _length(seconds: float) -> str:

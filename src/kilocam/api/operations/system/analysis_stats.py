@@ -156,9 +156,14 @@ class AnalysisOperations(OperationSet):
         )
 
     @operation(
-        name="show_analysis", summary="Show how much was analysed, skipped or missed.",
-        method="GET", path="/v1/analysis", needs=Role.VIEWER, reach=Reach.PERMITTED, tool=True,
-    )  # fmt: skip
+        name="show_analysis",
+        summary="Show how much was analysed, skipped or missed.",
+        method="GET",
+        path="/v1/analysis",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        tool=True,
+    )
     async def analysis(self, caller: Caller, given: AnalysisIn) -> AnalysisOut:
         """The numbers of windows, in total and by camera."""
         cameras = await permitted_cameras(self._cameras, caller, split_names(given.camera))

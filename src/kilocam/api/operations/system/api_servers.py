@@ -82,14 +82,21 @@ class ApiServerOperations(OperationSet):
 
     def _state(self) -> _ProcessState:
         return _ProcessState(
-            name=self._name, version=__version__, draining=self._drain.is_draining,
-            streams=self._drain.stream_count, is_drained=bool(self._is_drained),
-        )  # fmt: skip
+            name=self._name,
+            version=__version__,
+            draining=self._drain.is_draining,
+            streams=self._drain.stream_count,
+            is_drained=bool(self._is_drained),
+        )
 
     @operation(
-        name="list_api_servers", summary="List the running API servers.",
-        method="GET", path="/v1/api-servers", needs=Role.ADMIN, in_system=True,
-    )  # fmt: skip
+        name="list_api_servers",
+        summary="List the running API servers.",
+        method="GET",
+        path="/v1/api-servers",
+        needs=Role.ADMIN,
+        in_system=True,
+    )
     async def list(self, caller: Caller, _given: Nothing) -> ApiServerList:
         """This server, and the others as of their last heartbeat."""
         _need_system(caller)
@@ -98,19 +105,27 @@ class ApiServerOperations(OperationSet):
         return ApiServerList(items=[_as_server([*processes]) for _, processes in by_name])
 
     @operation(
-        name="drain_api_server", summary="Take an API server out of the load balancer.",
-        method="PUT", path="/v1/api-servers/{name}/drain", needs=Role.ADMIN, status=204,
+        name="drain_api_server",
+        summary="Take an API server out of the load balancer.",
+        method="PUT",
+        path="/v1/api-servers/{name}/drain",
+        needs=Role.ADMIN,
+        status=204,
         in_system=True,
-    )  # fmt: skip
+    )
     async def drain(self, caller: Caller, given: OneApiServer) -> Nothing:
         """Drain a server until it is resumed or restarted."""
         return await self._order(caller, given.name, draining=True)
 
     @operation(
-        name="resume_api_server", summary="Put an API server back into the load balancer.",
-        method="DELETE", path="/v1/api-servers/{name}/drain", needs=Role.ADMIN, status=204,
+        name="resume_api_server",
+        summary="Put an API server back into the load balancer.",
+        method="DELETE",
+        path="/v1/api-servers/{name}/drain",
+        needs=Role.ADMIN,
+        status=204,
         in_system=True,
-    )  # fmt: skip
+    )
     async def resume(self, caller: Caller, given: OneApiServer) -> Nothing:
         """End the draining."""
         return await self._order(caller, given.name, draining=False)
@@ -119,9 +134,10 @@ class ApiServerOperations(OperationSet):
         _need_system(caller)
         if not any([await self._obey((name, draining)), await self._orders.ask((name, draining))]):
             raise Problem(
-                404, "not-found",
+                404,
+                "not-found",
                 f"no API server {name!r} answers: `kilocam api list_api_servers` shows the names",
-            )  # fmt: skip
+            )
         return Nothing()
 
     async def _obey(self, order: tuple[str, bool]) -> bool:

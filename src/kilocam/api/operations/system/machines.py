@@ -90,9 +90,13 @@ class MachineOperations(OperationSet):
         self._source = source
 
     @operation(
-        name="list_machines", summary="List the machines with their load and their problems.",
-        method="GET", path="/v1/machines", needs=Role.ADMIN, in_system=True,
-    )  # fmt: skip
+        name="list_machines",
+        summary="List the machines with their load and their problems.",
+        method="GET",
+        path="/v1/machines",
+        needs=Role.ADMIN,
+        in_system=True,
+    )
     async def list(self, caller: Caller, given: Nothing) -> MachineList:
         """All machines."""
         del given
@@ -105,27 +109,40 @@ class MachineOperations(OperationSet):
         return MachineList(items=items, problems=[*states.problems.values()])
 
     @operation(
-        name="drain_machine", summary="Move the cameras of a machine to the others.",
-        method="POST", path="/v1/machines/{name}/drain", needs=Role.ADMIN, in_system=True,
+        name="drain_machine",
+        summary="Move the cameras of a machine to the others.",
+        method="POST",
+        path="/v1/machines/{name}/drain",
+        needs=Role.ADMIN,
+        in_system=True,
         status=204,
-    )  # fmt: skip
+    )
     async def drain(self, caller: Caller, given: MachineName) -> Nothing:
         """Drain a machine."""
         return await self._order(caller, given.name, "drain")
 
     @operation(
-        name="resume_machine", summary="Give a drained machine cameras again.",
-        method="POST", path="/v1/machines/{name}/resume", needs=Role.ADMIN, in_system=True,
+        name="resume_machine",
+        summary="Give a drained machine cameras again.",
+        method="POST",
+        path="/v1/machines/{name}/resume",
+        needs=Role.ADMIN,
+        in_system=True,
         status=204,
-    )  # fmt: skip
+    )
     async def resume(self, caller: Caller, given: MachineName) -> Nothing:
         """End the drain of a machine."""
         return await self._order(caller, given.name, "resume")
 
     @operation(
-        name="remove_machine", summary="Forget a stopped machine, and the footage on it.",
-        method="DELETE", path="/v1/machines/{name}", needs=Role.ADMIN, in_system=True, status=204,
-    )  # fmt: skip
+        name="remove_machine",
+        summary="Forget a stopped machine, and the footage on it.",
+        method="DELETE",
+        path="/v1/machines/{name}",
+        needs=Role.ADMIN,
+        in_system=True,
+        status=204,
+    )
     async def remove(self, caller: Caller, given: RemoveMachine) -> Nothing:
         """Remove a machine."""
         return await self._order(caller, given.name, "remove", force=given.force)

@@ -115,9 +115,13 @@ class ModelCatalogueOperations(OperationSet):
         long.add(OperationKind(ADD_MODEL, self._step, self._undo))
 
     @operation(
-        name="list_model_catalogue", summary="List the models that can be added, with state.",
-        method="GET", path="/v1/model-catalogue", needs=Role.ADMIN, in_system=True,
-    )  # fmt: skip
+        name="list_model_catalogue",
+        summary="List the models that can be added, with state.",
+        method="GET",
+        path="/v1/model-catalogue",
+        needs=Role.ADMIN,
+        in_system=True,
+    )
     async def list(self, caller: Caller, given: Nothing) -> CatalogueModelList:
         """All models of the catalogue; further tenants do not see machines."""
         del given
@@ -131,11 +135,15 @@ class ModelCatalogueOperations(OperationSet):
         )
 
     @operation(
-        name="add_model", summary="Begin to download and install a model on all machines.",
-        method="PUT", path="/v1/model-catalogue/{name}", needs=Role.ADMIN, in_system=True,
+        name="add_model",
+        summary="Begin to download and install a model on all machines.",
+        method="PUT",
+        path="/v1/model-catalogue/{name}",
+        needs=Role.ADMIN,
+        in_system=True,
         status=202,
         begin=lambda self: self._begin,
-    )  # fmt: skip
+    )
     async def add(self, caller: Caller, given: CatalogueModelName) -> CatalogueModelOut:
         """Begin an installation; the list shows its progress."""
         model = await self._changeable(caller, given.name)
@@ -144,10 +152,14 @@ class ModelCatalogueOperations(OperationSet):
         return _model(model, await self._source.machines())
 
     @operation(
-        name="remove_model", summary="Remove a model from all machines, or stop adding it.",
-        method="DELETE", path="/v1/model-catalogue/{name}", needs=Role.ADMIN, in_system=True,
+        name="remove_model",
+        summary="Remove a model from all machines, or stop adding it.",
+        method="DELETE",
+        path="/v1/model-catalogue/{name}",
+        needs=Role.ADMIN,
+        in_system=True,
         status=204,
-    )  # fmt: skip
+    )
     async def remove(self, caller: Caller, given: CatalogueModelName) -> Nothing:
         """Remove a model."""
         await self._changeable(caller, given.name)
@@ -242,13 +254,18 @@ def _forbidden() -> Problem:
 def _model(model: CatalogueStatus, machines: Sequence[MachineModels]) -> CatalogueModelOut:
     states = [
         MachineModelOut(
-            machine=machine.machine, state=each.state, version=each.version, source=each.source,
-            step=each.step, done_bytes=each.done_bytes, problem=each.problem,
+            machine=machine.machine,
+            state=each.state,
+            version=each.version,
+            source=each.source,
+            step=each.step,
+            done_bytes=each.done_bytes,
+            problem=each.problem,
         )
         for machine in machines
         for each in machine.models
         if each.name == model.name
-    ]  # fmt: skip
+    ]
     return CatalogueModelOut(
         name=model.name,
         purpose=model.purpose,

@@ -50,9 +50,16 @@ class ModelOut(ApiModel):
     input: list[int]
     classes: list[str]
     role: Literal[
-        "current", "canary", "rolled back", "promoted", "replaced", "reader", "listener",
-        "likeness", "idle",
-    ]  # fmt: skip
+        "current",
+        "canary",
+        "rolled back",
+        "promoted",
+        "replaced",
+        "reader",
+        "listener",
+        "likeness",
+        "idle",
+    ]
     trial: TrialOut | None
 
 
@@ -93,9 +100,13 @@ class ModelOperations(OperationSet):
         return ModelList.model_validate_json(text).likeness_problem if text is not None else ""
 
     @operation(
-        name="list_models", summary="List the models, and the canary with its results.",
-        method="GET", path="/v1/models", needs=Role.VIEWER, in_system=True,
-    )  # fmt: skip
+        name="list_models",
+        summary="List the models, and the canary with its results.",
+        method="GET",
+        path="/v1/models",
+        needs=Role.VIEWER,
+        in_system=True,
+    )
     async def list(self, caller: Caller, given: Nothing) -> ModelList:  # noqa: ARG002 - for all
         """All models; they are the same for every tenant."""
         text = await self._read()

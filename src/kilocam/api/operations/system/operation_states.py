@@ -61,10 +61,15 @@ class StateOperations(OperationSet):
         )
 
     @operation(
-        name="list_operations", summary="List long operations with their state.",
-        method="GET", path="/v1/operations", needs=Role.VIEWER, reach=Reach.PERMITTED,
-        gives=OperationList, gives_status=OperationStatusList,
-    )  # fmt: skip
+        name="list_operations",
+        summary="List long operations with their state.",
+        method="GET",
+        path="/v1/operations",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        gives=OperationList,
+        gives_status=OperationStatusList,
+    )
     async def list(self, caller: Caller, given: ListOperations) -> ApiModel:
         """With `kind`, all items have the same fields; without, those of a back-fill."""
         if not given.kind:
@@ -85,17 +90,26 @@ class StateOperations(OperationSet):
         return OperationStatusList(items=[operation_status(e) for e in found if _sees(caller, e)])
 
     @operation(
-        name="get_operation", summary="Get the state of an operation.",
-        method="GET", path="/v1/operations/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
-        gives=OperationOut, gives_status=OperationStatus,
-    )  # fmt: skip
+        name="get_operation",
+        summary="Get the state of an operation.",
+        method="GET",
+        path="/v1/operations/{id}",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        gives=OperationOut,
+        gives_status=OperationStatus,
+    )
     @operation(
         name="follow_operation",
         summary="Follow the state of an operation until it ends (server-sent events).",
-        method="GET", path="/v1/operations/{id}/stream", needs=Role.VIEWER, reach=Reach.PERMITTED,
-        gives=OperationOut, gives_status=OperationStatus,
+        method="GET",
+        path="/v1/operations/{id}/stream",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        gives=OperationOut,
+        gives_status=OperationStatus,
         stream=lambda self: self.follow,
-    )  # fmt: skip
+    )
     async def get(self, caller: Caller, given: OneOperation) -> ApiModel:
         """The state of an operation."""
         return await self._describe(await self._find(caller, given.id))
@@ -103,9 +117,13 @@ class StateOperations(OperationSet):
     @operation(
         name="cancel_operation",
         summary="Cancel an operation; its files are deleted, and events that it found stay.",
-        method="DELETE", path="/v1/operations/{id}", needs=Role.VIEWER, reach=Reach.PERMITTED,
-        gives=OperationOut, gives_status=OperationStatus,
-    )  # fmt: skip
+        method="DELETE",
+        path="/v1/operations/{id}",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        gives=OperationOut,
+        gives_status=OperationStatus,
+    )
     async def cancel(self, caller: Caller, given: OneOperation) -> ApiModel:
         """Cancel an operation; one that has ended stays unchanged."""
         record = await self._find(caller, given.id)

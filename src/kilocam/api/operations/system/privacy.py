@@ -41,9 +41,13 @@ class PrivacyOperations(OperationSet):
         self._fleet = fleet
 
     @operation(
-        name="get_privacy", summary="Get whether plates are read and people can be followed.",
-        method="GET", path="/v1/privacy", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="get_privacy",
+        summary="Get whether plates are read and people can be followed.",
+        method="GET",
+        path="/v1/privacy",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def get(self, caller: Caller, _given: Nothing) -> PrivacyOut:
         """The switches."""
         switches = await load_privacy_switches(self._fleet.documents, caller.tenant)
@@ -54,9 +58,12 @@ class PrivacyOperations(OperationSet):
         )
 
     @operation(
-        name="set_privacy", summary="Switch number plates or routes on or off.",
-        method="PUT", path="/v1/privacy", needs=Role.ADMIN,
-    )  # fmt: skip
+        name="set_privacy",
+        summary="Switch number plates or routes on or off.",
+        method="PUT",
+        path="/v1/privacy",
+        needs=Role.ADMIN,
+    )
     async def put(self, caller: Caller, given: SetPrivacy) -> PrivacyOut:
         """Store the switches."""
         await self._fleet.ensure_tenant(caller.tenant, actor=caller.actor)

@@ -45,17 +45,24 @@ class TimeZoneOperations(OperationSet):
         self._is_in_settings = is_in_settings
 
     @operation(
-        name="get_timezone", summary="Get the time zone of the cameras.",
-        method="GET", path="/v1/timezone", needs=Role.VIEWER, reach=Reach.PERMITTED,
-    )  # fmt: skip
+        name="get_timezone",
+        summary="Get the time zone of the cameras.",
+        method="GET",
+        path="/v1/timezone",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
     async def get(self, caller: Caller, _given: Nothing) -> TimeZoneOut:
         """The zone, and where it comes from."""
         return self._out(await self._fleet.documents.get_or(caller.tenant, ChosenTimeZone()))
 
     @operation(
-        name="set_timezone", summary="Choose the time zone of the cameras; it applies at once.",
-        method="PUT", path="/v1/timezone", needs=Role.ADMIN,
-    )  # fmt: skip
+        name="set_timezone",
+        summary="Choose the time zone of the cameras; it applies at once.",
+        method="PUT",
+        path="/v1/timezone",
+        needs=Role.ADMIN,
+    )
     async def put(self, caller: Caller, given: SetTimeZone) -> TimeZoneOut:
         """Store the zone, and tell all API servers."""
         if given.timezone.startswith(_FILES_OF_A_MACHINE):

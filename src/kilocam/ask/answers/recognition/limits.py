@@ -32,10 +32,13 @@ def find_sound_limits(finder: EventFinder, plan: QuestionPlan) -> tuple[list[str
     starts = {each.camera: each.first_us for each in own.values() if not each.missing_model}
     from_us, to_us = finder.search_range(plan)
     if from_us is not None and (late := sorted(e for e in starts if starts[e] > from_us)):
-        notes.append(translate(
-            "Sounds at {cameras} are recognised only since {time}.", cameras=name_cameras(late),
-            time=format_clock(max(starts.values())),
-        ))  # fmt: skip
+        notes.append(
+            translate(
+                "Sounds at {cameras} are recognised only since {time}.",
+                cameras=name_cameras(late),
+                time=format_clock(max(starts.values())),
+            )
+        )
         middle_us = (from_us + min(to_us, finder.now_us)) // 2
         starts = {camera: at_us for camera, at_us in starts.items() if at_us <= middle_us}
     return sorted(starts), join_parts(*notes)
@@ -52,10 +55,15 @@ def _describe_unanswered(finder: EventFinder, cameras: Iterable[str]) -> str:
     """Every answer names the silent regions anyway."""
     unanswered, silent = finder.setup.unanswered_cameras & {*cameras}, finder.data.silent_regions()
     ids = [e.id for e in finder.cameras if e.id in unanswered and e.region not in silent]
-    return translate(
-        "The site of {cameras} does not tell what it recognises: check its link, or upgrade it.",
-        cameras=name_cameras(ids),
-    ) if ids else ""  # fmt: skip
+    return (
+        translate(
+            "The site of {cameras} does not tell what it recognises: check its link, or upgrade "
+            "it.",
+            cameras=name_cameras(ids),
+        )
+        if ids
+        else ""
+    )
 
 
 def describe_missing_setup(finder: EventFinder, plan: QuestionPlan) -> str:
@@ -83,8 +91,9 @@ def _describe_missing_box(finder: EventFinder, plan: QuestionPlan) -> str:
     name = quote(boxes[0].name) if boxes else quote_words([plan.further.state_box])
     text = translate(
         "The states of {box} are not taught there: under States, draw a box and sort a few "
-        "pictures.", box=name,
-    )  # fmt: skip
+        "pictures.",
+        box=name,
+    )
     taught = sorted({quote(each.name) for each in finder.setup.boxes if each.is_taught})
     others = translate("Taught so far: {boxes}.", boxes=join_first(taught, _MAX_SHOWN))
     return join_parts(text, others if taught else "")
@@ -99,10 +108,13 @@ def find_taught_boxes(finder: EventFinder, plan: QuestionPlan) -> list[StateBox]
     boxes = [each for each in boxes_of(plan, finder.setup, finder.cameras) if each.is_taught]
     for box in boxes:
         if not all(find_state(box, each) for each in plan.further.states):
-            raise UnsupportedQuestion(translate(
-                "I can only tell whether {box} is {states}.", box=quote(box.name),
-                states=quote_all(state_names(box)),
-            ))  # fmt: skip
+            raise UnsupportedQuestion(
+                translate(
+                    "I can only tell whether {box} is {states}.",
+                    box=quote(box.name),
+                    states=quote_all(state_names(box)),
+                )
+            )
     return boxes
 
 

@@ -87,8 +87,9 @@ def _describe_last(events: Sequence[Event], to_us: int) -> tuple[str, Sequence[E
     if last.state == DELIVERED:
         return translate(
             "A parcel was delivered ({when}), and was not seen to be taken in the {length} since.",
-            when=when, length=format_length(to_us - last.start_us, zeros=False),
-        ), [last]  # fmt: skip
+            when=when,
+            length=format_length(to_us - last.start_us, zeros=False),
+        ), [last]
     if not events[:-1] or events[-2].state != DELIVERED:
         return translate("The parcel was taken ({when}).", when=when), [last]
     length = format_length(last.start_us - events[-2].start_us, zeros=False)

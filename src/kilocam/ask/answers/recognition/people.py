@@ -78,10 +78,14 @@ async def add_unseen_faces(finder: EventFinder, plan: QuestionPlan, reply: Reply
     unseen = [each for each in people if each.face not in _SEEN]
     if not unseen or not set(plan.further.faces) <= set(_SEEN):
         return reply
-    note = mark_doubt(Doubt.UNCHECKED, translate_count(
-        len(unseen), "The face of {count} other person was not seen.",
-        "The faces of {count} other people were not seen.",
-    ))  # fmt: skip
+    note = mark_doubt(
+        Doubt.UNCHECKED,
+        translate_count(
+            len(unseen),
+            "The face of {count} other person was not seen.",
+            "The faces of {count} other people were not seen.",
+        ),
+    )
     has_matches = len(reply.citations) > len(reply.unknown_things)
     if has_matches or plan.versus or plan.per:
         is_open = plan.present and any(is_present(each, finder.now_us) for each in unseen)
@@ -89,14 +93,19 @@ async def add_unseen_faces(finder: EventFinder, plan: QuestionPlan, reply: Reply
         verdict = "cannot tell" if is_open else reply.verdict
         return replace(reply, answer=join_parts(reply.answer, note), verdict=verdict)
     text = translate_count(
-        len(unseen), "I can't tell: {count} person was there whose face was not seen.",
+        len(unseen),
+        "I can't tell: {count} person was there whose face was not seen.",
         "I can't tell: {count} people were there whose faces were not seen.",
-    )  # fmt: skip
+    )
     rest = mark_doubt(Doubt.UNCHECKED, translate("Apart from that: {answer}", answer=reply.answer))
     return replace(
-        reply, answer=join_parts(text, rest), headline="", doubt="", verdict="",
+        reply,
+        answer=join_parts(text, rest),
+        headline="",
+        doubt="",
+        verdict="",
         citations=(*finder.data.cite(unseen[:MAX_CITATIONS]), *reply.citations),
-    )  # fmt: skip
+    )
 
 
 async def add_who(finder: EventFinder, plan: QuestionPlan, reply: Reply) -> Reply:
@@ -128,18 +137,23 @@ async def add_people_nearby(finder: EventFinder, plan: QuestionPlan, reply: Repl
         event = await finder.data.event(citation.event_id)
         people = await _find_people(finder, event)
         cited |= {each.id: each for each in people}
-        texts.append(translate(
-            "In view at {time}: {people}." if people else "I found nobody in view at {time}.",
-            time=format_clock(event.start_us), people=name_people(people),
-        ))  # fmt: skip
+        texts.append(
+            translate(
+                "In view at {time}: {people}." if people else "I found nobody in view at {time}.",
+                time=format_clock(event.start_us),
+                people=name_people(people),
+            )
+        )
     if not texts:
         return reply
     note = translate("Being there does not prove who did it.") if cited else ""
     return replace(
-        reply, answer=join_parts(*texts, mark_doubt(Doubt.READING, note), reply.answer),
+        reply,
+        answer=join_parts(*texts, mark_doubt(Doubt.READING, note), reply.answer),
         citations=(*finder.data.cite([*cited.values()][:MAX_CITATIONS]), *reply.citations),
-        headline="", doubt="",
-    )  # fmt: skip
+        headline="",
+        doubt="",
+    )
 
 
 async def _find_people(finder: EventFinder, event: Event) -> Sequence[Event]:
@@ -148,9 +162,11 @@ async def _find_people(finder: EventFinder, event: Event) -> Sequence[Event]:
             return [await finder.data.event(event.person_event)]
         return ()
     wanted = EventFilter(
-        cameras=(event.camera,), labels=("person",), from_us=event.start_us - MINUTE_US // 2,
+        cameras=(event.camera,),
+        labels=("person",),
+        from_us=event.start_us - MINUTE_US // 2,
         to_us=event.start_us + MINUTE_US // 6,
-    )  # fmt: skip
+    )
     return (await finder.data.events(wanted, newest_only=True))[0]
 
 
@@ -160,7 +176,9 @@ def name_people(people: Sequence[Event]) -> str:
     if count := sum(each.face == FACE_STRANGER for each in people):
         parts.append(translate_count(count, "{count} stranger", "{count} strangers"))
     if count := sum(not each.name and each.face != FACE_STRANGER for each in people):
-        parts.append(translate_count(
-            count, "{count} person whom I can't name", "{count} people whom I can't name"
-        ))  # fmt: skip
+        parts.append(
+            translate_count(
+                count, "{count} person whom I can't name", "{count} people whom I can't name"
+            )
+        )
     return join_first(parts, MAX_CITATIONS)

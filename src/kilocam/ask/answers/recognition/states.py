@@ -108,8 +108,9 @@ async def answer_state(finder: EventFinder, plan: QuestionPlan, box: StateBox) -
     if plan.further.states:
         what = translate(
             "{box} changed to {state}" if plan.changes else "{box} was {state}",
-            box=quote(box.name), state=quote_all(plan.further.states),
-        )  # fmt: skip
+            box=quote(box.name),
+            state=quote_all(plan.further.states),
+        )
     headline, cited = describe_occasions(found, what, occasions)
     details = ""
     if len(plan.further.states) != 1:
@@ -120,9 +121,14 @@ async def answer_state(finder: EventFinder, plan: QuestionPlan, box: StateBox) -
     if plan.intent is Intent.ANY:
         headline = translate("Yes. {answer}", answer=headline)
     return divided_reply(
-        finder, found, cited, headline=headline, doubt=history.unknown_text, details=details,
+        finder,
+        found,
+        cited,
+        headline=headline,
+        doubt=history.unknown_text,
+        details=details,
         verdict="yes",
-    )  # fmt: skip
+    )
 
 
 def _select(history: BoxHistory) -> list[Occasion]:
@@ -162,15 +168,25 @@ def _answer_never(finder: EventFinder, history: BoxHistory, what: str) -> Reply:
     cited = [] if found.plan.asks_who else cited  # nobody has done it
     if history.is_mostly_unknown:
         return divided_reply(
-            finder, found, cited, headline=translate("I can't tell."), doubt=history.unknown_text,
-            details=text if cited else "", verdict="cannot tell",
-        )  # fmt: skip
+            finder,
+            found,
+            cited,
+            headline=translate("I can't tell."),
+            doubt=history.unknown_text,
+            details=text if cited else "",
+            verdict="cannot tell",
+        )
     seen = ", ".join(sorted({quote(each.state) for each in cited}))
     details = translate("States that were seen: {states}.", states=seen) if seen else ""
     return divided_reply(
-        finder, found, cited, headline=text, doubt=history.unknown_text, details=details,
+        finder,
+        found,
+        cited,
+        headline=text,
+        doubt=history.unknown_text,
+        details=details,
         verdict="no",
-    )  # fmt: skip
+    )
 
 
 async def _answer_present(finder: EventFinder, plan: QuestionPlan, box: StateBox) -> Reply:
@@ -189,10 +205,17 @@ async def _answer_present(finder: EventFinder, plan: QuestionPlan, box: StateBox
     else:
         reason = _REASONS.get(present.reason, translatable("It is not analysed now: see Health."))
         text = translate("I can't tell: the state of {box} is unknown now.", box=name)
-        text = join_parts(text, translate(reason), translate(
-            "It was last seen {state}: {time}.", state=quote(last.events[0].state),
-            time=format_clock(last.span.end_us),
-        ) if last else "")  # fmt: skip
+        text = join_parts(
+            text,
+            translate(reason),
+            translate(
+                "It was last seen {state}: {time}.",
+                state=quote(last.events[0].state),
+                time=format_clock(last.span.end_us),
+            )
+            if last
+            else "",
+        )
     found = replace(history.found, plan=plan)
     reply = finder.make_reply(found, text, last.events[:1] if last else ())
     return replace(reply, pictures=(CurrentPicture(camera=box.camera),))
@@ -204,9 +227,11 @@ def _describe_since(name: str, period: Occasion, now_us: int) -> str:
         "{box} has been {state} since {time} ({length})."
         if is_state_change(first.id)
         else "{box} has been {state} at least since {time} ({length}).",
-        box=name, state=quote(first.state), time=format_clock(first.start_us),
+        box=name,
+        state=quote(first.state),
+        time=format_clock(first.start_us),
         length=format_length(max(0, now_us - first.start_us), zeros=False),
-    )  # fmt: skip
+    )
 
 
 def _join_periods(events: Sequence[Event]) -> list[Occasion]:

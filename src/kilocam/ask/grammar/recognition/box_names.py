@@ -70,10 +70,11 @@ def find_boxes(
         if called and wanted <= _GENERAL_WORDS:  # "the door" is the front door, not the garage's
             named = [each for each in named if each[0].camera in called]
         found = [
-            box for box, words in named
+            box
+            for box, words in named
             if wanted < words
             or words < wanted <= words | _GENERAL_WORDS | _words(places.get(box.camera, ""))
-        ]  # fmt: skip
+        ]
     return list(dict.fromkeys(found))
 
 

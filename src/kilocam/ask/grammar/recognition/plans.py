@@ -73,9 +73,11 @@ def list_filters(
     """Add the fields of a plan to a filter. Its events are those of all the results."""
     further = plan.further
     attributes = AttributeFilter(
-        sounds=expand_sounds(further.sounds), states=further.states, faces=further.faces,
+        sounds=expand_sounds(further.sounds),
+        states=further.states,
+        faces=further.faces,
         state_boxes=(further.state_box,) if further.state_box else (),
-    )  # fmt: skip
+    )
     if not further.names:
         yield replace(wanted, attributes=attributes)
     if further.sounds:  # the button of a doorbell and other systems report them as a class
@@ -90,14 +92,18 @@ def list_filters(
 def _check_fields(plan: QuestionPlan) -> None:
     further = plan.further
     for given, known in (
-        (further.sounds, SOUNDS), (further.faces, (FACE_KNOWN, FACE_STRANGER, FACE_NOT_SEEN)),
+        (further.sounds, SOUNDS),
+        (further.faces, (FACE_KNOWN, FACE_STRANGER, FACE_NOT_SEEN)),
         (() if further.state_box else further.states, (DELIVERED, TAKEN)),
-    ):  # fmt: skip
+    ):
         if wrong := set(given).difference(known):
-            raise UnsupportedQuestion(translate(
-                "{name} is not known here. Choose from {names}.", name=repr(min(wrong)),
-                names=", ".join(known),
-            ))  # fmt: skip
+            raise UnsupportedQuestion(
+                translate(
+                    "{name} is not known here. Choose from {names}.",
+                    name=repr(min(wrong)),
+                    names=", ".join(known),
+                )
+            )
     if further.names[MAX_NAMES:]:
         raise UnsupportedQuestion(translate("Name at most {count} people.", count=MAX_NAMES))
     has_two = further.sounds and (further.states or further.state_box)
@@ -125,7 +131,8 @@ def _with_own_box(plan: QuestionPlan, boxes: Sequence[StateBox]) -> QuestionPlan
 
 def _without_words(plan: QuestionPlan, words: Collection[str]) -> QuestionPlan:
     rest = [
-        each for each in plan.remainder
+        each
+        for each in plan.remainder
         if each not in words and (kind_of(each) != "person" or is_visible_kind(each))
-    ]  # fmt: skip
+    ]
     return apply_remainder(plan, () if LINKS.issuperset(rest) else rest)

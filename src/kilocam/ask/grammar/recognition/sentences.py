@@ -24,9 +24,10 @@ from kilocam.events.search.vocabulary import word_set
 
 _PARCELS = word_set("package packages parcel parcels delivery deliveries")
 PARCEL_WORDS = _PARCELS.union(
-    lexicon.HANDLING_VERBS, lexicon.PARTICLES,
+    lexicon.HANDLING_VERBS,
+    lexicon.PARTICLES,
     word_set("disappear disappears disappeared lying lie lay sit sitting sat missing theft"),
-)  # fmt: skip
+)
 """A parcel's event says all that these do."""
 FACE_WORDS = {
     **dict.fromkeys(word_set("stranger strangers unknown unfamiliar"), FACE_STRANGER),
@@ -42,20 +43,32 @@ _CARRIED = re.compile(r"\b(?:with|without|carr\w+|hold\w*)\b")
 _PEOPLE = r"(?:(?:some|any)(?:one|body)|people|(?:an? )?(?:person|face)s?|visitors?)"
 _KNOW = r"(?:know|recogni[sz]e)"
 _IDIOMS = compile_replacements(
-    (rf"\b{_PEOPLE} (?:(?:that|who|whom) )?(?:i|we|you) (?:do|did) not {_KNOW}\b"
-     rf"|\b{_PEOPLE} (?:(?:that|who) (?:is|are) )?(?:unknown|unfamiliar|not (?:known|family))\b"
-     r"|\b(?:unknown|unfamiliar|strange|new) faces?\b"
-     rf"|\bun(?:recogni[sz]|identifi)ed {_PEOPLE}|\bunknown (?:some|any)(?:one|body)", "strangers"),
-    (rf"\b{_PEOPLE} (?:(?:that|who|whom) )?(?:i|we|you) {_KNOW}\b|\b(?:known|familiar) faces?\b"
-     rf"|\b{_PEOPLE} (?:known|familiar)\b", "known people"),
-    (r"(?<=strangers)(?: only)?,? (?:but |and )?not (?:about |for )?(?:the |my |our )?"
-     r"(?:family|known people|us)\b", ""),
+    (
+        rf"\b{_PEOPLE} (?:(?:that|who|whom) )?(?:i|we|you) (?:do|did) not {_KNOW}\b"
+        rf"|\b{_PEOPLE} (?:(?:that|who) (?:is|are) )?(?:unknown|unfamiliar|not (?:known|family))\b"
+        r"|\b(?:unknown|unfamiliar|strange|new) faces?\b"
+        rf"|\bun(?:recogni[sz]|identifi)ed {_PEOPLE}|\bunknown (?:some|any)(?:one|body)",
+        "strangers",
+    ),
+    (
+        rf"\b{_PEOPLE} (?:(?:that|who|whom) )?(?:i|we|you) {_KNOW}\b|\b(?:known|familiar) faces?\b"
+        rf"|\b{_PEOPLE} (?:known|familiar)\b",
+        "known people",
+    ),
+    (
+        r"(?<=strangers)(?: only)?,? (?:but |and )?not (?:about |for )?(?:the |my |our )?"
+        r"(?:family|known people|us)\b",
+        "",
+    ),
     (r"\b(?:walk|r[au]n|ma[dk]e|go|went)\w* (?:off|away) with(?= \w+ (?:parcel|package))", "takes"),
-    (r"\b(?:brings?|brought) (?:in (\w+ (?:parcel|package)s?)|(\w+ (?:parcel|package)s?)"
-     r" in(?:side)?(?! (?:an?|the|\d+)\b))\b", r"takes \1\2"),
+    (
+        r"\b(?:brings?|brought) (?:in (\w+ (?:parcel|package)s?)|(\w+ (?:parcel|package)s?)"
+        r" in(?:side)?(?! (?:an?|the|\d+)\b))\b",
+        r"takes \1\2",
+    ),
     (r"^where is (?=(?:the|my|our) (?:parcel|package)\W*$)", "is "),
     (r"\b(?:any|some)thing(?= (?:(?:is|been|gets?) )?delivered)", "a package"),
-)  # fmt: skip
+)
 _IT = re.compile(r"\b(?:it|they|them)\b(?! (?:still )?(?:an? |rain|snow|dark|busy|quiet))")
 
 

@@ -54,13 +54,18 @@ _CHANGE = re.compile(
 )
 _PLAIN = compile_replacements(
     (r"^(?:did|have) (?:i|we)\b", "was"),
-    (r"\b(?:left|leaves?|leaving|kept|keeps?|turn(?:s|ed)?|switch(?:e[sd])?|put|bec[oa]mes?|wide"
-     r"|standing|properly|fully|again)\b", " "),
+    (
+        r"\b(?:left|leaves?|leaving|kept|keeps?|turn(?:s|ed)?|switch(?:e[sd])?|put|bec[oa]mes?|wide"
+        r"|standing|properly|fully|again)\b",
+        " ",
+    ),
     (r"^(?:was|has|did)\b(.*) (?:all|the (?:whole|entire)) night\b", r"how long was\1 last night"),
-    (r"^(?:was|has|did)\b(?=.* (?:all|the whole) (?:day|time|morning|afternoon|evening|week))",
-     "how long was"),
+    (
+        r"^(?:was|has|did)\b(?=.* (?:all|the whole) (?:day|time|morning|afternoon|evening|week))",
+        "how long was",
+    ),
     (r"\bhere (?=\w+ (?:second|minute|min|hour)s?\b(?! ago))", "here for "),
-)  # fmt: skip
+)
 _PARTICIPLE = re.compile(r"\b(?:closed|shut|(?:un)?locked)\b")
 _LEFT_S = 300
 """So long is a gate "left open", unless the sentence says it."""

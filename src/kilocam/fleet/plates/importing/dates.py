@@ -49,8 +49,10 @@ _ANY_DATE = re.compile(
 )
 _RANGE = re.compile(r"(?<=\d{8})-(?=\d{8})| [-–] |[–~]| (?:to|bis|au) |(?<=\.\d{4})-")
 _ORDER_HINTS: dict[DateOrder, str] = {
-    "dmy": r"\b(dd|tt|jj|gg) mm\b", "mdy": r"\bmm dd (yy|yyyy)\b", "ymd": r"\b(yy|jj|aa)+ mm\b",
-}  # fmt: skip
+    "dmy": r"\b(dd|tt|jj|gg) mm\b",
+    "mdy": r"\bmm dd (yy|yyyy)\b",
+    "ymd": r"\b(yy|jj|aa)+ mm\b",
+}
 _MAX_SHORT_YEAR = 68
 """As in POSIX, higher ones may be of the last century."""
 _NEVER_YEAR = 3000

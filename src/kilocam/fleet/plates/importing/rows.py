@@ -59,9 +59,13 @@ class ImportedPlates:
 
 
 def read_rows(
-    table: Table, roles: Sequence[ColumnRole], dates: DateReader, *,
-    take: PlateKind = "allowed", date_order: DateOrder | None = None,
-) -> ImportedPlates:  # fmt: skip
+    table: Table,
+    roles: Sequence[ColumnRole],
+    dates: DateReader,
+    *,
+    take: PlateKind = "allowed",
+    date_order: DateOrder | None = None,
+) -> ImportedPlates:
     """The plates of the kind `take` that have not expired. A plate that one row blocks is blocked.
 
     Raises:
@@ -130,10 +134,14 @@ class _RowReader:
         self._legends = [read_legend(each) for each in table.titles]
         dated = self._columns(*_DATE_ROLES)
         cells = {row.cells[n] for row in table.rows for n in dated}
-        orders = frozenset([order]) if order else find_orders(
-            (table.titles[n] for n in dated),
-            (part for each in cells for part in split_period(each) or [each]),
-        )  # fmt: skip
+        orders = (
+            frozenset([order])
+            if order
+            else find_orders(
+                (table.titles[n] for n in dated),
+                (part for each in cells for part in split_period(each) or [each]),
+            )
+        )
         self._dates = replace(dates, orders=orders)
         headings = [" ".join(each.cells) for each in table.headings]
         is_block_list = any(map(says_blocked, headings)) and not self._columns("allowed", "blocked")

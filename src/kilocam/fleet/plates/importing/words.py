@@ -9,9 +9,20 @@ import unicodedata
 from typing import Literal
 
 TitleKind = Literal[
-    "plate", "name", "note", "other", "history", "category", "status", "allowed", "blocked",
-    "from", "until", "period", "unknown",
-]  # fmt: skip
+    "plate",
+    "name",
+    "note",
+    "other",
+    "history",
+    "category",
+    "status",
+    "allowed",
+    "blocked",
+    "from",
+    "until",
+    "period",
+    "unknown",
+]
 """`other` is for details, and `history` for dates that limit nothing."""
 
 _HINT = re.compile(r"[(\[].*")
