@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 
-from kilocam.api import CameraLookup
+from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.operations.search.similarity import SimilarityOperations
 from kilocam.core import SystemClock
 from kilocam.core.types.analysis_results import EmbeddingOutcome

@@ -33,9 +33,10 @@ from kilocam.accounts import UserDirectory
 from kilocam.accounts.sessions import SessionManager
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import Contribution, SkipReason, TimedBox
-from kilocam.api import CameraLookup, Catalogue, RateLimit
+from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
+from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.operations.ask.ask import AskOperations
 from kilocam.api.operations.ask.reads import AnswerSources
 from kilocam.api.operations.cameras.cameras import CameraOperations
@@ -49,6 +50,7 @@ from kilocam.api.operations.system.analysis_stats import AnalysisOperations
 from kilocam.api.operations.system.operation_states import StateOperations
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
+from kilocam.api.rate_limit import RateLimit
 from kilocam.api.regions.object_paths import PathLookup
 from kilocam.api.rest import mount_operations
 from kilocam.api.sites.regions import Regions

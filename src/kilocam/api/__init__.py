@@ -7,23 +7,13 @@ Start reading at: `catalogue.py`, then `rest.py` and `operations/`.
 """
 
 from kilocam.api.app import ApiServices, HealthSources, make_app
-from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Nothing, Operation
-from kilocam.api.problems import Problem
-from kilocam.api.rate_limit import RateLimit
-from kilocam.core.types.api_model import ApiModel
+from kilocam.api.catalogue import BinaryAnswer, Catalogue, Operation
 
 __all__ = [
-    "ApiModel",
     "ApiServices",
     "BinaryAnswer",
-    "Caller",
-    "CameraLookup",
     "Catalogue",
     "HealthSources",
-    "Nothing",
     "Operation",
-    "Problem",
-    "RateLimit",
     "make_app",
 ]

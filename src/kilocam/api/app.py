@@ -43,7 +43,7 @@ from kilocam.api.operations.footage.uploads import IMPORT_PROBLEMS
 from kilocam.api.operations.outputs.outputs import OUTPUT_PROBLEMS
 from kilocam.api.operations.sites.sites import SITE_PROBLEMS
 from kilocam.api.peers import ApiPeers
-from kilocam.api.problems import Problem, ProblemTranslator, install_error_handlers
+from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit
 from kilocam.api.rest import mount_operations
 from kilocam.api.routes.live_websocket import LiveWebSocket
@@ -69,6 +69,7 @@ from kilocam.fleet import (
     TokenStore,
     Unauthenticated,
 )
+from kilocam.fleet.access.problem import Problem
 from kilocam.playback import (
     Busy,
     MediaUrlRefused,

@@ -14,8 +14,6 @@ from starlette.responses import Response
 
 from kilocam.accounts import UserDirectory
 from kilocam.accounts.sessions import LoginSession, SessionManager
-from kilocam.api.catalogue import Caller
-from kilocam.api.problems import Problem, unauthenticated_problem
 from kilocam.api.rate_limit import RateLimit
 from kilocam.core import check_id
 from kilocam.fleet import (
@@ -27,6 +25,8 @@ from kilocam.fleet import (
     TokenStore,
     Unauthenticated,
 )
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem, unauthenticated_problem
 
 SESSION_COOKIE = "kilocam_session"
 FORWARDED_PRINCIPAL = "kilocam.forwarded"

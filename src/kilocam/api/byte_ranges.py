@@ -5,7 +5,7 @@ import re
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from dataclasses import dataclass
 
-from kilocam.api.problems import Problem
+from kilocam.fleet.access.problem import Problem
 
 PATIENCE_S = 25.0
 """Proxies and players wait no longer for the first byte. Later requests find the finished file."""

@@ -6,13 +6,9 @@ from contextlib import suppress
 from dataclasses import replace
 from datetime import tzinfo
 from functools import cached_property, partial
-from typing import Protocol, TypeVar
+from typing import Any, ClassVar, Protocol, TypeVar
 
-from kilocam.alerts.recognised_targets import may_see_names
-from kilocam.alerts.types import Alert, SavedSearch
-from kilocam.api.catalogue import Caller
 from kilocam.api.mask_access import MaskAccess, sees_unmasked
-from kilocam.api.problems import Problem
 from kilocam.api.stream_choice import StreamChooser, StreamRequest
 from kilocam.core import CameraKey, check_id
 from kilocam.core.names import NamedCamera
@@ -37,18 +33,27 @@ from kilocam.events.plates.disclosure import (
     load_for_events,
 )
 from kilocam.fleet import Fleet, FleetNotFound, FleetUnavailable
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.fleet.rules import CameraRuleStore
 from kilocam.playback import ViewOptions
 
-_Result = TypeVar("_Result", Alert, SimilarEvent, SearchMatch)
+_Result = TypeVar("_Result", bound="_EventResult")
 _Item = TypeVar("_Item", Event, SearchMatch, SimilarEvent)
 _TEXT = "text"
 _DATABASE_S = 2.0
 """Live view and snapshots go on without an answer after this time."""
 _HIDE_DIGITS = {"plates", "vehicles"}
 """If these are blurred, plates are hidden, and all texts with a digit: any of them may be one."""
+
+
+class _EventResult(Protocol):
+    __dataclass_fields__: ClassVar[dict[str, Any]]  # `Any`: as `dataclasses.replace` asks for
+
+    @property
+    def event(self) -> Event: ...
 
 
 class RecordedCameraSource(Protocol):
@@ -194,24 +199,11 @@ class CameraLookup:
 
     async def query_context(self, caller: Caller, zone: tzinfo | None = None) -> QueryContext:
         """The names that the caller's searches can contain; those of hidden cameras are words."""
-        cameras = [each for each in await self._names(caller) if caller.principal.sees(each.id)]
+        cameras = [e for e in await self.camera_names(caller) if caller.principal.sees(e.id)]
         return QueryContext(cameras=cameras, permitted=caller.principal.cameras, zone=zone)
 
-    async def visible_searches(
-        self, caller: Caller, searches: Sequence[SavedSearch]
-    ) -> Sequence[SavedSearch]:
-        """The saved searches that name no camera and no person that is hidden from the caller."""
-        has_names = not caller.is_forwarded and any(each.condition.names for each in searches)
-        if has_names and not sees_unmasked(caller):
-            known = await self.known_names(caller)
-            searches = [each for each in searches if may_see_names(each.condition, known)]
-        permitted = caller.principal.cameras
-        if permitted is None or not searches:
-            return searches
-        cameras = await self._names(caller)
-        return [each for each in searches if each.is_visible(cameras, permitted)]
-
-    async def _names(self, caller: Caller) -> Sequence[NamedCamera]:
+    async def camera_names(self, caller: Caller) -> Sequence[NamedCamera]:
+        """The names of all cameras of the tenant, also of those that the caller does not see."""
         with suppress(FleetNotFound):  # a tenant that has footage only
             return await self._fleet.camera_names(caller.tenant)
         return ()

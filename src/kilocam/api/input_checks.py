@@ -13,11 +13,13 @@ from pydantic import BaseModel, GetJsonSchemaHandler, ValidationError
 from pydantic.fields import FieldInfo
 from pydantic_core import CoreSchema
 
-from kilocam.api.catalogue import Caller, Operation
-from kilocam.api.problems import Problem, validation_problem
+from kilocam.api.catalogue import Operation
+from kilocam.api.problems import validation_problem
 from kilocam.api.text_limits import MAX_LONG_TEXT_LENGTH, Schema, check_text_lengths
 from kilocam.core import ConfigError, format_time, parse_duration
 from kilocam.fleet import InvalidField
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 
 class _Repeatable:

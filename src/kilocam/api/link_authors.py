@@ -4,9 +4,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from kilocam.accounts import UserDirectory
-from kilocam.api.catalogue import Caller
 from kilocam.evidence import Case, ShareLink
 from kilocam.fleet import DocumentStore, FleetNotFound, TokenStore
+from kilocam.fleet.access.caller import Caller
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,9 +7,8 @@ from typing import Annotated, Any
 from pydantic import BaseModel, Field
 
 from kilocam.accounts import UserDirectory
-from kilocam.api.catalogue import Caller, In, role_allows
+from kilocam.api.catalogue import In
 from kilocam.api.mask_access import added_masks, adding_masks
-from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, KilocamError, format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import Redactions
@@ -17,6 +16,8 @@ from kilocam.core.types.erasures import ERASE_KIND
 from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
 from kilocam.core.types.state_boxes import HISTORY_KIND
 from kilocam.fleet import AuditLog, Principal, Role, TokenStore
+from kilocam.fleet.access.caller import Caller, role_allows
+from kilocam.fleet.access.problem import Problem
 from kilocam.operations import (
     Finished,
     NewOperation,

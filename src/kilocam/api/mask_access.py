@@ -10,14 +10,14 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from pathlib import Path
 
-from kilocam.api.catalogue import Caller, role_allows
-from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, KilocamError, redact_url_paths
 from kilocam.core.failures import task_failure
 from kilocam.core.files import write_atomic
 from kilocam.core.types.camera_rules import REDACT_ALL, Redactions
 from kilocam.core.types.sub_streams import camera_of
 from kilocam.fleet import FleetNotFound, Role
+from kilocam.fleet.access.caller import Caller, role_allows
+from kilocam.fleet.access.problem import Problem
 from kilocam.playback import UNALTERED_VIEW, UNMASKED_VIEW, ViewOptions, masked_view
 
 FRESH_S = 2.0

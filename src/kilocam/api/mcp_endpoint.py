@@ -16,7 +16,8 @@ from typing_extensions import override
 
 from kilocam.api.authentication import CallerAuthenticator, refuse_cross_site
 from kilocam.api.catalogue import Catalogue
-from kilocam.api.problems import Problem, ProblemTranslator
+from kilocam.api.problems import ProblemTranslator
+from kilocam.fleet.access.problem import Problem
 
 if TYPE_CHECKING:
     from kilocam.api.mcp_tools import McpTools

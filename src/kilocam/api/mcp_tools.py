@@ -42,17 +42,12 @@ from starlette.requests import Request
 from starlette.types import Receive, Scope, Send
 
 from kilocam import __version__
-from kilocam.api.catalogue import (
-    BinaryAnswer,
-    Caller,
-    Catalogue,
-    Operation,
-    close_body,
-    role_allows,
-)
+from kilocam.api.catalogue import BinaryAnswer, Catalogue, Operation, close_body
 from kilocam.api.input_checks import call_operation, read_query
-from kilocam.api.problems import Problem, ProblemTranslator
+from kilocam.api.problems import ProblemTranslator
 from kilocam.api.text_limits import add_text_limits
+from kilocam.fleet.access.caller import Caller, role_allows
+from kilocam.fleet.access.problem import Problem
 
 SCHEME = "kilocam://"
 MAX_TEXT_BYTES = 256 << 10

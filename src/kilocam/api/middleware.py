@@ -10,7 +10,8 @@ from starlette.routing import compile_path
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from kilocam.api.catalogue import MAX_BODY_BYTES
-from kilocam.api.problems import Problem, problem_response
+from kilocam.api.problems import problem_response
+from kilocam.fleet.access.problem import Problem
 
 IS_HEAD = "kilocam.is_head"
 """A key in the ASGI scope of a GET request that stands for a HEAD request."""

@@ -5,12 +5,12 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 
 from kilocam.api.camera_lookup import CameraLookup, hides_picture
-from kilocam.api.catalogue import Caller
-from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, now_us
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.units import MINUTE_US
 from kilocam.events import Event
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.media import ObjectCrop
 from kilocam.playback import UNALTERED_VIEW, Playback, PlaybackError, ViewOptions
 from kilocam.visual_search.picture_checks.interfaces import PermittedPictures

@@ -1,8 +1,4 @@
-"""Errors as RFC 9457 problem details: one shape on every path.
-
-`type` is a stable URN (`urn:kilocam:problem:not-found`), `title` its name, and `detail` one line
-for people. Some types have more members, such as `errors` for input or `gaps` for footage.
-"""
+"""Turns errors into problem details, which have one shape on every path."""
 
 import logging
 import re
@@ -17,49 +13,14 @@ from starlette.routing import Match
 
 from kilocam.core import ConfigError, KilocamError, format_time, redact_url_paths
 from kilocam.fleet import InvalidField
+from kilocam.fleet.access.problem import Problem, unauthenticated_problem
 from kilocam.playback import NoFootage
 
 log = logging.getLogger(__name__)
 
 CONTENT_TYPE = "application/problem+json"
-_RETRY_S = 5
-"""Default for `Retry-After`."""
 _PYDANTIC_PREFIX = re.compile(r"^(?:Tuple|List|Value) (?=should )")
 _KINDS = {400: "bad-request", 404: "not-found", 405: "method-not-allowed", 413: "too-large"}
-
-
-class Problem(KilocamError):
-    """An error that knows its HTTP status; `kind` is the last part of the problem's type."""
-
-    def __init__(
-        self,
-        status: int,
-        kind: str,
-        detail: str,
-        *,
-        headers: Mapping[str, str] | None = None,
-        **facts: object,
-    ) -> None:
-        super().__init__(detail)
-        self.status, self.kind, self.facts = status, kind, facts
-        self.headers = dict(headers or {})
-        if status == 503:
-            self.headers.setdefault("Retry-After", str(_RETRY_S))
-
-    def body(self) -> dict[str, object]:
-        """The members of the problem's JSON object."""
-        return {
-            "type": f"urn:kilocam:problem:{self.kind}",
-            "title": self.kind.replace("-", " ").capitalize(),
-            "status": self.status,
-            "detail": str(self),
-            **self.facts,
-        }
-
-
-def unauthenticated_problem(detail: str) -> Problem:
-    """401 with the challenge that RFC 9110 section 11.6.1 asks for."""
-    return Problem(401, "unauthenticated", detail, headers={"WWW-Authenticate": "Bearer"})
 
 
 def problem_response(problem: Problem) -> Response:

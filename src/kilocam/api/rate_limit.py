@@ -12,10 +12,10 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 from kilocam.api.peers import ApiPeers
-from kilocam.api.problems import Problem
 from kilocam.core import Clock, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.token_bucket import TokenBucket
+from kilocam.fleet.access.problem import Problem
 
 _MAX_CALLERS = 10_000
 _SHARE_EVERY_S = 0.1

@@ -23,7 +23,6 @@ from kilocam.api.catalogue import (
     REGION_FIELD,
     REGION_OPERATIONS,
     BinaryAnswer,
-    Caller,
     Catalogue,
     NarrowToRegion,
     Operation,
@@ -41,7 +40,6 @@ from kilocam.api.long_requests import (
     status_content,
     with_key,
 )
-from kilocam.api.problems import Problem
 from kilocam.api.sse import (
     SSE_CONTENT,
     ClientDisconnected,
@@ -50,6 +48,8 @@ from kilocam.api.sse import (
     wants_sse,
 )
 from kilocam.core import KilocamError
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 _Op = Operation[BaseModel, object]
 _AccessCheck = Callable[[], Awaitable[None]]

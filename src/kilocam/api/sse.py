@@ -15,8 +15,8 @@ from starlette.requests import Request
 from starlette.responses import Response, StreamingResponse
 
 from kilocam.api.openapi import query_parameters
-from kilocam.api.problems import Problem
 from kilocam.core import KilocamError
+from kilocam.fleet.access.problem import Problem
 
 SSE_CONTENT = {"content": {"text/event-stream": {"schema": {"type": "string"}}}}
 """OpenAPI description of such a response."""

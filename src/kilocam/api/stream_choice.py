@@ -10,11 +10,11 @@ from typing import Annotated, Literal, Protocol
 
 from pydantic import Field
 
-from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, Span, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.sub_streams import StreamFit, sub_stream_key
+from kilocam.fleet.access.problem import Problem
 from kilocam.playback import Playback, ViewOptions
 
 STORED_AFTER_US = 3_000_000

@@ -5,10 +5,10 @@ from contextlib import AbstractContextManager
 from functools import partial
 from typing import Protocol
 
-from kilocam.api.catalogue import Caller
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.types.camera_address import connected_host
 from kilocam.fleet import InvalidField
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.fleet import AddressCheck
 
 

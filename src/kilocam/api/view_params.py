@@ -5,9 +5,9 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.problems import Problem
 from kilocam.api.stream_choice import StreamParams
 from kilocam.core.types.api_model import ApiModel
+from kilocam.fleet.access.problem import Problem
 from kilocam.media.fisheye import DewarpedArea
 from kilocam.playback import ViewOptions
 

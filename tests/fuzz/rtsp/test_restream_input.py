@@ -5,7 +5,7 @@ from contextlib import suppress
 
 from tests.fakes.pieces import track
 
-from kilocam.api import Problem
+from kilocam.fleet.access.problem import Problem
 from kilocam.roles.restream.addresses import parse_stream_address
 from kilocam.rtsp import (
     NEED_DATA,

@@ -11,8 +11,8 @@ from tests.integration.api.routes.test_media_links import plays, segment_link, w
 from kilocam.accounts.revocations import Revocations
 from kilocam.accounts.sessions import SessionManager
 from kilocam.accounts.token_revocations import TokenRevoker, follow_revoked_tokens
-from kilocam.api import RateLimit
 from kilocam.api.authentication import CallerAuthenticator
+from kilocam.api.rate_limit import RateLimit
 from kilocam.core import SystemClock
 from kilocam.fleet import FleetUnavailable, Role, TokenStore, Unauthenticated
 

@@ -11,10 +11,10 @@ from tests.fakes.whole_api import PASSWORD, SPAN, ok, open_api, refused_field
 from kilocam.accounts import user_id
 from kilocam.accounts.passwords import code_generator
 from kilocam.accounts.sessions import SessionManager
-from kilocam.api.problems import Problem
 from kilocam.api.rate_limit import GuessLimit
 from kilocam.database import Shard, TenantDatabase
 from kilocam.fleet import Keyring, Principal, Role, Unauthenticated
+from kilocam.fleet.access.problem import Problem
 
 pytestmark = pytest.mark.asyncio
 ANN = f"/v1/users/{user_id('Ann')}"

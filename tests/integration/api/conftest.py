@@ -21,14 +21,16 @@ from tests.fakes.picture_searches import PictureSearches
 from kilocam.accounts import UserDirectory
 from kilocam.accounts.revocations import Revocations
 from kilocam.accounts.sessions import SessionManager
-from kilocam.api import ApiServices, CameraLookup, Catalogue, HealthSources, RateLimit, make_app
+from kilocam.api import ApiServices, Catalogue, HealthSources, make_app
 from kilocam.api.authentication import SESSION_COOKIE
+from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.mask_access import MaskAccess
 from kilocam.api.operations.accounts.sign_in_links import SignInLinkOperations
 from kilocam.api.operations.accounts.tokens import TokenOperations
 from kilocam.api.operations.cameras.cameras import CameraOperations
 from kilocam.api.operations.footage.footage import FootageOperations
 from kilocam.api.operations.system.models import ModelOperations
+from kilocam.api.rate_limit import RateLimit
 from kilocam.core import CameraKey, CameraSession, GapCause, Piece
 from kilocam.core.metrics import Metrics
 from kilocam.core.types.camera_rules import Redactions

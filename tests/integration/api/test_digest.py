@@ -26,11 +26,13 @@ from tests.integration.events.camera_days import (
 )
 
 from kilocam.accounts.sessions import SessionManager
-from kilocam.api import CameraLookup, Catalogue, RateLimit
+from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
+from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.operations.reports.digest import DigestOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
+from kilocam.api.rate_limit import RateLimit
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time
 from kilocam.events import WindowWriter

@@ -36,9 +36,10 @@ from kilocam import events
 from kilocam.accounts.sessions import SessionManager
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import ObjectEmbedding, SkipReason, StageCount, TimedBox
-from kilocam.api import CameraLookup, Catalogue, RateLimit
+from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
+from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.operations.alerts.saved_searches import SavedSearchOperations
 from kilocam.api.operations.events.events import EVENT_PROBLEMS, EventOperations
 from kilocam.api.operations.search.by_words import SearchOperations
@@ -49,6 +50,7 @@ from kilocam.api.operations.search.similarity import (
 from kilocam.api.operations.system.analysis_stats import AnalysisOperations
 from kilocam.api.operations.system.privacy import PrivacyOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
+from kilocam.api.rate_limit import RateLimit
 from kilocam.api.rest import mount_operations
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_stream import EventStreamRoutes

@@ -15,9 +15,9 @@ from starlette.routing import Mount, WebSocketRoute
 from tests.integration.api.conftest import SPEC, GatewayFixture, Stored, open_gateway
 
 from kilocam import __version__
-from kilocam.api import RateLimit
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.api.operations.search.similarity import MAX_UPLOAD_BYTES
+from kilocam.api.rate_limit import RateLimit
 from kilocam.core import format_time
 from kilocam.database import TenantDatabase
 from kilocam.fleet import SYSTEM, Principal, Role

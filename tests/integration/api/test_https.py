@@ -12,13 +12,14 @@ from bench.harness.ports import free_port
 from cryptography.hazmat.primitives import serialization
 from pydantic import ValidationError
 
-from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.https.certificates import PEM, ensure_certificate, list_hosts, read_chain
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.operations.accounts.https import HttpsOperations, SetHttps
-from kilocam.api.problems import Problem
 from kilocam.core.settings.http import HttpSettings, split_address
+from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import InvalidField, Principal, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 NOW = datetime.now(UTC)
 

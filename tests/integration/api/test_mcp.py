@@ -28,9 +28,10 @@ from tests.integration.api.test_events import served
 
 from kilocam.accounts import UserDirectory
 from kilocam.accounts.sessions import SessionManager
-from kilocam.api import CameraLookup, Catalogue, RateLimit
+from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
+from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.mcp_endpoint import PATH, McpEndpoint
 from kilocam.api.mcp_tools import SCHEME
 from kilocam.api.operations.cameras.cameras import CameraOperations
@@ -38,6 +39,7 @@ from kilocam.api.operations.events.events import EventOperations
 from kilocam.api.operations.footage.footage import FootageOperations
 from kilocam.api.operations.search.by_words import SearchOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
+from kilocam.api.rate_limit import RateLimit
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time
 from kilocam.events import ChangeFeed, EventQueries, WindowWriter

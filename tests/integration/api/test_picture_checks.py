@@ -14,15 +14,16 @@ from tests.fakes.picture_searches import FakeEmbedder, PictureSearches
 from tests.integration.events.conftest import env  # noqa: F401 - a fixture
 
 from kilocam.analysis import WorkerError
-from kilocam.api import CameraLookup, picture_checks
-from kilocam.api.catalogue import Caller
+from kilocam.api import picture_checks
+from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.mask_access import MaskAccess
-from kilocam.api.problems import Problem
 from kilocam.core.settings import LlmSettings
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.fleet import FleetNotFound, Principal, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.llm import llm_endpoint
 from kilocam.llm.client import LanguageModel
 from kilocam.playback import MediaUrlKeys, Playback

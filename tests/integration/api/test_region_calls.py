@@ -7,12 +7,12 @@ import pytest
 from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import T0, ok, refused_field
 
-from kilocam.api.catalogue import Caller
-from kilocam.api.problems import Problem
 from kilocam.api.sites.regions import CENTRAL, SILENT_S
 from kilocam.core import format_time
 from kilocam.core.units import DAY_US
 from kilocam.fleet import Principal, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 pytestmark = pytest.mark.asyncio
 

@@ -17,12 +17,12 @@ from tests.fakes.twin_regions import twin_regions
 from tests.fakes.whole_api import ok
 from tests.integration.notifications import test_digest_mailer as mail
 
-from kilocam.api.catalogue import Caller
 from kilocam.api.regions.questions import inquiries
 from kilocam.api.sites import regions
 from kilocam.core import format_time
 from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.fleet import Principal, Role
+from kilocam.fleet.access.caller import Caller
 from kilocam.notifications.digest_mailer import DigestMailer
 from kilocam.reports.digest.daily_digest import DigestService
 from kilocam.roles.api.digest_mail import regional_digest_mailer

@@ -15,13 +15,15 @@ from tests.fakes.long_calls import long_calls
 from tests.integration.events.rules.test_hits import HALL, LINE, at, walk
 
 from kilocam.accounts.sessions import SessionManager
-from kilocam.api import CameraLookup, Catalogue, RateLimit
+from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
+from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.operations.events.apply_rule import RuleEvaluation
 from kilocam.api.operations.events.events import EventOperations
 from kilocam.api.operations.events.rules import RuleOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
+from kilocam.api.rate_limit import RateLimit
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time
 from kilocam.events import ChangeFeed, EventQueries, RuleHitStore, WindowWriter

@@ -19,8 +19,8 @@ from tests.integration.api.conftest import open_gateway
 from tests.integration.api.test_load_balancers import Backend, balanced
 from tests.integration.api.test_masks import check, masked, pictures, played
 
-from kilocam.api import RateLimit
 from kilocam.api.authentication import SESSION_COOKIE
+from kilocam.api.rate_limit import RateLimit
 from kilocam.core import format_time, now_us
 from kilocam.fleet import Role
 from kilocam.playback import signed_urls

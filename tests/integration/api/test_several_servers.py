@@ -17,14 +17,14 @@ from prometheus_client import CollectorRegistry
 from tests.fakes.whole_api import PASSWORD, SPAN, WholeApi, ok, store_ten_seconds
 from tests.integration.api.routes.test_media_links import segment_link
 
-from kilocam.api import RateLimit
-from kilocam.api.problems import Problem
+from kilocam.api.rate_limit import RateLimit
 from kilocam.bus import Bus
 from kilocam.core import CameraKey
 from kilocam.core.data_dir import DataDir
 from kilocam.core.metrics import Metrics
 from kilocam.core.settings import Settings
 from kilocam.fleet import SYSTEM, Principal, Role
+from kilocam.fleet.access.problem import Problem
 from kilocam.installation.first_token import create_first_token
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.installation.shared_models import share_models

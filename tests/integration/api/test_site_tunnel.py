@@ -12,14 +12,14 @@ from tests.fakes.linked_sites import linked_sites, serving, until
 from tests.fakes.whole_api import SPAN, ok
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.catalogue import Caller
 from kilocam.api.draining import Drain, DrainMiddleware
-from kilocam.api.problems import Problem
 from kilocam.api.rate_limit import RateLimit
 from kilocam.api.sites.identity import CentralCaller
 from kilocam.api.sites.links import SiteLinks, SiteSilent
 from kilocam.api.sites.tunnel_route import TunnelRoute
 from kilocam.fleet import SYSTEM, Principal, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.sites.tunnel_dialler import TunnelDialler
 
 pytestmark = pytest.mark.asyncio

@@ -16,7 +16,7 @@ from tests.fakes.long_calls import long_calls
 
 from kilocam.accounts import UserDirectory
 from kilocam.accounts.sessions import SessionManager
-from kilocam.api import Catalogue, RateLimit
+from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.long_calls import LongCalls
@@ -25,6 +25,7 @@ from kilocam.api.operations.events.analyse_windows import SkippedWindowOperation
 from kilocam.api.operations.footage.fetch_footage import FetchOperations
 from kilocam.api.operations.sites.sites import SiteCameraStatuses, SiteOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
+from kilocam.api.rate_limit import RateLimit
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time, make_timed_id, now_us
 from kilocam.core.types.reported_status import ReportedCameraStatus

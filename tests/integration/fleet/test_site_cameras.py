@@ -8,7 +8,6 @@ import pytest
 from tests.fakes.fleet_history import fleet_history
 from tests.integration.fleet.conftest import FleetFixture
 
-from kilocam.api.catalogue import Caller
 from kilocam.api.operations.sites.sites import (
     SiteCameraIn,
     SiteCameraStatuses,
@@ -18,6 +17,7 @@ from kilocam.api.operations.sites.sites import (
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.database import TenantDatabase
 from kilocam.fleet import CameraRuleStore, Principal, Role, SiteCameras, StoredRule
+from kilocam.fleet.access.caller import Caller
 
 
 class NoRecorders:

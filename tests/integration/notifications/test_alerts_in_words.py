@@ -14,11 +14,11 @@ from tests.fakes.whole_api import GATE, T0, VAULT, YARD, S, ok, refused_field
 from tests.integration.notifications.test_service import inbox, put_rule
 
 from kilocam.accounts import user_id
-from kilocam.api.catalogue import Caller
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.core import KilocamError, now_us
 from kilocam.events import WindowWriter
 from kilocam.fleet import Role, load_camera_rules
+from kilocam.fleet.access.caller import Caller
 from kilocam.notifications import NotificationRule
 from kilocam.outputs.sources import AlertSource
 from kilocam.visual_search.picture_checks.types import PictureModels

@@ -7,8 +7,8 @@ from tests.integration.notifications.scenes import film, track
 from tests.integration.notifications.test_absences import BY, Dock
 from tests.integration.notifications.test_recognised import found, put_rules, told
 
-from kilocam.api.problems import Problem
 from kilocam.core import format_time, parse_time
+from kilocam.fleet.access.problem import Problem
 from kilocam.outputs.interfaces import BEGINNING
 from kilocam.outputs.sources import EventChangeSource
 

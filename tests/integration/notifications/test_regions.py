@@ -17,13 +17,13 @@ from tests.integration.roles.api.test_camera_health import RECORDING
 
 from kilocam.accounts import user_id
 from kilocam.alerts.released_searches import ReleasedSearch, from_released
-from kilocam.api.catalogue import Caller
 from kilocam.api.regions.notification_feed import _RegionCursor
 from kilocam.api.regions.search_copies import drop_copies
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.core import KilocamError
 from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.events import CameraFaultStore, InvalidEventRequest
+from kilocam.fleet.access.caller import Caller
 
 pytestmark = pytest.mark.asyncio
 WHOLE = [[0, 0], [1, 0], [1, 1], [0, 1]]

@@ -12,11 +12,12 @@ from tests.fakes.memory_output import outgoing
 from tests.integration.outputs.conftest import OutputsFixture
 
 from kilocam.accounts.sessions import SessionManager
-from kilocam.api import Catalogue, RateLimit
+from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.operations.outputs.outputs import OutputOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
+from kilocam.api.rate_limit import RateLimit
 from kilocam.api.rest import mount_operations
 from kilocam.fleet import Fleet, Keyring, Principal, Role
 from kilocam.outputs import OutputCursorStore, OutputStatusReader

@@ -28,12 +28,12 @@ from tests.integration.playback.test_thinned_footage import (
     thinned,
 )
 
-from kilocam.api.catalogue import Caller
 from kilocam.api.operations.footage.footage import ClipIn
 from kilocam.api.operations.health.wall import WallOperations
 from kilocam.core import format_time
 from kilocam.core.erasure_list import ErasureList
 from kilocam.fleet import Principal, Role
+from kilocam.fleet.access.caller import Caller
 from kilocam.media import DecodedPicture
 from kilocam.playback import (
     FootageCache,

@@ -7,7 +7,7 @@ import pytest
 
 from kilocam.api import byte_ranges
 from kilocam.api.byte_ranges import SizedBody, choose_part, wait_for_body
-from kilocam.api.problems import Problem
+from kilocam.fleet.access.problem import Problem
 
 
 async def read(start: int, end: int) -> AsyncGenerator[bytes, None]:

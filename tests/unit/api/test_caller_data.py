@@ -7,7 +7,6 @@ import pytest
 from bench.harness.clock import FakeClock
 
 from kilocam.api.app import PROBLEMS
-from kilocam.api.catalogue import Caller
 from kilocam.api.operations.ask.caller_data import PermittedData
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
@@ -15,6 +14,7 @@ from kilocam.ask import ToolRefused, TooManyCalls
 from kilocam.events import EventFilter
 from kilocam.events.errors import DayNotStored
 from kilocam.fleet import Principal, Role
+from kilocam.fleet.access.caller import Caller
 
 pytestmark = pytest.mark.asyncio
 

@@ -5,7 +5,7 @@ from typing import cast
 
 import pytest
 
-from kilocam.api import CameraLookup
+from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.mask_access import MaskAccess
 from kilocam.core import CameraKey
 from kilocam.fleet import Fleet, FleetNotFound

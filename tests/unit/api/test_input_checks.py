@@ -4,7 +4,7 @@ import pytest
 
 from kilocam.api.input_checks import read_query
 from kilocam.api.operations.events.events import ListEvents
-from kilocam.api.problems import Problem
+from kilocam.fleet.access.problem import Problem
 
 FIELDS = ListEvents.model_fields
 

@@ -1,6 +1,7 @@
-from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Nothing, OperationSet, operation
-from kilocam.core.types.api_model import ApiModel
+from kilocam.api.catalogue import BinaryAnswer, Catalogue, OperationSet, operation
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller
 
 
 class Name(ApiModel):

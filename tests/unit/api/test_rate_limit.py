@@ -3,8 +3,8 @@ from bench.harness.clock import FakeClock
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.api.problems import Problem
 from kilocam.api.rate_limit import RateLimit
+from kilocam.fleet.access.problem import Problem
 
 
 def taken(limit: RateLimit, caller: str, times: int) -> int:

@@ -5,10 +5,11 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.operations.storage.retention import RetentionOperations
 from kilocam.core.settings import StorageSettings
+from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Principal, Role
+from kilocam.fleet.access.caller import Caller
 
 
 @pytest.mark.asyncio

@@ -7,13 +7,14 @@ from types import SimpleNamespace
 import httpx2
 import pytest
 
-from kilocam.api.catalogue import BinaryAnswer, Nothing, Operation
+from kilocam.api.catalogue import BinaryAnswer, Operation
 from kilocam.api.forwarding.segments import SiteSegments
 from kilocam.api.forwarding.site_calls import MAX_ANSWER_BYTES, SiteCalls
-from kilocam.api.problems import Problem
 from kilocam.api.sites.links import LinkedSite
 from kilocam.core import CameraKey
+from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Role
+from kilocam.fleet.access.problem import Problem
 
 NORTH = LinkedSite(tenant="default", name="north", allow="view")
 JPEG = {"Content-Type": "image/jpeg"}

@@ -5,16 +5,18 @@ from functools import partial
 
 from pydantic import BaseModel
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Reach
+from kilocam.api.catalogue import Catalogue
 from kilocam.api.forwarding.long_operations import RegionOperations, key_header
 from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
 from kilocam.api.operations.cases.case_schemas import CaseList, CaseOut, KeepFootage, ShareCase
 from kilocam.api.operations.footage.exports import ExportOperations
-from kilocam.api.problems import Problem
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.region_ids import central_id, locate
 from kilocam.api.sites.regions import CENTRAL, Regions
+from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 
 _OF_ONE_CASE = (
     "keep_footage", "remove_case", "add_case_note", "get_kept_clip", "get_kept_picture",

@@ -9,7 +9,7 @@ from typing import Any
 
 from kilocam.api.byte_ranges import SizedBody
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import BinaryAnswer, Caller
+from kilocam.api.catalogue import BinaryAnswer
 from kilocam.api.forwarding.segments import SiteSegments
 from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
 from kilocam.api.operations.footage.footage import FootageOut, GapOut, RangeIn, SpanOut, span_out
@@ -19,10 +19,11 @@ from kilocam.api.operations.player.analysis_details import (
     AnalysisDetailsOut,
     redact_details,
 )
-from kilocam.api.problems import Problem
 from kilocam.api.sites.links import LinkedSite, SiteSilent
 from kilocam.core import KilocamError, Span, now_us, parse_time
 from kilocam.core.spans import merge_spans
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.playback import CONTENT_TYPE
 
 _MISSING_AT_SITE = frozenset({404, 503})

@@ -12,13 +12,13 @@ from urllib.parse import urlencode
 
 from pydantic import BaseModel, Field
 
-from kilocam.api.catalogue import Caller
 from kilocam.api.forwarding.site_answers import parse_answer, parse_problem
 from kilocam.api.forwarding.site_calls import SiteCalls, SiteRequest, site_deadline
 from kilocam.api.sites.camera_ids import site_camera_id
 from kilocam.api.sites.links import LinkedSite
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller
 from kilocam.playback import LiveFragment, LiveInit, LiveMessage, ViewOptions
 from kilocam.playback.live_broadcaster import IDLE_S, ViewerGroup, ViewerQueue
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from pydantic import BaseModel
 
-from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue
+from kilocam.api.catalogue import BinaryAnswer, Catalogue
 from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
 from kilocam.api.long_calls import OperationStatus
 from kilocam.api.operations.system.operation_states import ListOperations, OperationStatusList
@@ -17,6 +17,7 @@ from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.region_ids import central_id, locate
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.api.sse import ListenerLimit
+from kilocam.fleet.access.caller import Caller
 
 _KINDS = frozenset({"keep_footage", "export", "apply_rule"})
 _FOLLOW_S = 1.0

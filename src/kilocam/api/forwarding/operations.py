@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any, TypeAlias
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue
+from kilocam.api.catalogue import Catalogue
 from kilocam.api.forwarding.footage import SiteFootage
 from kilocam.api.forwarding.rules import SiteRules
 from kilocam.api.forwarding.segments import SiteSegments
@@ -18,6 +18,7 @@ from kilocam.api.forwarding.setup import SiteCameraSetup
 from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
 from kilocam.api.sites.links import LinkedSite
 from kilocam.fleet import SiteCameras
+from kilocam.fleet.access.caller import Caller
 
 _Handler: TypeAlias = Callable[[AnyOperation, Caller, LinkedSite, Any], Awaitable[object]]
 """Answers in place of this server's operation. `Any`, here and below: its input."""

@@ -8,7 +8,6 @@ from collections.abc import Sequence
 from typing import TypeAlias
 from zlib import crc32
 
-from kilocam.api.catalogue import Caller
 from kilocam.api.forwarding.setup import need_admin
 from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
 from kilocam.api.operations.events.rules import (
@@ -19,9 +18,10 @@ from kilocam.api.operations.events.rules import (
     RuleOut,
     RulesOfCamera,
 )
-from kilocam.api.problems import Problem
 from kilocam.api.sites.links import LinkedSite
 from kilocam.core.types.event_attributes import PACKAGE
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.rules import RuleTitle
 from kilocam.fleet.site_cameras import SITE_MASK_NAME
 

@@ -7,7 +7,7 @@ are the site's.
 from contextlib import suppress
 from typing import Any
 
-from kilocam.api.catalogue import Caller, Catalogue
+from kilocam.api.catalogue import Catalogue
 from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls, site_deadline
 from kilocam.api.operations.camera_setup.camera_discovery import DiscoveryOut
 from kilocam.api.operations.cameras.cameras import (
@@ -19,10 +19,11 @@ from kilocam.api.operations.cameras.cameras import (
     OneCamera,
     RestoreCamera,
 )
-from kilocam.api.problems import Problem
 from kilocam.api.sites.links import LinkedSite
 from kilocam.core import SITE_SCHEME, url_scheme
 from kilocam.fleet import FleetNotFound, InvalidField, SiteCameras, id_from_name
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 _OWN_FIELDS = frozenset({"name", "groups", "labels"})
 _SETTINGS_WAIT_S = 5.0

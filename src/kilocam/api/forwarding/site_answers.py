@@ -11,9 +11,9 @@ from typing import Annotated, TypeVar
 from pydantic import BaseModel, Field
 
 from kilocam.api.operations.footage.footage import GapOut
-from kilocam.api.problems import Problem
 from kilocam.api.sites.camera_ids import from_site
 from kilocam.api.sites.links import LinkedSite
+from kilocam.fleet.access.problem import Problem
 
 SAFE_HEADERS = {"Cache-Control": "private, no-store", "X-Content-Type-Options": "nosniff"}
 _PASSED_HEADERS = {

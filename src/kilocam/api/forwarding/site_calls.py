@@ -14,17 +14,19 @@ from websockets.asyncio.client import ClientConnection
 from websockets.exceptions import ConnectionClosed
 
 from kilocam.api.byte_ranges import SizedBody
-from kilocam.api.catalogue import BinaryAnswer, Caller, Nothing, Operation
+from kilocam.api.catalogue import BinaryAnswer, Operation
 from kilocam.api.forwarding.site_answers import (
     invalid_answer,
     parse_answer,
     parse_problem,
     passed_headers,
 )
-from kilocam.api.problems import Problem
 from kilocam.api.sites.camera_ids import site_camera_id, to_site
 from kilocam.api.sites.links import LinkedSite, SiteLinks, SiteSilent
 from kilocam.core import format_time
+from kilocam.core.types.api_model import Nothing
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 AnyOperation: TypeAlias = Operation[Any, Any]  # `Any`: each has its own types
 MAX_ANSWER_BYTES = 16 << 20

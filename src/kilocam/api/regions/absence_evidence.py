@@ -9,8 +9,6 @@ from kilocam.alerts.absence.evidence import AbsenceEvidence, Fit, FitPage
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.watch_cache import parse_condition
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller
-from kilocam.api.problems import Problem
 from kilocam.api.regions.condition_plans import Json, any_list, condition_json
 from kilocam.api.regions.notification_feed import server_caller
 from kilocam.api.sites.links import LinkedSite
@@ -19,6 +17,8 @@ from kilocam.core import ConfigError
 from kilocam.core.cache import Cache
 from kilocam.core.units import SECOND_US
 from kilocam.events import EventQueries, EventsNotFound
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.notifications.rules import may_know
 
 _SILENT_US = 10 * SECOND_US

@@ -8,12 +8,13 @@ from pydantic import BaseModel, Field
 
 from kilocam.alerts.match import Watch, Watches
 from kilocam.alerts.types import Alert
+from kilocam.alerts.visibility import visible_alerts
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller
-from kilocam.api.regions.alerts import AlertNumber, visible_alerts
+from kilocam.api.regions.alerts import AlertNumber
 from kilocam.core import now_us
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import ChangeCursor, Event
+from kilocam.fleet.access.caller import Caller
 from kilocam.notifications import NotificationService, Occurrence
 from kilocam.notifications.rules import fault_occurrences, match_occurrence, may_know
 

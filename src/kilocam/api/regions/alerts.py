@@ -12,12 +12,13 @@ from pydantic import BaseModel, Field
 
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert, AlertReference
+from kilocam.alerts.visibility import visible_alerts
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError, now_us
 from kilocam.core.units import HOUR_US
+from kilocam.fleet.access.caller import Caller
 
 _MAX_HOLD_US = HOUR_US
 """A region that never returns must not hold the cursors of clients for good."""
@@ -87,22 +88,3 @@ def resume_number(last: int, unread: Sequence[AlertReference]) -> int:
     """Where a client has to continue, so that it still gets the unread alerts."""
     recent_us = now_us() - _MAX_HOLD_US
     return min([last, *(each.number - 1 for each in unread if each.at_us > recent_us)])
-
-
-async def visible_alerts(
-    searches: SavedSearchStore, cameras: CameraLookup, caller: Caller, alerts: Sequence[Alert]
-) -> Sequence[Alert]:
-    """The alerts whose event, face, checked picture and search the caller may see."""
-    alerts = [
-        each
-        for each in await cameras.redact_results(caller, alerts)
-        if each.checked_box is None
-        or await cameras.shows_picture(caller, each.event.camera, each.checked_box)
-    ]
-    if not alerts:
-        return alerts
-    visible = await cameras.visible_searches(caller, await searches.list_searches(caller.tenant))
-    conditions = {each.name: each.condition for each in visible}
-    return [
-        e for e in alerts if e.search in conditions and conditions[e.search].accepts_name(e.event)
-    ]

@@ -8,11 +8,11 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Protocol, TypeVar
 
-from kilocam.api.catalogue import NO_CAMERA, Caller
-from kilocam.api.problems import Problem
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.events import EventFilter
+from kilocam.fleet.access.caller import NO_CAMERA, Caller
+from kilocam.fleet.access.problem import Problem
 
 
 class _OfCamera(Protocol):

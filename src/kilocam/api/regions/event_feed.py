@@ -16,7 +16,6 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller
 from kilocam.api.regions.event_lookup import RegionEvent
 from kilocam.api.regions.positions import format_positions, parse_positions
 from kilocam.api.sites.links import LinkedSite
@@ -33,6 +32,7 @@ from kilocam.events import (
     EventsUnavailable,
     matches_filter,
 )
+from kilocam.fleet.access.caller import Caller
 from kilocam.sites.tunnel import MAX_STREAMS
 
 MAX_WAIT_S = 60.0

@@ -8,8 +8,6 @@ from uuid import UUID
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup, access_filter
-from kilocam.api.catalogue import Caller
-from kilocam.api.problems import Problem
 from kilocam.api.regions.camera_split import CameraSplit, split_cameras
 from kilocam.api.regions.event_lookup import RegionEvent
 from kilocam.api.regions.pages import PageOrder, SortKey, merge_pages, page_start
@@ -19,6 +17,8 @@ from kilocam.events import ChangeCursor, Event, EventFilter, EventQueries
 from kilocam.events.plates.search import PlateSearch
 from kilocam.events.search.event_queries import MAX_PAGE_SIZE
 from kilocam.events.types import ResultPage
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 _NEAR = "near-"
 """Begins the cursors of `PlateSearch.page` after the last exact match."""

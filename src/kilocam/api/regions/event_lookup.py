@@ -9,8 +9,6 @@ from uuid import UUID
 from pydantic import AfterValidator
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller
-from kilocam.api.problems import Problem
 from kilocam.api.regions.camera_split import refuse_if_silent
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
@@ -18,6 +16,8 @@ from kilocam.core import KilocamError
 from kilocam.core.background import cancel_tasks
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.events import Event, EventQueries, EventsNotFound
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 _MAX_TRANSACTION = 10**18
 

@@ -5,12 +5,13 @@ from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 
-from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.regions.site_setups import copy_caller
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError
+from kilocam.core.types.api_model import Nothing
 from kilocam.events.imported_ranges import ImportedExtent, ImportedRanges
+from kilocam.fleet.access.caller import Caller
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,7 +16,6 @@ from pydantic import BaseModel
 
 from kilocam.alerts.types import Alert
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.regions.alert_news import News, Position
 from kilocam.api.regions.condition_plans import RULE_PREFIX, RegionPlan
 from kilocam.api.regions.sent_conditions import RegionConditions
@@ -25,11 +24,13 @@ from kilocam.api.sites.regions import Regions
 from kilocam.core import RetryDelay, now_us
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import TASK_FAILING, LastingFailure
+from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.types.reported_status import CameraFault
 from kilocam.core.units import DAY_US
 from kilocam.events import CameraFaultStore
 from kilocam.fleet import Document, Principal, Role
+from kilocam.fleet.access.caller import Caller
 from kilocam.notifications import NotificationService, Occurrence
 from kilocam.notifications.rules import alert_occurrence
 

@@ -8,10 +8,10 @@ from typing import Annotated
 from pydantic import BaseModel, ConfigDict, Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller
 from kilocam.api.sites.regions import Regions
 from kilocam.events import Event, EventQueries, EventsNotFound
 from kilocam.fleet import Principal
+from kilocam.fleet.access.caller import Caller
 from kilocam.notifications import Notification
 from kilocam.playback import Playback
 

@@ -8,11 +8,11 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError
 from kilocam.events import Event
+from kilocam.fleet.access.caller import Caller
 from kilocam.reports.story.facts import ObjectPath, PathStore
 
 _Paths = dict[str, ObjectPath]

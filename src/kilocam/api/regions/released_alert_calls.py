@@ -15,7 +15,6 @@ from kilocam.alerts.match import Watch, Watches
 from kilocam.alerts.released_searches import ReleasedSearch, from_released, released_part
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert
-from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.regions.alert_news import BATCH, News, NewsReader, Position, SharedMatch
 from kilocam.api.regions.condition_plans import (
     MAX_RELEASED_RULES,
@@ -27,8 +26,10 @@ from kilocam.api.sites.camera_ids import site_camera_id
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core.types.active_hours import ActiveHours
+from kilocam.core.types.api_model import Nothing
 from kilocam.core.units import find_timezone
 from kilocam.fleet import DisplayName, OptionalName, Tags, hash_secret
+from kilocam.fleet.access.caller import Caller
 from kilocam.notifications import Occurrence
 from kilocam.notifications.rules import FaultKind, PresetTurn, RuleLanguage
 

@@ -5,13 +5,13 @@ from typing import Generic, TypeVar
 
 from kilocam.alerts.watch_cache import known_fields
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller
 from kilocam.api.regions.condition_plans import RELEASED_FIELDS, Json, any_list, condition_json
 from kilocam.api.regions.released_alert_calls import ReleasedRule
 from kilocam.api.sites.regions import Regions
 from kilocam.core.types.object_classes import CAMERA_GROUPS
 from kilocam.core.units import find_timezone
 from kilocam.events import Event
+from kilocam.fleet.access.caller import Caller
 from kilocam.notifications import NotificationRule, NotificationService, Occurrence
 from kilocam.notifications.preview import RuleTrial, count_messages
 

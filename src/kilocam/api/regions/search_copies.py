@@ -8,9 +8,9 @@ from pydantic_core import to_json
 
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import SavedSearch
-from kilocam.api.catalogue import Caller
 from kilocam.core import KilocamError
 from kilocam.events import EventsNotFound
+from kilocam.fleet.access.caller import Caller
 
 
 async def store_copies(

@@ -14,8 +14,6 @@ from kilocam.alerts.saved_searches import MAX_SAVED_SEARCHES
 from kilocam.alerts.types import SavedSearch
 from kilocam.alerts.watch_cache import parse_condition, report_condition
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Nothing
-from kilocam.api.problems import Problem
 from kilocam.api.regions.alert_news import News, NewsReader, Position
 from kilocam.api.regions.condition_plans import (
     RULE_PREFIX,
@@ -33,7 +31,10 @@ from kilocam.api.sites.regions import Regions
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.cache import Cache
 from kilocam.core.languages import translate
+from kilocam.core.types.api_model import Nothing
 from kilocam.core.units import SECOND_US
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.notifications import NotificationRule, NotificationService
 
 _MAX_REGIONS = 1000

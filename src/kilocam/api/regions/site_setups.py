@@ -8,12 +8,13 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from typing import Generic, Protocol, TypeVar
 
-from kilocam.api.catalogue import Caller, Nothing
-from kilocam.api.problems import Problem
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import RegionCall
 from kilocam.core import KilocamError
 from kilocam.core.cache import Cache
+from kilocam.core.types.api_model import Nothing
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 _SITE_WAIT_S = 0.5
 _MAX_SITES = 1000

@@ -5,16 +5,17 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.regions.site_setups import SiteSetups
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError, SystemClock
 from kilocam.core.cache import Cache
+from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.state_boxes import PresentState, StateBox
 from kilocam.core.units import MINUTE_US
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import Fleet
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.documents import Document
 
 

@@ -3,12 +3,13 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Sequence
 
-from kilocam.api.catalogue import Caller, Nothing
-from kilocam.api.problems import Problem
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError
+from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.camera_rules import KINDS, KINDS_WITHOUT_HITS
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
 
 

@@ -13,10 +13,8 @@ from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import AlertReference
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Reach
 from kilocam.api.input_checks import read_query
 from kilocam.api.operations.alerts.saved_searches import alert_out
-from kilocam.api.problems import Problem
 from kilocam.api.regions.alerts import AlertReader, resume_number
 from kilocam.api.sites.regions import Regions
 from kilocam.api.sse import (
@@ -30,6 +28,8 @@ from kilocam.api.sse import (
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events import ChangeFeed
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 
 _BATCH = 100
 _MAX_UNREAD = 500

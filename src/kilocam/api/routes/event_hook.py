@@ -17,9 +17,9 @@ from kilocam.api.catalogue import Catalogue
 from kilocam.api.middleware import IS_HEAD
 from kilocam.api.operations.events.added_events import AddEvent
 from kilocam.api.peers import ApiPeers
-from kilocam.api.problems import Problem
 from kilocam.api.rate_limit import RateLimit
 from kilocam.fleet import Principal, Role
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.event_addresses import EventAddressStore
 
 MAX_AT_ONCE = 10

@@ -22,7 +22,7 @@ from starlette.websockets import WebSocket
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import REGION_FIELD, NarrowToRegion, Reach
+from kilocam.api.catalogue import REGION_FIELD, NarrowToRegion
 from kilocam.api.input_checks import check_storable_text, read_query
 from kilocam.api.operations.events.events import (
     FollowEvents,
@@ -54,6 +54,7 @@ from kilocam.events import (
 )
 from kilocam.events.public_event import event_out
 from kilocam.fleet import FleetUnavailable, Role
+from kilocam.fleet.access.caller import Reach
 
 RETRY_S = 2.0
 STREAM, SOCKET = "/v1/events/stream", "/v1/events/ws"

@@ -18,11 +18,10 @@ from starlette.websockets import WebSocket
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Reach
 from kilocam.api.forwarding.live import LiveAdmission, SiteLiveStreams
 from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.input_checks import parse_input
-from kilocam.api.problems import Problem, ProblemTranslator
+from kilocam.api.problems import ProblemTranslator
 from kilocam.api.routes.websocket import (
     SEND_TIMEOUT_S,
     close_socket,
@@ -33,6 +32,8 @@ from kilocam.api.stream_choice import StreamRequest
 from kilocam.api.view_params import ViewParams
 from kilocam.core import CameraKey
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.playback import AccessCheck, LiveInit, LiveMessage, Playback, ViewOptions
 
 MAX_VIEWERS = 500

@@ -9,7 +9,7 @@ from fastapi import FastAPI
 from starlette.websockets import WebSocket
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.catalogue import Caller, Catalogue
+from kilocam.api.catalogue import Catalogue
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.routes.websocket import (
     SEND_TIMEOUT_S,
@@ -17,6 +17,7 @@ from kilocam.api.routes.websocket import (
     closing_on_error,
     send_until_disconnect,
 )
+from kilocam.fleet.access.caller import Caller
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,14 +14,15 @@ from fastapi import FastAPI
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.catalogue import Caller, Reach
 from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.forwarding.talk import SiteSpeaker, open_site_speaker
 from kilocam.api.peers import ApiPeers
-from kilocam.api.problems import Problem, ProblemTranslator
+from kilocam.api.problems import ProblemTranslator
 from kilocam.api.routes.websocket import RECHECK_S, close_socket, close_with_problem
 from kilocam.core import CameraKey, KilocamError, check_id
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.onvif.controls import CameraControls
 from kilocam.onvif.speaker import CameraSpeaker
 

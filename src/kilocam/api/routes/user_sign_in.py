@@ -13,12 +13,12 @@ from kilocam.accounts import Credentials, OidcClient, Passkeys, UserDirectory, u
 from kilocam.accounts.sessions import LINK_US, SessionManager
 from kilocam.api.authentication import CallerAuthenticator, client_address, set_private_cookie
 from kilocam.api.operations.accounts.account import PasskeyAnswer, Secret
-from kilocam.api.problems import Problem
 from kilocam.api.rate_limit import GuessLimit
 from kilocam.api.routes.sign_in import SignedIn
 from kilocam.core import KilocamError, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import DEFAULT_TENANT, DisplayName, InvalidField, Principal, Unauthenticated
+from kilocam.fleet.access.problem import Problem
 
 _OIDC = "/v1/session/oidc"
 _FLOW_COOKIE = "kilocam_oidc"

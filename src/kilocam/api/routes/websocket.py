@@ -10,8 +10,9 @@ from typing import Any
 
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
-from kilocam.api.problems import Problem, ProblemTranslator
+from kilocam.api.problems import ProblemTranslator
 from kilocam.core import KilocamError
+from kilocam.fleet.access.problem import Problem
 
 RECHECK_S = 3.0
 """Interval of the access checks: pictures stop so soon after the user signs out."""

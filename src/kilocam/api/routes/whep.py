@@ -20,9 +20,9 @@ from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.peers import ApiPeers
-from kilocam.api.problems import Problem
 from kilocam.api.routes.live_websocket import authorise_viewer
 from kilocam.core import CameraKey
+from kilocam.fleet.access.problem import Problem
 from kilocam.playback import NoSuchSession, Playback
 
 SDP = "application/sdp"

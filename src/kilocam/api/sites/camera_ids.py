@@ -7,8 +7,8 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-from kilocam.api.catalogue import NO_CAMERA
 from kilocam.api.sites.links import LinkedSite
+from kilocam.fleet.access.caller import NO_CAMERA
 
 _ID_FIELD = re.compile(r"(?:\w+_)?cameras?|permitted")
 _CAMERA_PATH = re.compile(r"/v1/cameras/([\w-]+)(/[\w-]+\.\w+(?:\?[\w=&%:.,+-]*)?)")

@@ -1,15 +1,15 @@
 """The caller at the central server, as a site gets to know it."""
 
 from base64 import urlsafe_b64decode, urlsafe_b64encode
+from collections.abc import Sequence
 from typing import Annotated, Self
 
 from pydantic import BaseModel, Field
-from starlette.datastructures import Headers
 
-from kilocam.api.catalogue import role_allows
 from kilocam.core.settings import EdgeSettings
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.fleet import Principal, Role
+from kilocam.fleet.access.caller import role_allows
 
 CALLER_HEADER = "kilocam-caller"
 _LINE_BYTES = 6000
@@ -39,9 +39,9 @@ class CentralCaller(BaseModel):
         return [(CALLER_HEADER, text[start : start + _LINE_BYTES]) for start in starts]
 
     @classmethod
-    def from_headers(cls, headers: Headers) -> Self:
-        """The reverse; raises `ValueError`."""
-        return cls.model_validate_json(urlsafe_b64decode("".join(headers.getlist(CALLER_HEADER))))
+    def from_headers(cls, lines: Sequence[str]) -> Self:
+        """The reverse, from the values of `CALLER_HEADER`; raises `ValueError`."""
+        return cls.model_validate_json(urlsafe_b64decode("".join(lines)))
 
     def principal(self, settings: EdgeSettings) -> Principal:
         """Its principal at the site: in `edge.tenant`, and with no more than `edge.allow`."""

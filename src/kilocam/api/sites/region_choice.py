@@ -2,10 +2,10 @@
 
 from dataclasses import replace
 
-from kilocam.api.catalogue import Caller
 from kilocam.api.sites.links import SiteLinks
 from kilocam.api.sites.regions import CENTRAL
 from kilocam.fleet import Fleet, InvalidField
+from kilocam.fleet.access.caller import Caller
 
 
 async def narrow_to_region(links: SiteLinks, fleet: Fleet, caller: Caller, region: str) -> Caller:

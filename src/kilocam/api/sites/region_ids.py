@@ -5,9 +5,9 @@ from typing import TypeVar
 
 from pydantic import BaseModel
 
-from kilocam.api.catalogue import Caller
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
+from kilocam.fleet.access.caller import Caller
 
 _ID = re.compile(r"[0-9a-f-]{1,36}")
 _Given = TypeVar("_Given", bound=BaseModel)

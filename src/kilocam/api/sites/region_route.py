@@ -15,9 +15,10 @@ from starlette.requests import Request
 from starlette.responses import Response, StreamingResponse
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.catalogue import Caller, Reach
-from kilocam.api.problems import Problem, ProblemTranslator
+from kilocam.api.problems import ProblemTranslator
 from kilocam.api.sites.regions import CALL_PATH, SILENT_S, RegionCall, Regions
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 
 _HEARTBEAT_S = SILENT_S / 4
 _Call = RegionCall[Any, Any]  # `Any`: each has its own types

@@ -13,13 +13,13 @@ from typing import Any, Generic, TypeVar
 
 from pydantic import BaseModel, Field, TypeAdapter
 
-from kilocam.api.catalogue import Caller
-from kilocam.api.problems import Problem
 from kilocam.api.sites.camera_ids import from_site, to_site
 from kilocam.api.sites.links import LinkedSite, SiteLinks
 from kilocam.core import KilocamError
 from kilocam.core.background import cancel_tasks
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 CENTRAL = "_central"
 """Stands for this server among the regions; no site can have this name."""

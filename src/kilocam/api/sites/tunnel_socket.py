@@ -16,12 +16,13 @@ from uvicorn.protocols.http.h11_impl import H11Protocol
 from uvicorn.server import ServerState
 
 from kilocam.api.authentication import FORWARDED_PRINCIPAL
-from kilocam.api.catalogue import ROLE_RANK
 from kilocam.api.mask_access import adding_masks
-from kilocam.api.problems import Problem, problem_response
+from kilocam.api.problems import problem_response
 from kilocam.api.sites.identity import CALLER_HEADER, CentralCaller
 from kilocam.core import CameraKey
 from kilocam.core.settings import EdgeSettings
+from kilocam.fleet.access.caller import ROLE_RANK
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.privacy import switching_off
 from kilocam.sites.tunnel import MAX_STREAMS
 
@@ -89,7 +90,7 @@ class _TunnelGate:
 
 def _read_caller(scope: Scope) -> CentralCaller:
     try:
-        caller = CentralCaller.from_headers(Headers(scope=scope))
+        caller = CentralCaller.from_headers(Headers(scope=scope).getlist(CALLER_HEADER))
     except ValueError:
         detail = "the site cannot read who is asking: give it the release of the central server"
         raise Problem(400, "bad-request", detail) from None

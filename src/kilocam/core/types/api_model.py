@@ -17,3 +17,7 @@ class ApiModel(BaseModel):
     model_config = ConfigDict(
         extra="forbid", frozen=True, validate_by_name=True, validate_by_alias=True
     )
+
+
+class Nothing(ApiModel):
+    """No input, or no output."""

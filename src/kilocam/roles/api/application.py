@@ -9,7 +9,7 @@ from functools import partial
 from kilocam.accounts import Credentials, OidcClient, Passkeys
 from kilocam.alerts.check_queue import CheckQueue
 from kilocam.alerts.checker import AlertChecker
-from kilocam.api import ApiServices, Catalogue, HealthSources, RateLimit, make_app
+from kilocam.api import ApiServices, Catalogue, HealthSources, make_app
 from kilocam.api.app import PROBLEMS, WebApp
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.forwarding.cases import forward_cases_and_operations
@@ -42,7 +42,7 @@ from kilocam.api.operations.system.api_servers import ApiServerOperations
 from kilocam.api.operations.system.machines import MachineOperations
 from kilocam.api.operations.system.model_catalogue import ModelCatalogueOperations
 from kilocam.api.problems import ProblemTranslator
-from kilocam.api.rate_limit import GuessLimit
+from kilocam.api.rate_limit import GuessLimit, RateLimit
 from kilocam.api.regions.notification_feed import RegionFollower
 from kilocam.api.request_tracing import TracingMiddleware
 from kilocam.api.routes.alert_stream import AlertStreamRoute

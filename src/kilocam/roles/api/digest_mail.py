@@ -2,11 +2,11 @@
 
 from functools import partial
 
-from kilocam.api.catalogue import Caller
 from kilocam.api.operations.reports.digest import DigestOperations
 from kilocam.api.sites.regions import Regions
 from kilocam.core.settings import Settings
 from kilocam.fleet import Principal, Role
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.time_zone import load_time_zone
 from kilocam.notifications.digest_mailer import DigestMailer
 from kilocam.reports.digest.daily_digest import DigestService

@@ -15,7 +15,6 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
-from kilocam.api.catalogue import Caller
 from kilocam.api.operations.alerts.condition_choices import ConditionChoiceOperations
 from kilocam.api.operations.alerts.inbox import InboxOperations
 from kilocam.api.operations.alerts.notification_rules import NotificationRuleOperations
@@ -44,6 +43,7 @@ from kilocam.fleet import (
     Principal,
     load_camera_rules,
 )
+from kilocam.fleet.access.caller import Caller
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.installation import Installation
 from kilocam.notifications import (

@@ -12,8 +12,8 @@ from kilocam.accounts.sessions import SessionManager
 from kilocam.alerts.matcher import Matcher
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import RedactionDetector, models_directory
-from kilocam.api import CameraLookup
 from kilocam.api.app import PROBLEMS
+from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.mask_access import MaskAccess
 from kilocam.api.operations.events.event_classes import EventClasses

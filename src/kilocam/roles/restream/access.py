@@ -7,9 +7,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Generic, TypeVar
 
-from kilocam.api import Caller, Problem, RateLimit
-from kilocam.api.catalogue import Reach
 from kilocam.api.mask_access import MaskAccess
+from kilocam.api.rate_limit import RateLimit
 from kilocam.core import SITE_SCHEME, CameraKey, SystemClock, now_us, url_scheme
 from kilocam.core.background import cancel_tasks
 from kilocam.core.cache import Cache
@@ -26,6 +25,8 @@ from kilocam.fleet import (
     Token,
     Unauthenticated,
 )
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.tokens import hash_secret
 from kilocam.roles.restream.addresses import StreamAddress
 

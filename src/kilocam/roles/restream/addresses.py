@@ -5,8 +5,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from urllib.parse import parse_qsl
 
-from kilocam.api import Problem
 from kilocam.core import ConfigError, check_id
+from kilocam.fleet.access.problem import Problem
 
 _PATH = re.compile(r"/([^/]+)(/sub)?(?:/track[0-9]+)?")
 

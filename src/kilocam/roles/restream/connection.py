@@ -8,9 +8,9 @@ import time
 from contextlib import suppress
 from typing import Protocol
 
-from kilocam.api import Problem
 from kilocam.core import KilocamError
 from kilocam.core.types.sub_streams import sub_stream_key
+from kilocam.fleet.access.problem import Problem
 from kilocam.roles.restream.access import RestreamAccess, StreamGrant
 from kilocam.roles.restream.addresses import StreamAddress, parse_stream_address
 from kilocam.roles.restream.streams import (

@@ -3,13 +3,13 @@
 import asyncio
 import logging
 
-from kilocam.api import Problem
 from kilocam.api.app import PROBLEMS
 from kilocam.api.problems import ProblemTranslator
 from kilocam.core import KilocamError, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.token_bucket import TokenBucket
 from kilocam.core.units import SECOND_US
+from kilocam.fleet.access.problem import Problem
 from kilocam.roles.restream.access import RestreamAccess, StreamGrant
 from kilocam.roles.restream.connection import RestreamConnection
 from kilocam.roles.restream.streams import SharedStreams

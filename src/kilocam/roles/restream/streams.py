@@ -13,10 +13,10 @@ from contextlib import aclosing, suppress
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from kilocam.api import Problem
 from kilocam.core import CameraKey, CameraSession, KilocamError, Piece, url_scheme
 from kilocam.core.background import cancel_tasks
 from kilocam.core.units import SECOND_US
+from kilocam.fleet.access.problem import Problem
 from kilocam.footage_server import FollowPieces
 from kilocam.record import Archive
 from kilocam.roles.restream.recorded_gop import read_recorded_gop

@@ -8,7 +8,7 @@ from bench.harness.clock import FakeClock
 from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import ok, refused_field
 
-from kilocam.api import RateLimit
+from kilocam.api.rate_limit import RateLimit
 from kilocam.api.routes.event_hook import MAX_AT_ONCE
 from kilocam.fleet.event_addresses import EventAddress
 

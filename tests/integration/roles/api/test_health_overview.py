@@ -9,7 +9,6 @@ import pytest
 from bench.harness.clock import FakeClock
 from tests.fakes.whole_api import GATE, T0, VAULT, YARD, S, ok
 
-from kilocam.api.catalogue import Caller
 from kilocam.api.operations.health import wall
 from kilocam.api.operations.health.overview import HealthIn
 from kilocam.core import format_time, now_us, parse_time
@@ -20,6 +19,7 @@ from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import CameraFaultStore, CameraWindowCounts
 from kilocam.fleet import SYSTEM, Principal, Role
+from kilocam.fleet.access.caller import Caller
 from kilocam.installation.tenant_home import TenantHome
 from kilocam.machines import MachineState, MachineStates
 from kilocam.outputs.cursors import OutputCursorStore

@@ -6,12 +6,13 @@ from typing import Annotated, Any
 from pydantic import Field
 
 from kilocam.accounts import Credentials, Passkeys, User, UserDirectory
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.operations.accounts.users import UserOut, user_out
-from kilocam.api.problems import Problem
 from kilocam.api.rate_limit import GuessLimit
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import DisplayName, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 
 Secret = Annotated[str, Field(max_length=1000, repr=False)]
 

@@ -5,14 +5,15 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import BinaryAnswer, Caller, Nothing, OperationSet, Reach, operation
+from kilocam.api.catalogue import BinaryAnswer, OperationSet, operation
 from kilocam.api.https.certificates import PEM, format_fingerprint
 from kilocam.api.https.listener import HttpsListener
-from kilocam.api.problems import Problem
 from kilocam.core import ConfigError
 from kilocam.core.settings.http import TlsAddress
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 
 
 class SetHttps(ApiModel):

@@ -1,10 +1,11 @@
 """The operation that creates one-time sign-in links."""
 
 from kilocam.accounts.sessions import LINK_US, SessionManager
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.core import format_time, now_us
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller
 
 
 class LinkOut(ApiModel):

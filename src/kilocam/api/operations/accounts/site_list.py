@@ -5,10 +5,11 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.sites.links import SiteLinks
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
 
 
 class SiteOut(ApiModel):

@@ -6,10 +6,11 @@ from pydantic import Field
 
 from kilocam.accounts.sessions import SessionManager
 from kilocam.accounts.token_revocations import RevocationUnstored, TokenRevoker
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.core import format_time, now_us, parse_duration
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Fleet, Role, Token
+from kilocam.fleet.access.caller import Caller
 
 
 class CreateToken(ApiModel):

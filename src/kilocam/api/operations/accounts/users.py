@@ -6,11 +6,12 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.accounts import Credentials, Grant, User, UserDirectory, UserRole, user_id
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.core import format_time
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import DEFAULT_TENANT, DisplayName, FleetConflict, InvalidField, Role, random_id
+from kilocam.fleet.access.caller import Caller
 from kilocam.notifications import Inbox
 
 

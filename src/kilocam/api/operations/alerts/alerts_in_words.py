@@ -8,7 +8,7 @@ from pydantic import AfterValidator, Field
 from kilocam.alerts.checker import EventJudge
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.types import SavedSearch
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.operations.alerts.condition_targets import ConditionTargets
 from kilocam.api.operations.alerts.saved_searches import (
     ReadAlert,
@@ -25,8 +25,10 @@ from kilocam.ask import Question
 from kilocam.ask.public_plan import Plan
 from kilocam.core import now_us
 from kilocam.core.languages import language_codes, translate, use_language
+from kilocam.core.types.api_model import Nothing
 from kilocam.events import InvalidEventRequest
 from kilocam.fleet import DisplayName, InvalidFleetRequest, Role
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.rules import CameraRuleStore
 from kilocam.notifications import NotificationService
 from kilocam.notifications.rule_targets import find_zone_obstacle

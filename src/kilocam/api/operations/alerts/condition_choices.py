@@ -5,10 +5,11 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
-from kilocam.core.types.api_model import ApiModel
+from kilocam.api.catalogue import OperationSet, operation
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.sounds import SOUNDS
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
 
 _MAX_PLATE_NAMES = 2000
 

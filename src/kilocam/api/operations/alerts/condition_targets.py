@@ -5,13 +5,14 @@ from collections.abc import Sequence
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.recognised_targets import RecognisedTargets, may_see_names
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Nothing, Reach
 from kilocam.api.operations.alerts.camera_abilities import AllAbilities
 from kilocam.api.operations.events.events import check_labels
 from kilocam.api.regions.zones import AllZones, check_zones_known
 from kilocam.api.sites.regions import Regions
+from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.fleet import InvalidField, Principal, Role
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.plates.lists import PlateList
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
 from kilocam.notifications import NotificationService

@@ -7,21 +7,15 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.catalogue import (
-    Caller,
-    Nothing,
-    OperationSet,
-    Reach,
-    RegionalAnswer,
-    operation,
-)
+from kilocam.api.catalogue import OperationSet, RegionalAnswer, operation
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.accounts.account import Secret
 from kilocam.api.operations.events.events import Limit, split_names
 from kilocam.api.regions.notified_events import NotifiedEvents
 from kilocam.core import format_time
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import InvalidField, Role, hash_secret
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.notifications import NotificationSender, PushDevice
 from kilocam.notifications.problems.names import problem_of
 

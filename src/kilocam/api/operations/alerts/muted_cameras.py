@@ -4,18 +4,13 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import (
-    Caller,
-    Nothing,
-    OperationSet,
-    Reach,
-    operation,
-)
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.operations.cameras.cameras import OneCamera
 from kilocam.api.operations.footage.footage import Moment
 from kilocam.core import format_time, now_us
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Fleet, InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.notifications.muted_cameras import NO_END_US, load_muted_cameras, set_muted
 
 

@@ -9,15 +9,9 @@ from pydantic import AfterValidator, Field
 
 from kilocam.alerts.absence.evidence import AbsenceEvidence
 from kilocam.alerts.condition import Condition
+from kilocam.alerts.visibility import visible_searches
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import (
-    Caller,
-    Nothing,
-    OperationSet,
-    Reach,
-    RegionalAnswer,
-    operation,
-)
+from kilocam.api.catalogue import OperationSet, RegionalAnswer, operation
 from kilocam.api.operations.alerts.condition_targets import ConditionTargets, check_places
 from kilocam.api.operations.alerts.rule_actions import ActionChanges, RuleActions
 from kilocam.api.operations.cameras.layouts import ChosenId
@@ -28,8 +22,9 @@ from kilocam.api.regions.sent_conditions import RegionConditions
 from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import ENGLISH, language_codes, use_language
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import InvalidField, Principal, Role, missing_document
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
 from kilocam.notifications import (
     Notification,
@@ -379,7 +374,7 @@ class NotificationRuleOperations(OperationSet):
         await self._targets.check_recognised(caller, given, targets, before)
         if given.trigger == "search":
             search = targets.searches.get(given.search)
-            if not (search and await self._cameras.visible_searches(caller, [search])):
+            if not (search and await visible_searches(self._cameras, caller, [search])):
                 raise InvalidField("search", "no saved search has this name: save one first")
 
     async def _out(

@@ -15,9 +15,9 @@ from typing import Annotated
 
 from pydantic import BaseModel, Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Reach
+from kilocam.api.catalogue import Catalogue
 from kilocam.api.operations.cameras.camera_controls import PresetList
-from kilocam.api.problems import Problem, ProblemTranslator
+from kilocam.api.problems import ProblemTranslator
 from kilocam.api.tenant_reach import NetworkGuard
 from kilocam.core import KilocamError, format_time, now_us, parse_timed_id
 from kilocam.core.ids import EventSource, source_of_event
@@ -37,6 +37,8 @@ from kilocam.fleet import (
     Principal,
     Role,
 )
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.notifications import Notification, NotificationRule
 from kilocam.notifications.delivery.receivers import Receiver
 from kilocam.notifications.message import NotificationMessage

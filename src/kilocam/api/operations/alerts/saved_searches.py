@@ -10,15 +10,9 @@ from kilocam.alerts.condition import ALL_HOURS, Condition, check_condition
 from kilocam.alerts.released_searches import released_labels, released_words
 from kilocam.alerts.saved_searches import SavedSearchStore, describe_taken_name
 from kilocam.alerts.types import Alert, SavedSearch
+from kilocam.alerts.visibility import visible_searches
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import (
-    Caller,
-    Nothing,
-    OperationSet,
-    Reach,
-    RegionalAnswer,
-    operation,
-)
+from kilocam.api.catalogue import OperationSet, RegionalAnswer, operation
 from kilocam.api.operations.alerts.condition_targets import ConditionTargets, check_places
 from kilocam.api.operations.events.events import Limit
 from kilocam.api.operations.typed_times import TypedTimes
@@ -29,11 +23,12 @@ from kilocam.ask import AlertReading, Question
 from kilocam.core import format_time
 from kilocam.core.languages import translate
 from kilocam.core.types.active_hours import ActiveHours
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.events import InvalidEventRequest
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
 
 _MAX_ALERTS = 500
 Name = Annotated[str, Field(min_length=1, max_length=100)]
@@ -235,7 +230,7 @@ class SavedSearchOperations(OperationSet):
         """The saved searches, except those with cameras or names that the caller may not see."""
         del given
         searches = await self._searches.list_searches(caller.tenant)
-        visible = await self._cameras.visible_searches(caller, searches)
+        visible = await visible_searches(self._cameras, caller, searches)
         return SavedList(items=[saved_out(each) for each in visible])
 
     @operation(

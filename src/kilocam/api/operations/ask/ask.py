@@ -15,14 +15,14 @@ from pydantic import Field, model_validator
 
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.request_words import name_alert
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
+from kilocam.api.catalogue import Catalogue, Operation, RegionalAnswer
 from kilocam.api.operations.ask.caller_data import PermittedData
 from kilocam.api.operations.ask.reads import AnswerSources
 from kilocam.api.operations.ask.regional_reads import RegionalReads
 from kilocam.api.operations.ask.shared_reads import SharedReads
 from kilocam.api.operations.footage.footage import Moment
 from kilocam.api.operations.typed_times import TypedTimes, ZoneOf
-from kilocam.api.problems import Problem, ProblemTranslator
+from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
 from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
 from kilocam.api.regions.questions.queries import SharedQueries
@@ -47,6 +47,8 @@ from kilocam.core.languages import ENGLISH, parse_language, use_language
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.search.back_translation import translate_back
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.reports.story.public_story import StoryOut, story_out
 
 MAX_QUESTIONS, MAX_QUESTIONS_PER_CALLER = 8, 2

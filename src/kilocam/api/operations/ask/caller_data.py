@@ -15,7 +15,7 @@ from pydantic import BaseModel
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.types import Alert
 from kilocam.api.camera_lookup import access_filter
-from kilocam.api.catalogue import Caller, Operation, role_allows
+from kilocam.api.catalogue import Operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.mask_access import redact_urls_for
 from kilocam.api.operations.alerts.notification_rules import PreviewNotificationRule, RulePreviewOut
@@ -58,6 +58,7 @@ from kilocam.events.errors import DayNotStored
 from kilocam.events.public_event import clip_url, snapshot_url
 from kilocam.events.rules.stays import ZoneVisits
 from kilocam.fleet import Camera, Role
+from kilocam.fleet.access.caller import Caller, role_allows
 from kilocam.fleet.rules import CameraZone
 from kilocam.notifications.rules import RuleConditions
 from kilocam.reports.digest.daily_digest import Digest, EventCounts

@@ -7,13 +7,12 @@ from typing import Protocol
 from kilocam.alerts.abilities import CameraAbility
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert
+from kilocam.alerts.visibility import visible_alerts
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller
 from kilocam.api.operations.cameras.cameras import CameraStatusSource
 from kilocam.api.operations.reports.digest import DigestOperations
 from kilocam.api.operations.search.similarity import SimilarityOperations
 from kilocam.api.picture_checks import PictureChecks
-from kilocam.api.regions.alerts import visible_alerts
 from kilocam.api.regions.imported_times import ImportedTimes
 from kilocam.api.regions.object_paths import PathLookup
 from kilocam.api.regions.questions.inquiries import Inquiry
@@ -33,6 +32,7 @@ from kilocam.events import (
 from kilocam.events.rules.stays import ZoneVisits
 from kilocam.events.search.event_search import EventSearch
 from kilocam.fleet import Fleet
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.rules import load_rule_titles
 from kilocam.playback import Playback
 from kilocam.reports.digest.daily_digest import EventCounts

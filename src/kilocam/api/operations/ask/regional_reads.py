@@ -8,7 +8,7 @@ from itertools import chain
 from typing_extensions import override
 
 from kilocam.alerts.types import Alert
-from kilocam.api.catalogue import Nothing
+from kilocam.alerts.visibility import visible_alerts
 from kilocam.api.operations.ask.reads import LocalReads
 from kilocam.api.operations.ask.shared_reads import (
     ActionOfEvent,
@@ -19,18 +19,18 @@ from kilocam.api.operations.ask.shared_reads import (
     RuleInTime,
     SharedReads,
 )
-from kilocam.api.problems import Problem
-from kilocam.api.regions.alerts import visible_alerts
 from kilocam.api.regions.camera_split import CameraSplit
 from kilocam.api.regions.questions.inquiries import Inquiry, join_problems
 from kilocam.api.sites.regions import CENTRAL
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
 from kilocam.ask.coverage import MAX_CAMERAS
 from kilocam.core.languages import translate
+from kilocam.core.types.api_model import Nothing
 from kilocam.events import Event, EventFilter, HitCount, ResultPage, RuleHit
 from kilocam.events.rules.stays import ZoneVisits
 from kilocam.events.search.event_search import EventSearch
 from kilocam.events.search.merging import merge_zone_names
+from kilocam.fleet.access.problem import Problem
 from kilocam.reports.digest.daily_digest import EventCounts
 from kilocam.visual_search.picture_checks.types import (
     ActionCaption,

@@ -9,7 +9,6 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.alerts.types import Alert
-from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.gap_causes import SharedFootage
 from kilocam.api.operations.ask.reads import AnswerSources, LocalReads
 from kilocam.api.sites.regions import Regions
@@ -17,9 +16,11 @@ from kilocam.ask import AnalysisCoverage, CameraRule
 from kilocam.ask.service import ASK_TIMEOUT_S
 from kilocam.core import KilocamError
 from kilocam.core.languages import translate
+from kilocam.core.types.api_model import Nothing
 from kilocam.events import Event, EventFilter, HitCount, ResultPage, RuleHit
 from kilocam.events.rules.stays import Stay
 from kilocam.fleet import FleetNotFound
+from kilocam.fleet.access.caller import Caller
 from kilocam.reports.digest.daily_digest import EventCounts
 from kilocam.visual_search.picture_checks.types import (
     ActionCaption,

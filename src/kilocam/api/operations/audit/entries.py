@@ -10,7 +10,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.accounts import UserDirectory
-from kilocam.api.catalogue import BinaryAnswer, Caller, OperationSet, operation
+from kilocam.api.catalogue import BinaryAnswer, OperationSet, operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.operations.alerts.notification_rules import Language
 from kilocam.api.operations.audit.wording import (
@@ -27,6 +27,7 @@ from kilocam.core.languages import use_language
 from kilocam.core.types.api_model import ApiModel
 from kilocam.evidence import Case
 from kilocam.fleet import AuditEntry, AuditLog, DocumentStore, Role
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.people.types import KnownPerson
 from kilocam.fleet.types import ListPage
 from kilocam.notifications import NotificationRule

@@ -13,15 +13,7 @@ from typing import Annotated, Literal, get_origin
 from pydantic import BaseModel, Field
 
 from kilocam.accounts import UserDirectory
-from kilocam.api.catalogue import (
-    BinaryAnswer,
-    Body,
-    Caller,
-    Catalogue,
-    Nothing,
-    OperationSet,
-    operation,
-)
+from kilocam.api.catalogue import BinaryAnswer, Body, Catalogue, OperationSet, operation
 from kilocam.api.input_checks import parse_input
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.cameras.cameras import (
@@ -36,9 +28,8 @@ from kilocam.api.operations.storage.retention_preview import (
     RetentionPreview,
     sum_losses,
 )
-from kilocam.api.problems import Problem
 from kilocam.core import ConfigError, check_id, format_duration, redact_camera_url
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.fleet import (
     AddressCipher,
@@ -55,6 +46,8 @@ from kilocam.fleet import (
     read_camera_csv,
     write_camera_csv,
 )
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.camera_csv import COLUMNS, NAME_COLUMNS, CsvCameras
 from kilocam.fleet.csv_values import is_placeholder, read_keep, read_number, read_switch
 from kilocam.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun

@@ -6,11 +6,12 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.operations.cameras.cameras import SetupSite
-from kilocam.api.problems import Problem
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import DEFAULT_TENANT, SYSTEM, Camera, Fleet, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.camera_logins import url_host
 
 

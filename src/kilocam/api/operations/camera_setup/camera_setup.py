@@ -9,14 +9,13 @@ from typing import Annotated, Literal, Protocol
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.operations.cameras.cameras import CameraAddress, OneCamera, SetupSite
-from kilocam.api.problems import Problem
 from kilocam.api.tenant_reach import NetworkGuard, address_check
 from kilocam.camera_setup.brands import known_brands
 from kilocam.core import format_duration, redact_camera_url
 from kilocam.core.settings import StorageSettings
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.sub_streams import StreamFit
 from kilocam.fleet import (
     Assignment,
@@ -27,6 +26,8 @@ from kilocam.fleet import (
     Role,
     check_camera_url,
 )
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.camera_logins import address_with_login
 from kilocam.retention.rule_store import StorageDefaults, load_defaults
 

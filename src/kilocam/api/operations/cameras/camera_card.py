@@ -4,7 +4,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.gap_causes import ReleasedGapCause
 from kilocam.api.operations.cameras.cameras import OneCamera
 from kilocam.core import CameraKey, format_time
@@ -12,6 +12,7 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.card_fills import CardFill, FillState
 from kilocam.core.types.device_reports import DeviceReports
 from kilocam.fleet import Fleet, Role
+from kilocam.fleet.access.caller import Caller, Reach
 
 _NO_REPORT = (
     "no machine reports on this camera's card yet; if that lasts, check the log of the process "

@@ -9,10 +9,11 @@ from typing import Annotated
 
 from pydantic import Field, StringConstraints
 
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.core import CameraKey, KilocamError, check_id
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.onvif import OnvifError, OnvifUnsupportedError
 from kilocam.onvif.controls import MAX_MOVE_S, CameraControls
 from kilocam.onvif.ptz import MAX_NAME_CHARS, NoSuchPresetError, Preset, Velocity

@@ -4,12 +4,13 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.operations.cameras.cameras import OneCamera
 from kilocam.core import CameraKey
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.device_reports import DeviceReport, DeviceReports
 from kilocam.fleet import Fleet, Role
+from kilocam.fleet.access.caller import Caller, Reach
 
 _NO_REPORT = (
     "no machine reports on this camera's ONVIF service yet; if that lasts, check the log of "

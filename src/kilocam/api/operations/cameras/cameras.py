@@ -8,7 +8,7 @@ from typing import Annotated, Protocol
 from pydantic import AfterValidator, Field
 
 from kilocam.accounts import UserDirectory
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.mask_access import redact_urls_for, sees_unmasked
 from kilocam.api.regions.imported_times import ImportedTimes
@@ -16,7 +16,7 @@ from kilocam.api.tenant_reach import NetworkGuard, address_check
 from kilocam.camera_setup.brands import brand_url
 from kilocam.core import CameraKey, format_duration, format_time
 from kilocam.core.settings import MAX_WEIGHT, MIN_WEIGHT
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.camera_options import CameraOptions, Transport
 from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
 from kilocam.events import explain_unknown_class
@@ -38,6 +38,7 @@ from kilocam.fleet import (
     share_login,
     with_login,
 )
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.notifications.muted_cameras import set_muted
 
 CameraId = Annotated[str, Field(description="Id of the camera, unique in its tenant.")]

@@ -5,17 +5,10 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import (
-    BinaryAnswer,
-    Body,
-    Caller,
-    Nothing,
-    OperationSet,
-    Reach,
-    operation,
-)
-from kilocam.core.types.api_model import ApiModel
+from kilocam.api.catalogue import BinaryAnswer, Body, OperationSet, operation
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import DisplayName, Document, DocumentStore, InvalidField, Role, missing_document
+from kilocam.fleet.access.caller import Caller, Reach
 
 _MAX_PLAN_BYTES = 2 << 20
 _SIGNATURES = {"image/png": b"\x89PNG\r\n\x1a\n", "image/jpeg": b"\xff\xd8\xff"}

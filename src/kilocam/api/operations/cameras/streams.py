@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.mask_access import redact_urls_for
 from kilocam.api.operations.cameras.cameras import CameraStatusSource, OneCamera
 from kilocam.api.stream_choice import (
@@ -19,6 +19,7 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.sub_streams import StreamFit
 from kilocam.core.units import DAY_S
 from kilocam.fleet import Camera, Fleet, Role
+from kilocam.fleet.access.caller import Caller, Reach
 
 
 class CameraStreamOut(ApiModel):

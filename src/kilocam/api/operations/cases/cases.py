@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from kilocam.accounts import UserDirectory, hash_password
-from kilocam.api.catalogue import BinaryAnswer, Caller, Nothing, OperationSet, Reach, operation
+from kilocam.api.catalogue import BinaryAnswer, OperationSet, operation
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.operations.cases.case_schemas import (
@@ -32,6 +32,7 @@ from kilocam.api.operations.footage.stored_files import (
     stored_answer,
 )
 from kilocam.core import format_time, now_us
+from kilocam.core.types.api_model import Nothing
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import EventQueries
 from kilocam.events.public_event import event_title
@@ -54,6 +55,7 @@ from kilocam.fleet import (
     hash_secret,
     random_id,
 )
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.operations import NewOperation
 
 _MAX_CLIP_US = HOUR_US

@@ -1,7 +1,7 @@
 """The operations with which administrators preview and order an erasure."""
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.erasure.schemas import (
     EraseEvent,
@@ -17,6 +17,7 @@ from kilocam.api.operations.footage.footage import RangeIn
 from kilocam.api.regions.event_lookup import EventLookup
 from kilocam.core import now_us
 from kilocam.fleet import InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.operations import NewOperation
 
 

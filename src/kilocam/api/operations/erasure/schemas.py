@@ -7,9 +7,9 @@ from pydantic import BaseModel, Field, StringConstraints
 
 from kilocam.api.operations.footage.footage import RangeIn
 from kilocam.api.operations.sites.site_messages import SiteMessage
-from kilocam.api.problems import Problem
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.erasures import ERASE_KIND, Erasure
+from kilocam.fleet.access.problem import Problem
 from kilocam.operations import NewOperation
 from kilocam.sites.erasure_deliveries import PassedErasure, RemainingCopy
 

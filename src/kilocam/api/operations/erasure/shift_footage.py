@@ -11,7 +11,7 @@ from typing import Annotated
 
 from pydantic import BaseModel, Field
 
-from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.cameras.cameras import CameraId
 from kilocam.api.operations.erasure.schemas import ErasureOrder, list_cases, refuse_if_held
@@ -31,6 +31,7 @@ from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
 from kilocam.events.backfill.import_orders import ImportAnalysisOrders
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.fleet import CameraChange, Fleet, FleetNotFound, InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.rules import RuleTitle, load_rule_titles
 from kilocam.importing.client import ImportClient

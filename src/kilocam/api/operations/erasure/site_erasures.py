@@ -7,7 +7,7 @@ from functools import partial
 from itertools import filterfalse
 from uuid import UUID
 
-from kilocam.api.catalogue import Caller, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.erasure.preview import ALWAYS_UNREACHABLE, LocalPreview
 from kilocam.api.operations.erasure.schemas import (
@@ -17,13 +17,14 @@ from kilocam.api.operations.erasure.schemas import (
     Reason,
     SiteErasure,
 )
-from kilocam.api.problems import Problem
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.region_ids import central_id
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError, RetryDelay, check_id
 from kilocam.core.errors import skip_partial_outage
 from kilocam.fleet import Principal, Role, SiteCameras
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.operations import OperationState
 from kilocam.sites.erasure_deliveries import (
     DELIVER_EVERY_S,

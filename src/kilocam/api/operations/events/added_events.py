@@ -7,7 +7,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.operations.footage.footage import Moment
 from kilocam.api.sites.regions import Regions
 from kilocam.core import CameraKey, check_id, format_time, now_us
@@ -33,6 +33,7 @@ from kilocam.events.public_event import EventOut, event_out
 from kilocam.events.search.lexicon import class_of
 from kilocam.events.store.reported_events import MAX_TEXT_LENGTH
 from kilocam.fleet import Fleet, InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
 
 _NAME = "add_event"
 _MAX_AGE_US = 7 * DAY_US

@@ -5,16 +5,17 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Operation
+from kilocam.api.catalogue import Catalogue, Operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.long_calls import LongCalls, OperationStatus
 from kilocam.api.operations.events.events import refuse_unknown_cameras
 from kilocam.api.operations.footage.footage import Moment
-from kilocam.api.problems import Problem
 from kilocam.core import SITE_SCHEME, now_us, url_scheme
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US
 from kilocam.fleet import Camera, Fleet, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.pagination import read_all_pages
 from kilocam.operations import NewOperation
 

@@ -4,16 +4,17 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.footage.footage import RangeIn
-from kilocam.api.problems import Problem
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import RuleHitStore
 from kilocam.fleet import Fleet, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.rules import load_rule_titles
 from kilocam.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 

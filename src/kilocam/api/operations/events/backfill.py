@@ -5,13 +5,12 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.long_requests import IdempotencyKey
 from kilocam.api.operations.events.events import refuse_unknown_cameras
 from kilocam.api.operations.events.rules import check_classes
 from kilocam.api.operations.footage.footage import Moment
-from kilocam.api.problems import Problem
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events import (
@@ -22,6 +21,8 @@ from kilocam.events import (
     labels_of_class,
 )
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 Kind = Annotated[Literal["look_again"], Field(description="Kind of the operation: a back-fill.")]
 

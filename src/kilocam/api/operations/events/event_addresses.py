@@ -5,11 +5,12 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.access_log import HOOK_PATH
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.operations.events.added_events import check_label, normalise_label
 from kilocam.core import CameraKey, check_id, format_time
-from kilocam.core.types.api_model import ApiModel, Ids
+from kilocam.core.types.api_model import ApiModel, Ids, Nothing
 from kilocam.fleet import DisplayName, Fleet, Role
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.event_addresses import EventAddress, EventAddressStore
 
 

@@ -6,13 +6,14 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, RegionalAnswer, operation
+from kilocam.api.catalogue import OperationSet, RegionalAnswer, operation
 from kilocam.api.operations.events.events import is_own_class
 from kilocam.api.sites.regions import Regions
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.reported_events import SIGNAL_LABELS
 from kilocam.events.store.stored_classes import MAX_CLASSES, StoredClasses
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
 
 
 class EventClassList(RegionalAnswer):

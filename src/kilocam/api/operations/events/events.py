@@ -9,11 +9,10 @@ from uuid import UUID
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, OperationSet, Reach, RegionalAnswer, operation
+from kilocam.api.catalogue import OperationSet, RegionalAnswer, operation
 from kilocam.api.input_checks import REPEATABLE, check_time_order
 from kilocam.api.operations.events.name_filters import narrow_to_faces, narrow_to_name
 from kilocam.api.operations.footage.footage import Moment
-from kilocam.api.problems import Problem
 from kilocam.api.regions.event_feed import MAX_WAIT_S, RegionalFeed
 from kilocam.api.regions.event_list import RegionalEventList
 from kilocam.api.regions.event_lookup import EventLookup
@@ -46,6 +45,8 @@ from kilocam.events.public_event import (
     event_out,
 )
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.plates.lists import ANY_LIST, NO_LIST
 
 EVENT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {

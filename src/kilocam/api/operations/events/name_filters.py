@@ -3,13 +3,13 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.api.catalogue import Caller
 from kilocam.api.mask_access import sees_unmasked
-from kilocam.api.problems import Problem
 from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_NOT_SEEN, FACE_STRANGER
 from kilocam.core.types.known_names import KnownNames
 from kilocam.core.types.plates import PlateFilter
 from kilocam.events import EventFilter
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 _FACES = (FACE_KNOWN, FACE_STRANGER, FACE_NOT_SEEN)
 

@@ -9,10 +9,10 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.api.catalogue import Body, Caller, Nothing, OperationSet, operation
+from kilocam.api.catalogue import Body, OperationSet, operation
 from kilocam.api.operations.cameras.layouts import ChosenId
 from kilocam.core import now_us
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import (
     DisplayName,
     DocumentStore,
@@ -21,6 +21,7 @@ from kilocam.fleet import (
     OptionalName,
     Role,
 )
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.plates.importing.columns import CHOSEN_ROLES, ColumnRole, find_roles, parse_roles
 from kilocam.fleet.plates.importing.dates import DateOrder, DateReader, format_limit
 from kilocam.fleet.plates.importing.rows import LeftOutReason, PlateKind, read_rows

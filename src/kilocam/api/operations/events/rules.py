@@ -8,18 +8,19 @@ from urllib.parse import quote
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.operations.cameras.cameras import CameraId
 from kilocam.api.operations.events.events import Limit, refuse_unknown_cameras
 from kilocam.api.operations.footage.footage import Moment, RangeIn
-from kilocam.api.problems import Problem
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import IGNORE_KIND
 from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class
 from kilocam.fleet import Fleet, OptionalName, Role, StoredRule
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.rules import RuleTitle, load_rule_titles
 
 Name = Annotated[str, Field(description="Name of the rule, unique for its camera.")]

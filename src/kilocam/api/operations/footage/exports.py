@@ -5,15 +5,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import (
-    BinaryAnswer,
-    Caller,
-    In,
-    Operation,
-    OperationSet,
-    Reach,
-    operation,
-)
+from kilocam.api.catalogue import BinaryAnswer, In, Operation, OperationSet, operation
 from kilocam.api.long_calls import LongCalls, OperationStatus, Prepare, may_see
 from kilocam.api.operations.footage.stored_files import (
     check_case,
@@ -21,12 +13,13 @@ from kilocam.api.operations.footage.stored_files import (
     stored_answer,
     while_masks_hold,
 )
-from kilocam.api.problems import Problem
 from kilocam.core import format_time, now_us, parse_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US
 from kilocam.evidence import EXPORT_PREFIX, Case, ExportsFull, OperationFiles, StoredFile
 from kilocam.fleet import DocumentStore, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.operations import Finished, NewOperation, OperationKind, OperationRun
 from kilocam.operations.store import missing_operation
 

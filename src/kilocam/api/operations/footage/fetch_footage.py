@@ -5,14 +5,15 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.footage.footage import RangeIn
-from kilocam.api.problems import Problem
 from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import FootageRequest, Role, SiteCameras
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.operations import (
     Finished,
     NewOperation,

@@ -4,11 +4,10 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.footage.footage import Moment
 from kilocam.api.operations.footage.uploads import MAX_IMPORT_FILES, UploadId
-from kilocam.api.problems import Problem
 from kilocam.core import SITE_SCHEME, CameraKey, Span, format_time, merge_spans, now_us, url_scheme
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
@@ -16,6 +15,8 @@ from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ImportAnalysisOrders
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.fleet import Camera, Fleet, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.importing.client import ImportClient
 from kilocam.importing.errors import ImportingError, NoRoomForImport, VideoRefused
 from kilocam.importing.messages import ImportReport, UploadedFile

@@ -6,10 +6,8 @@ from uuid import UUID, uuid5
 from pydantic import BaseModel
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.footage.stored_files import check_case
-from kilocam.api.problems import Problem
 from kilocam.core import Span, now_us
 from kilocam.evidence import Case, KeptClip, OperationFiles
 from kilocam.fleet import (
@@ -19,6 +17,8 @@ from kilocam.fleet import (
     Role,
     SiteCameras,
 )
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.documents import change_document, put_document
 from kilocam.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 from kilocam.playback import FootageTimeline, Playback

@@ -6,12 +6,13 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import BodyStream, Caller, Nothing, OperationSet, operation
-from kilocam.api.problems import Problem
+from kilocam.api.catalogue import BodyStream, OperationSet, operation
 from kilocam.core import KilocamError, format_time, now_us
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.units import DAY_US, format_size
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.importing.camera_names import suggest_camera
 from kilocam.importing.client import ImportClient
 from kilocam.importing.errors import (

@@ -6,12 +6,12 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller
 from kilocam.api.operations.cameras.cameras import CameraStatusSource
 from kilocam.api.operations.health.camera_checks import LACK_OF_TIME
 from kilocam.core import KilocamError
 from kilocam.core.types.analysis_effort import Effort, EffortCause, EffortReports, describe_effort
 from kilocam.core.types.api_model import ApiModel
+from kilocam.fleet.access.caller import Caller
 from kilocam.notifications.problems.findings import HealthFinding
 
 

@@ -12,7 +12,7 @@ from typing import Annotated, Literal
 from pydantic import AfterValidator, Field
 
 from kilocam import __version__
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Catalogue, Operation
 from kilocam.api.mask_access import redact_urls_for
 from kilocam.api.operations.health.camera_effort import CameraEffortOut
 from kilocam.api.operations.health.checks import HealthCheck
@@ -25,6 +25,7 @@ from kilocam.core.problem_kinds import PROBLEM_KINDS, describe_problem
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import SECOND_US
 from kilocam.fleet import SYSTEM, Fleet, Role
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.reports import ReportReader
 from kilocam.notifications.problems.findings import (
     OFF,

@@ -7,13 +7,14 @@ from typing import Annotated
 
 from pydantic import BaseModel, Field
 
-from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.operations.health.checks import HealthCheck
 from kilocam.api.operations.health.overview import HealthIn, HealthOut
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError
+from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Principal, Role
+from kilocam.fleet.access.caller import Caller
 from kilocam.notifications.problems.findings import (
     OFF,
     Audience,

@@ -9,27 +9,21 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import (
-    BinaryAnswer,
-    Caller,
-    Nothing,
-    OperationSet,
-    Reach,
-    RegionalAnswer,
-    operation,
-)
+from kilocam.api.catalogue import BinaryAnswer, OperationSet, RegionalAnswer, operation
 from kilocam.api.operations.cameras.cameras import CameraStatusSource, OneCamera
 from kilocam.api.operations.health.shared_results import SharedResults
-from kilocam.api.problems import Problem
 from kilocam.api.regions.camera_split import split_cameras
 from kilocam.api.sites.regions import Regions
 from kilocam.api.stream_choice import StreamRequest
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.machine.resources import machine_cores
+from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.reported_status import ReportedCameraStatus, offline_reason
 from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.events.store.active_cameras import ActiveCamera
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.playback import Jpeg, NoFootage, Playback
 
 _FRESH_US = 2 * SECOND_US

@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 
 from pydantic import Field, ValidationError
 
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.operations.outputs.outputs import StreamOut, stream_out
 from kilocam.api.tenant_reach import NetworkGuard
@@ -17,9 +17,10 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.settings import StreamSettings
 from kilocam.core.settings.outputs import SaslMechanism
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.units import DAY_US, SECOND_US
 from kilocam.fleet import AddressCipher, Fleet, InvalidField, Keyring, Role
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.errors import DecryptionFailed
 from kilocam.outputs import OutputStatusReader, check_outputs, cursor_name
 from kilocam.outputs.output_config import RESTRICTABLE_KINDS

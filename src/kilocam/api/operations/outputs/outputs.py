@@ -4,11 +4,12 @@ from typing import Annotated, Any
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Catalogue, Operation
 from kilocam.api.long_calls import LongCalls, OperationStatus
 from kilocam.core import KilocamError, format_time
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller
 from kilocam.operations import NewOperation
 from kilocam.outputs import (
     OutputDeadLetter,

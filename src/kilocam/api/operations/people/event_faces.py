@@ -8,18 +8,19 @@ from typing import Annotated, Protocol
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.mask_access import MaskAccess
 from kilocam.api.operations.people.site_copies import FaceNumbers, PersonId
-from kilocam.api.problems import Problem
 from kilocam.api.sites.regions import Regions
 from kilocam.core import CameraKey, KilocamError
+from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.event_attributes import FACE_KNOWN
 from kilocam.core.types.faces import FaceSample
 from kilocam.events import Event, EventQueries
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 _MAX_PHOTO_LENGTH = 200_000
 

@@ -7,13 +7,14 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, OperationSet, RegionalAnswer, operation
+from kilocam.api.catalogue import OperationSet, RegionalAnswer, operation
 from kilocam.api.operations.events.events import permitted_cameras
 from kilocam.api.operations.people.site_copies import SitePeople
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import current_language, translate, use_language
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Fleet, FleetConflict, InvalidField, Role
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.people.types import OWN_SETTINGS, FaceSettings
 
 _MAX_CAMERAS = 1000

@@ -11,26 +11,19 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.catalogue import (
-    BinaryAnswer,
-    Body,
-    Caller,
-    Nothing,
-    OperationSet,
-    RegionalAnswer,
-    operation,
-)
+from kilocam.api.catalogue import BinaryAnswer, Body, OperationSet, RegionalAnswer, operation
 from kilocam.api.operations.events.events import OneEvent
 from kilocam.api.operations.people.event_faces import EventFaces, FaceSampler
 from kilocam.api.operations.people.face_settings import InLanguage
 from kilocam.api.operations.people.site_copies import PeopleStores, PersonId, SitePeople
-from kilocam.api.problems import Problem
 from kilocam.api.regions.event_lookup import EventLookup
 from kilocam.core.languages import current_language, use_language
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.faces import MAX_PHOTO_BYTES, FaceSample
 from kilocam.core.types.known_names import name_key
 from kilocam.fleet import DecryptionFailed, DisplayName, InvalidField, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.documents import missing_document
 from kilocam.fleet.people.types import FaceSettings, KnownPerson, PhotoOrigin
 

@@ -17,17 +17,18 @@ from typing import Annotated
 
 from pydantic import Field, FiniteFloat
 
-from kilocam.api.catalogue import Caller, Nothing
-from kilocam.api.problems import Problem
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError, RetryDelay, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import task_failure
+from kilocam.core.types.api_model import Nothing
 from kilocam.core.units import MINUTE_US
 from kilocam.events.store.faces import EventFaceStore, clear_person
 from kilocam.fleet import DocumentStore, FleetNotFound, Principal, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.fleet.people.types import (

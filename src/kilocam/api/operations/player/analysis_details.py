@@ -6,11 +6,10 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.operations.events.events import SightOut
 from kilocam.api.operations.footage.footage import RangeIn
-from kilocam.api.problems import Problem
 from kilocam.core import Span, format_time
 from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.core.types.analysis_results import SkipReason
@@ -20,6 +19,8 @@ from kilocam.core.types.geometry import Box, overlaps
 from kilocam.core.units import MINUTE_US
 from kilocam.events.store.window_pictures import ANALYSED, StoredWindow
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.reports.timeline.event_timeline import EventTimeline, ObjectTrack
 
 _MAX_MINUTES = 2

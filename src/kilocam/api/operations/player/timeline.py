@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import NO_CAMERA, Caller, OperationSet, Reach, RegionalAnswer, operation
+from kilocam.api.catalogue import OperationSet, RegionalAnswer, operation
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.events.events import Limit, Restricted, event_filter, permitted_cameras
 from kilocam.api.operations.footage.footage import (
@@ -16,7 +16,6 @@ from kilocam.api.operations.footage.footage import (
     check_picture_part,
     check_range,
 )
-from kilocam.api.problems import Problem
 from kilocam.api.regions.camera_split import split_cameras
 from kilocam.api.regions.event_lookup import RegionEvent
 from kilocam.api.sites.regions import Regions
@@ -27,6 +26,8 @@ from kilocam.core.types.geometry import overlaps
 from kilocam.events import EventFilter
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.reports.timeline.event_timeline import EventTimeline
 
 _MAX_CAMERAS = 9

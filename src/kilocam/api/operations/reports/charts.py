@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, tzinfo
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import NO_CAMERA, BinaryAnswer, Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import BinaryAnswer, OperationSet, operation
 from kilocam.api.operations.events.events import check_labels, permitted_cameras, split_names
 from kilocam.api.operations.reports.chart_schemas import (
     ChartFilter,
@@ -20,7 +20,6 @@ from kilocam.api.operations.reports.chart_schemas import (
     write_hours_csv,
 )
 from kilocam.api.operations.typed_times import ZoneOf
-from kilocam.api.problems import Problem
 from kilocam.api.regions.camera_split import refuse_if_silent, split_cameras
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.core import format_time, now_us
@@ -29,6 +28,8 @@ from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.units import find_timezone
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.fleet import Fleet, FleetNotFound, InvalidField, Role
+from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.reports.charts.hours import ChartHour, add_hours
 from kilocam.reports.charts.service import ChartScope, ChartService
 

@@ -12,8 +12,7 @@ from zoneinfo import ZoneInfo
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import NO_CAMERA, Caller, OperationSet, RegionalAnswer, operation
-from kilocam.api.problems import Problem
+from kilocam.api.catalogue import OperationSet, RegionalAnswer, operation
 from kilocam.api.sites.regions import Regions
 from kilocam.core import Clock, format_time
 from kilocam.core.cache import Cache
@@ -22,6 +21,8 @@ from kilocam.events import DayNotStored, Event
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.events.search.silent_regions import describe_silent_regions
 from kilocam.fleet import Fleet, Role
+from kilocam.fleet.access.caller import NO_CAMERA, Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.reports.digest.anomalies import describe_anomaly
 from kilocam.reports.digest.daily_digest import (
     FIRST_DAY,

@@ -8,13 +8,13 @@ from pydantic import Field
 
 from kilocam.accounts import UserDirectory
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import BinaryAnswer, Caller, Nothing, OperationSet, Reach, operation
+from kilocam.api.catalogue import BinaryAnswer, OperationSet, operation
 from kilocam.api.operations.cameras.cameras import CameraId
 from kilocam.api.operations.events.events import Limit
 from kilocam.api.operations.review.seen_events import name_actor
 from kilocam.core import CameraKey, format_time
 from kilocam.core.ids import EventSource
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.object_classes import CAMERA_GROUPS, DETECTOR_LABELS, KIND_OF
 from kilocam.events import Event, EventQueries, EventsNotFound
 from kilocam.events.corrections.store import (
@@ -26,6 +26,7 @@ from kilocam.events.corrections.store import (
 )
 from kilocam.events.public_event import Box, box_out
 from kilocam.fleet import InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.playback import Playback, PlaybackError
 
 _PATH = "/v1/cameras/{id}/corrections"

@@ -6,7 +6,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import BinaryAnswer, Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import BinaryAnswer, OperationSet, operation
 from kilocam.api.operations.cameras.cameras import CameraId
 from kilocam.api.operations.footage.footage import Moment, parse_picture_part
 from kilocam.api.stream_choice import STORED_AFTER_US
@@ -14,6 +14,7 @@ from kilocam.core import now_us
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.playback import Playback
 
 _MAX_WIDTH = 640

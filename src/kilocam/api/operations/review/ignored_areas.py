@@ -9,7 +9,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.operations.events.rules import (
     OneRule,
     Points,
@@ -17,10 +17,11 @@ from kilocam.api.operations.events.rules import (
     Schedule,
     check_classes,
 )
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.camera_rules import IGNORE_KIND
 from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.fleet import Fleet, FleetConflict, FleetNotFound, OptionalName, Role, StoredRule
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.rules import RuleTitle, load_rule_titles
 
 _PATH = "/v1/cameras/{id}/ignored-areas"

@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 
 from kilocam.accounts import UserDirectory
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import NO_CAMERA, Caller, Nothing, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.operations.events.events import (
     EventList,
     event_filter,
@@ -52,7 +52,6 @@ from kilocam.api.operations.review.schemas import (
     UndoMark,
 )
 from kilocam.api.operations.review.seen_events import name_actor
-from kilocam.api.problems import Problem
 from kilocam.api.regions.camera_split import CameraSplit, refuse_if_silent, split_cameras
 from kilocam.api.regions.pages import PageOrder, SortKey, merge_pages, page_start
 from kilocam.api.regions.positions import format_positions, parse_positions
@@ -61,11 +60,14 @@ from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import current_language, use_language
 from kilocam.core.names import NamedCamera
+from kilocam.core.types.api_model import Nothing
 from kilocam.events import CYCLIST
 from kilocam.events.public_event import event_out
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import ResultPage
 from kilocam.fleet import Fleet, InvalidField, Role
+from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.reports.digest.anomalies import describe_anomaly
 from kilocam.reports.review.neighbours import find_neighbours
 from kilocam.reports.review.service import ReviewService

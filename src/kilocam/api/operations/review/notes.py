@@ -6,13 +6,13 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import date, tzinfo
 
-from kilocam.api.catalogue import Caller
 from kilocam.api.operations.reports.digest import DigestOperations
 from kilocam.api.operations.review.schemas import BlindTimeOut
 from kilocam.core import Span, format_time, merge_spans, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Micro
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
+from kilocam.fleet.access.caller import Caller
 from kilocam.reports.digest.daily_digest import Digest
 from kilocam.reports.review.ranges import CameraRange
 

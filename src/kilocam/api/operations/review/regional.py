@@ -10,14 +10,14 @@ from uuid import UUID
 from pydantic import AfterValidator, Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.operations.review.notes import BlindTime, ReviewDigests, find_blind_times
 from kilocam.api.regions.event_lookup import RegionEvent
 from kilocam.api.sites.regions import Regions
-from kilocam.core.types.api_model import Micro
+from kilocam.core.types.api_model import Micro, Nothing
 from kilocam.core.units import find_timezone
 from kilocam.events.search.clock_times import local_time_us
 from kilocam.fleet import Fleet
+from kilocam.fleet.access.caller import Caller
 from kilocam.reports.digest.anomalies import Anomaly
 from kilocam.reports.digest.daily_digest import Digest
 from kilocam.reports.review.ranges import CameraRange

@@ -7,23 +7,16 @@ from uuid import UUID, uuid4
 from pydantic import Field
 
 from kilocam.accounts import UserDirectory
-from kilocam.api.catalogue import (
-    NO_CAMERA,
-    Caller,
-    Nothing,
-    OperationSet,
-    Reach,
-    RegionalAnswer,
-    operation,
-)
+from kilocam.api.catalogue import OperationSet, RegionalAnswer, operation
 from kilocam.api.operations.alerts.inbox import ListReviewed
 from kilocam.api.operations.events.events import split_names
 from kilocam.api.operations.review.schemas import SeenMark
 from kilocam.api.regions.camera_split import split_cameras
 from kilocam.api.sites.regions import CENTRAL, Regions
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.units import DAY_US
 from kilocam.fleet import InvalidField, Role
+from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
 from kilocam.reports.review.service import ReviewService
 
 

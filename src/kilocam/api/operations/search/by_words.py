@@ -8,7 +8,7 @@ from datetime import UTC, tzinfo
 from functools import partial
 
 from kilocam.api.camera_lookup import CameraLookup, access_filter
-from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.operations.events.events import (
     check_labels,
@@ -76,6 +76,7 @@ from kilocam.events.search.near_speech import (
 from kilocam.events.search.silent_regions import describe_silent_regions
 from kilocam.events.search.vocabulary import COLOURS
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
 
 _NEAR_SCORE = 0.5
 

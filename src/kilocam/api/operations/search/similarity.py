@@ -12,7 +12,7 @@ from uuid import UUID
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup, access_filter
-from kilocam.api.catalogue import Body, Caller, OperationSet, Reach, RegionalAnswer, operation
+from kilocam.api.catalogue import Body, OperationSet, RegionalAnswer, operation
 from kilocam.api.input_checks import REPEATABLE, check_time_order
 from kilocam.api.operations.events.events import (
     Limit,
@@ -28,7 +28,6 @@ from kilocam.api.operations.search.picture_matches import (
     Wait,
     progress_out,
 )
-from kilocam.api.problems import Problem
 from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
 from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.api.regions.questions.similar_events import (
@@ -55,6 +54,8 @@ from kilocam.events import (
 from kilocam.events.errors import NoVectorSupport
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.documents import DocumentStore
 from kilocam.visual_search.embeddings.routes import Reason, Sighting, choose_sightings
 from kilocam.visual_search.embeddings.same_object import SameObjects, SameObjectSearch

@@ -8,9 +8,9 @@ from typing import Protocol
 from uuid import UUID
 
 from kilocam.api.peers import ApiPeers
-from kilocam.api.problems import Problem
 from kilocam.core import CameraKey
 from kilocam.core.types.reported_status import ReportedCameraStatus
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 
 

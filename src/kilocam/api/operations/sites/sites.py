@@ -12,7 +12,7 @@ from errno import ENOSPC
 from typing import Protocol
 from uuid import UUID
 
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.operations.cameras.cameras import CameraStatusSource
 from kilocam.api.operations.sites.site_messages import (
     HourIn,
@@ -32,9 +32,9 @@ from kilocam.api.operations.sites.site_messages import (
 )
 from kilocam.api.operations.sites.site_sharing import SiteSharing, SiteTurn, hash_masks
 from kilocam.api.peers import ApiPeers
-from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, format_time, now_us
 from kilocam.core.types.analysis_results import TimedBox
+from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.event_attributes import ATTRIBUTES
 from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
 from kilocam.core.units import DAY_US
@@ -42,6 +42,8 @@ from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.events.imported_ranges import ImportedRange
 from kilocam.events.public_event import SiteEventIn
 from kilocam.fleet import Role, SiteCameras
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.fleet.site_cameras import SiteCameraNames
 from kilocam.record import FormatError, tolerated_ahead_us

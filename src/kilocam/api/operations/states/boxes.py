@@ -7,12 +7,11 @@ from typing import Annotated
 from pydantic import BeforeValidator, Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, OperationSet, Reach, RegionalAnswer, operation
+from kilocam.api.catalogue import OperationSet, RegionalAnswer, operation
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.cameras.cameras import CameraId
 from kilocam.api.operations.events.events import permitted_cameras, split_names
 from kilocam.api.operations.states.schemas import BOX_PATH, BOXES_PATH, OneStateBox, StateBoxRange
-from kilocam.api.problems import Problem
 from kilocam.api.regions.state_boxes import StateBoxLookup
 from kilocam.api.sites.links import SiteLinks
 from kilocam.core import CameraKey, format_time, now_us
@@ -25,6 +24,8 @@ from kilocam.events import EventQueries
 from kilocam.events.public_event import box_out
 from kilocam.events.state_boxes.history import load_history
 from kilocam.fleet import DisplayName, Fleet, InvalidField, OptionalName, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 
 _MAX_STATES = 6
 _MAX_NAME_LENGTH = 40

@@ -4,15 +4,16 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import BinaryAnswer, Caller, Nothing, OperationSet, Reach, operation
+from kilocam.api.catalogue import BinaryAnswer, OperationSet, operation
 from kilocam.api.operations.footage.footage import Moment
 from kilocam.api.operations.states.past import StatePastOperations, StatePastOut
 from kilocam.api.operations.states.schemas import BOX_PATH, OneStateBox, StateBoxRange
 from kilocam.core import CameraKey, format_time
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.state_boxes import UNKNOWN_STATE
 from kilocam.fleet import DisplayName, InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.visual_search.state_teaching.service import StateTeaching
 
 _HEADERS = {"Cache-Control": "private, max-age=300", "Vary": "Cookie, Authorization"}

@@ -6,16 +6,17 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, OperationSet, Reach, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.states.schemas import BOX_PATH, OneStateBox, StateBoxRange
-from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.state_boxes import HISTORY_KIND, StateBox
 from kilocam.core.units import DAY_US
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.operations import NewOperation, OperationConflict, OperationRecord, OperationState
 
 _DAYS, _MAX_DAYS = 2, 31

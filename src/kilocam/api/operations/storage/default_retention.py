@@ -5,7 +5,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.operations.storage.retention import (
     RetentionDurations,
     RetentionOperations,
@@ -17,10 +17,11 @@ from kilocam.api.operations.storage.retention_preview import (
     RetentionPreview,
     sum_losses,
 )
-from kilocam.api.problems import Problem
 from kilocam.core.settings import StorageSettings
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import SYSTEM, Fleet, FleetConflict, InvalidField, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.reports import ReportReader
 from kilocam.retention.rule_store import (
     CHOSEN_RULE_ID,

@@ -7,11 +7,11 @@ from typing import Annotated
 from pydantic import Field
 from typing_extensions import override
 
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.core import SITE_SCHEME, format_duration
 from kilocam.core.settings import StorageSettings
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.retention_rule import FOR_EVER_US, RetentionRule, check_margin
 from kilocam.core.units import DAY_US
 from kilocam.fleet import (
@@ -23,6 +23,7 @@ from kilocam.fleet import (
     OptionalName,
     Role,
 )
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.reports import ReportReader
 from kilocam.retention.rule_store import (
     RULE_FIELDS,

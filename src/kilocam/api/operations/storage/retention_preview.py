@@ -8,7 +8,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.operations.cameras.cameras import CameraStatusSource
 from kilocam.api.operations.storage.retention import ChangeRetention, RetentionOperations
 from kilocam.core import SITE_SCHEME, CameraKey, Gap, Span, now_us
@@ -16,6 +16,7 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.retention_rule import LostAges, RetentionRule, lost_ages
 from kilocam.core.units import format_size
 from kilocam.fleet import CameraDetails, Fleet, Role, Tags
+from kilocam.fleet.access.caller import Caller
 from kilocam.playback.errors import PlaybackError
 from kilocam.playback.service import Playback
 from kilocam.retention.forecast import ASSUMED_SHARES

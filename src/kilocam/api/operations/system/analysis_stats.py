@@ -7,7 +7,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, OperationSet, Reach, RegionalAnswer, operation
+from kilocam.api.catalogue import OperationSet, RegionalAnswer, operation
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.ask.reads import read_analysis
 from kilocam.api.operations.events.events import permitted_cameras, split_names
@@ -29,6 +29,7 @@ from kilocam.events import (
     total_stages,
 )
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
 
 _STAGES = (GATE, "residual", "decode", "difference", "detector", "whole", "tiles", "detail", AUDIT)
 """In the order in which a window goes through them."""

@@ -13,12 +13,13 @@ from typing import Annotated
 from pydantic import BaseModel, Field, ValidationError
 
 from kilocam import __version__
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.draining import Drain
 from kilocam.api.peers import ApiPeers
-from kilocam.api.problems import Problem
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import SYSTEM, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 
 class ApiServerOut(BaseModel):

@@ -4,11 +4,12 @@ from typing import Annotated, Protocol
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
-from kilocam.api.problems import Problem
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.core import format_time
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import SYSTEM, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.machines import (
     MachineConflict,
     MachineError,

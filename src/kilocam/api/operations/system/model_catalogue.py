@@ -9,11 +9,10 @@ from typing import Annotated, Protocol
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
+from kilocam.api.catalogue import OperationSet, operation
 from kilocam.api.long_calls import LongCalls, OperationStatus
-from kilocam.api.problems import Problem
 from kilocam.core import KilocamError
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.model_states import (
     INTERRUPTED,
     CatalogueStatus,
@@ -21,6 +20,8 @@ from kilocam.core.types.model_states import (
     MachineModels,
 )
 from kilocam.fleet import SYSTEM, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.operations import (
     Finished,
     NewOperation,

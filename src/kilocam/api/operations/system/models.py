@@ -5,9 +5,10 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, operation
-from kilocam.core.types.api_model import ApiModel
+from kilocam.api.catalogue import OperationSet, operation
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller
 
 
 class AgreementOut(ApiModel):

@@ -6,15 +6,16 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, OperationSet, Reach, RegionalAnswer, operation
+from kilocam.api.catalogue import OperationSet, RegionalAnswer, operation
 from kilocam.api.long_calls import KINDS, LongCalls, OperationStatus, may_see, operation_status
 from kilocam.api.operations.events.backfill import BackfillOperations, OperationOut
 from kilocam.api.operations.system.model_catalogue import ADD_MODEL
-from kilocam.api.problems import Problem
 from kilocam.api.sse import KEEPALIVE_S, ListenerLimit
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.backfill.requests import BACKFILL_KIND
 from kilocam.fleet import SYSTEM, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.operations import OperationNotFound, OperationRecord, OperationsUnavailable
 from kilocam.operations.store import missing_operation
 

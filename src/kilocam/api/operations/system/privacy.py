@@ -4,9 +4,10 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Nothing, OperationSet, Reach, operation
-from kilocam.core.types.api_model import ApiModel
+from kilocam.api.catalogue import OperationSet, operation
+from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Fleet, Role
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.people.types import FaceSettings
 from kilocam.fleet.privacy import load_privacy_switches
 

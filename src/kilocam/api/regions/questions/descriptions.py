@@ -8,7 +8,6 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller
 from kilocam.api.regions.questions.inquiries import Inquiry, join_problems
 from kilocam.api.regions.questions.queries import LONGEST_COMPARISON_S, SharedQueries
 from kilocam.api.sites.regions import CENTRAL
@@ -17,6 +16,7 @@ from kilocam.events.search.event_search import MAX_PAGE_SIZE
 from kilocam.events.search.hybrid import PictureSearch, RankPictures
 from kilocam.events.search.merging import merge_picture_matches
 from kilocam.events.types import EventFilter, PictureMatches
+from kilocam.fleet.access.caller import Caller
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,6 @@ from typing import Any, Literal, TypeVar
 
 from pydantic_core import to_json
 
-from kilocam.api.catalogue import Caller
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.core import KilocamError
@@ -20,6 +19,7 @@ from kilocam.core.languages import translate
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.zone_name import ZoneName
 from kilocam.fleet import Fleet
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.rules import CameraZone
 
 _LATE_S = 0.6

@@ -18,7 +18,6 @@ from pydantic import Field
 from typing_extensions import override
 
 from kilocam.api.camera_lookup import CameraLookup, access_filter
-from kilocam.api.catalogue import Caller
 from kilocam.api.regions.camera_split import CameraSplit, split_cameras
 from kilocam.api.regions.event_list import refuse_unread_plates, without_names
 from kilocam.api.regions.event_lookup import EventLookup, RegionEvent
@@ -49,6 +48,7 @@ from kilocam.events.types import (
     SearchMatch,
 )
 from kilocam.fleet import Fleet
+from kilocam.fleet.access.caller import Caller
 
 LONGEST_COMPARISON_S = 90.0
 """For a region to load its model, and to wait for embeddings."""

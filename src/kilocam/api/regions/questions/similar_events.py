@@ -11,8 +11,6 @@ from typing import Annotated
 from pydantic import BaseModel, ConfigDict, Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller
-from kilocam.api.problems import Problem
 from kilocam.api.regions.questions.inquiries import Inquiry, join_problems
 from kilocam.api.regions.questions.queries import LONGEST_COMPARISON_S, SharedQueries
 from kilocam.api.sites.regions import CENTRAL
@@ -25,6 +23,8 @@ from kilocam.events.errors import (
     NoVectorSupport,
 )
 from kilocam.events.search.merging import merge_progress, merge_similar
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.documents import DocumentStore
 from kilocam.fleet.privacy import load_privacy_switches
 from kilocam.visual_search.embeddings.same_object import (
