@@ -10,7 +10,8 @@ from unittest.mock import Mock
 
 from fastapi import FastAPI
 
-from kilocam.api import ApiServices, Catalogue, make_app, operations
+from kilocam.api import ApiServices, Catalogue, make_app
+from kilocam.api import endpoints as operations
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_hook import EventHookRoutes
 from kilocam.api.routes.event_stream import EventStreamRoutes

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.operations.search.similarity import SimilarityOperations
+from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.core import SystemClock
 from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.database import TenantDatabase
@@ -81,8 +81,8 @@ class PictureSearches:
 
     def operations(
         self, cameras: CameraLookup, problem: Callable[[], Awaitable[str]], encode: EncodeImage
-    ) -> SimilarityOperations:
-        return SimilarityOperations(
+    ) -> SimilarityEndpoints:
+        return SimilarityEndpoints(
             index=SimilarityIndex(self.database),
             same_objects=self.same_objects,
             events=self.events,

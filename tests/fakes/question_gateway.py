@@ -37,22 +37,22 @@ from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.operations.ask.ask import AskOperations
-from kilocam.api.operations.ask.reads import AnswerSources
-from kilocam.api.operations.cameras.cameras import CameraOperations
-from kilocam.api.operations.events.backfill import BackfillOperations
-from kilocam.api.operations.events.events import EventOperations
-from kilocam.api.operations.events.rules import RuleOperations
-from kilocam.api.operations.footage.footage import FootageOperations
-from kilocam.api.operations.reports.digest import DigestOperations
-from kilocam.api.operations.search.by_words import SearchOperations
-from kilocam.api.operations.system.analysis_stats import AnalysisOperations
-from kilocam.api.operations.system.operation_states import StateOperations
+from kilocam.api.endpoints.ask.ask import AskEndpoints
+from kilocam.api.endpoints.ask.reads import AnswerSources
+from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
+from kilocam.api.endpoints.events.backfill import BackfillEndpoints
+from kilocam.api.endpoints.events.events import EventEndpoints
+from kilocam.api.endpoints.events.rules import RuleEndpoints
+from kilocam.api.endpoints.footage.footage import FootageEndpoints
+from kilocam.api.endpoints.reports.digest import DigestEndpoints
+from kilocam.api.endpoints.search.by_words import SearchEndpoints
+from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
+from kilocam.api.endpoints.system.operation_states import OperationStateEndpoints
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit
 from kilocam.api.regions.object_paths import PathLookup
-from kilocam.api.rest import mount_operations
+from kilocam.api.rest import mount_endpoints
 from kilocam.api.sites.regions import Regions
 from kilocam.ask import AskService
 from kilocam.core import CameraKey, GapCause
@@ -197,30 +197,30 @@ async def question_gateway(
         async with ChangeFeed(events) as feed:
             app, catalogue = FastAPI(), Catalogue()
             install_error_handlers(app, translator)
-            CameraOperations(
+            CameraEndpoints(
                 fleet,
                 _NoRecorders(),
                 UserDirectory(fleet, folder / "users.json"),
                 TenantNetworks({}),
             ).register(catalogue)
-            FootageOperations(playback, cameras).register(catalogue)
-            EventOperations(events, feed, cameras).register(catalogue)
-            SearchOperations(events, cameras).register(catalogue)
+            FootageEndpoints(playback, cameras).register(catalogue)
+            EventEndpoints(events, feed, cameras).register(catalogue)
+            SearchEndpoints(events, cameras).register(catalogue)
             searches = PictureSearches(database)
             similarity = searches.operations(cameras, _nothing, no_picture)
             similarity.register(catalogue)
             backfills = BackfillRequestStore(database, share=0.5)
-            AnalysisOperations(events, cameras, backfills).register(catalogue)
-            backfill = BackfillOperations(backfills, cameras)
+            AnalysisEndpoints(events, cameras, backfills).register(catalogue)
+            backfill = BackfillEndpoints(backfills, cameras)
             backfill.register(catalogue)
-            StateOperations(long, backfill).register(catalogue)
+            OperationStateEndpoints(long, backfill).register(catalogue)
             hits = RuleHitStore(database, load_camera_rules)
-            RuleOperations(fleet, hits, cameras).register(catalogue)
+            RuleEndpoints(fleet, hits, cameras).register(catalogue)
             asking = asking or AskService(clock=FakeClock(NOW))
             judge = PictureCheckService(
                 database, searches.embedder, searches.missing, vision or LocalVisionModel(folder)
             )
-            digests = DigestOperations(
+            digests = DigestEndpoints(
                 DigestService(database, UTC, FakeClock(NOW)), fleet, cameras, zone_of=lambda _: UTC
             )
             sources = AnswerSources(
@@ -237,8 +237,8 @@ async def question_gateway(
                 searches=SavedSearchStore(database, events),
                 pictures=PictureChecks(judge, cameras, playback),
             )
-            AskOperations(asking, sources, translator, limit).register(catalogue)
-            mount_operations(app, catalogue, CallerAuthenticator(fleet.tokens, sessions, limit))
+            AskEndpoints(asking, sources, translator, limit).register(catalogue)
+            mount_endpoints(app, catalogue, CallerAuthenticator(fleet.tokens, sessions, limit))
             windows = WindowWriter(database, VERSION, rules_of=load_camera_rules)
             enrichments = EnrichmentStore(database)
             yield QuestionGateway(app, sessions, windows, enrichments, fleet, catalogue, database)

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 from tests.unit.ask.test_service import FakeData
 
 from kilocam.alerts.abilities import CameraAbility
-from kilocam.api.operations.alerts.saved_searches import SavedSearchOperations, SaveSearch
+from kilocam.api.endpoints.alerts.saved_searches import SavedSearchEndpoints, SaveSearch
 from kilocam.ask import AskService
 from kilocam.ask.recognition_setup import RecognitionSetup
 
@@ -21,11 +21,11 @@ class _Gate(FakeData):
 
 
 async def read_at_gate(_caller, question, _times):
-    """`AskOperations.read_alert` for a tenant with the one camera `gate`."""
+    """`AskEndpoints.read_alert` for a tenant with the one camera `gate`."""
     return await AskService().read_alert(question, lambda *_: _Gate(1))
 
 
 async def save_sentence(searches, tenant, name, text, **options):
     """Save it as `POST /v1/searches` does."""
-    operations = SavedSearchOperations(searches, None, read_at_gate, **options)
+    operations = SavedSearchEndpoints(searches, None, read_at_gate, **options)
     return await operations.save(SimpleNamespace(tenant=tenant), SaveSearch(name=name, query=text))

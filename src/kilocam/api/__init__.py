@@ -1,19 +1,19 @@
-"""The HTTP API: a catalogue of typed operations, served by REST and MCP, with authentication.
+"""The HTTP API: a catalogue of typed endpoints, served by REST and MCP, with authentication.
 
-Owns: operations and their schemas, who may call them, REST, live pictures, sign-in, limits, problem
+Owns: endpoints and their schemas, who may call them, REST, live pictures, sign-in, limits, problem
 details, health.
-Never does: SQL, decoding, camera protocols; operations call the packages below.
+Never does: SQL, decoding, camera protocols; endpoints call the packages below.
 Start reading at: `catalogue.py`, then `rest.py` and `operations/`.
 """
 
 from kilocam.api.app import ApiServices, HealthSources, make_app
-from kilocam.api.catalogue import BinaryAnswer, Catalogue, Operation
+from kilocam.api.catalogue import BinaryAnswer, Catalogue, Endpoint
 
 __all__ = [
     "ApiServices",
     "BinaryAnswer",
     "Catalogue",
+    "Endpoint",
     "HealthSources",
-    "Operation",
     "make_app",
 ]

@@ -25,6 +25,11 @@ from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Catalogue, NarrowToRegion
 from kilocam.api.draining import Drain, DrainMiddleware
+from kilocam.api.endpoints.cameras.camera_controls import CONTROL_PROBLEMS
+from kilocam.api.endpoints.events.events import EVENT_PROBLEMS
+from kilocam.api.endpoints.footage.uploads import IMPORT_PROBLEMS
+from kilocam.api.endpoints.outputs.outputs import OUTPUT_PROBLEMS
+from kilocam.api.endpoints.sites.sites import SITE_PROBLEMS
 from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.lazy_route import LazyRoute
 from kilocam.api.long_calls import OPERATION_PROBLEMS
@@ -37,15 +42,10 @@ from kilocam.api.middleware import (
     PrivateByDefaultMiddleware,
 )
 from kilocam.api.openapi import PROBLEM_RESPONSE, OpenApiDocument
-from kilocam.api.operations.cameras.camera_controls import CONTROL_PROBLEMS
-from kilocam.api.operations.events.events import EVENT_PROBLEMS
-from kilocam.api.operations.footage.uploads import IMPORT_PROBLEMS
-from kilocam.api.operations.outputs.outputs import OUTPUT_PROBLEMS
-from kilocam.api.operations.sites.sites import SITE_PROBLEMS
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit
-from kilocam.api.rest import mount_operations
+from kilocam.api.rest import mount_endpoints
 from kilocam.api.routes.live_websocket import LiveWebSocket
 from kilocam.api.routes.sign_in import mount_sign_in
 from kilocam.api.routes.whep import mount_whep
@@ -221,7 +221,7 @@ def make_app(services: ApiServices, sites: SiteCalls | None = None) -> FastAPI:
         app, services.tokens, services.sessions, identity, services.limit, zone_of=services.zone_of
     )
     services.media_links.name_viewers(services.catalogue)
-    mount_operations(app, services.catalogue, identity, services.narrow)
+    mount_endpoints(app, services.catalogue, identity, services.narrow)
     McpEndpoint(services.catalogue, identity, translator).mount(app)
     services.media_links.mount(app, services.playback)
     LiveWebSocket(services.playback, services.cameras, identity, translator, sites=sites).mount(app)

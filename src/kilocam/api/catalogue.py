@@ -1,6 +1,6 @@
-"""The catalogue of typed operations, which REST and MCP serve.
+"""The catalogue of typed endpoints, which REST and MCP serve.
 
-An operation declares its input, its output and the role that it needs. REST and MCP only translate
+An endpoint declares its input, its output and the role that it needs. REST and MCP only translate
 their protocol, so limits and errors are the same for both.
 """
 
@@ -30,8 +30,8 @@ from kilocam.fleet import (
 from kilocam.fleet.access.caller import Caller, Reach
 
 MAX_BODY_BYTES = 1 << 20
-"""Enough for JSON; operations that accept media have their own limit."""
-REGION_OPERATIONS = frozenset({
+"""Enough for JSON; endpoints that accept media have their own limit."""
+REGION_ENDPOINTS = frozenset({
     "list_events", "poll_events", "search", "search_by_picture", "ask",
     "list_incidents", "count_incidents", "list_incident_days",
     "get_review_notes", "mark_seen", "count_by_hour", "export_counts", "list_active_cameras",
@@ -90,7 +90,7 @@ async def close_body(body: AsyncIterable[object]) -> None:
 
 
 Body = Callable[[], Awaitable[bytes]]
-"""Reads the body of a request, when the operation needs it."""
+"""Reads the body of a request, when the endpoint needs it."""
 BodyStream = Callable[[], tuple[int, AsyncIterator[bytes]]]
 """Gives the size of a large body, and its bytes as they arrive."""
 In = TypeVar("In", bound=BaseModel)
@@ -98,8 +98,8 @@ Out = TypeVar("Out")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Operation(Generic[In, Out]):
-    """An operation of the API.
+class Endpoint(Generic[In, Out]):
+    """An endpoint of the API.
 
     Attributes:
         name: Such as `list_cameras`; the id in REST and MCP.
@@ -121,13 +121,13 @@ class Operation(Generic[In, Out]):
         accepts: Media types of the request body if it is not JSON. The input's field `body` reads
             it; all other fields are in the query.
         body_bytes: The largest size of such a body.
-        streams_body: The field `body` is a `BodyStream`, and the operation limits its size.
+        streams_body: The field `body` is a `BodyStream`, and the endpoint limits its size.
         location: The header `Location` of the created object.
         subject: The name of what the input only identifies, for the audit log.
-        stream: Like `call`, as server-sent events for slow operations: pairs of a name and JSON,
+        stream: Like `call`, as server-sent events for slow endpoints: pairs of a name and JSON,
             with the answer last. It is cancelled if the client disconnects.
         begin: In place of `call` for `Prefer: respond-async`; see `LongCalls.starter`.
-        gives_status: Another type of output, the state of operations, with its own media type.
+        gives_status: Another type of output, the state of endpoints, with its own media type.
     """
 
     name: str
@@ -158,7 +158,7 @@ class Operation(Generic[In, Out]):
     gives_status: type[BaseModel] | None = None
 
     def authorise(self, caller: Caller, given: Mapping[str, object]) -> Caller:
-        """The caller with its role for this input; raises if it may not call the operation."""
+        """The caller with its role for this input; raises if it may not call the endpoint."""
         if self.reach is Reach.CAMERA:
             caller = caller.for_camera(str(given.get("id")))
         caller.need(self.needs, self.name, in_system=self.in_system, reach=self.reach)
@@ -206,30 +206,30 @@ class Operation(Generic[In, Out]):
 
 
 class Catalogue:
-    """All operations, by name."""
+    """All endpoints, by name."""
 
     def __init__(self) -> None:
-        self._operations: dict[str, Operation[BaseModel, object]] = {}
+        self._endpoints: dict[str, Endpoint[BaseModel, object]] = {}
 
-    def add(self, operation: Operation[In, Out]) -> None:
-        """Add an operation, whose name must be new."""
-        if operation.name in self._operations:
-            raise ValueError(f"operation {operation.name} is in the catalogue already")
-        self._operations[operation.name] = operation  # type: ignore[assignment]  # erased
+    def add(self, endpoint: Endpoint[In, Out]) -> None:
+        """Add an endpoint, whose name must be new."""
+        if endpoint.name in self._endpoints:
+            raise ValueError(f"operation {endpoint.name} is in the catalogue already")
+        self._endpoints[endpoint.name] = endpoint  # type: ignore[assignment]  # erased
 
-    def replace(self, operation: Operation[In, Out]) -> None:
-        """Put an operation in the place of the one with its name, before the routes are made."""
-        self._operations[operation.name] = operation  # type: ignore[assignment]  # erased
+    def replace(self, endpoint: Endpoint[In, Out]) -> None:
+        """Put an endpoint in the place of the one with its name, before the routes are made."""
+        self._endpoints[endpoint.name] = endpoint  # type: ignore[assignment]  # erased
 
-    def __getitem__(self, name: str) -> Operation[BaseModel, object]:
-        return self._operations[name]
+    def __getitem__(self, name: str) -> Endpoint[BaseModel, object]:
+        return self._endpoints[name]
 
-    def __iter__(self) -> Iterator[Operation[BaseModel, object]]:
-        return iter(self._operations.values())
+    def __iter__(self) -> Iterator[Endpoint[BaseModel, object]]:
+        return iter(self._endpoints.values())
 
 
 class _Declaration(TypedDict, total=False):
-    """Fields of an `Operation`. `Any` is the method's object or result, unknown to a decorator."""
+    """Fields of an `Endpoint`. `Any` is the method's object or result, unknown to a decorator."""
 
     name: Required[str]
     summary: Required[str]
@@ -261,8 +261,8 @@ class _Declaration(TypedDict, total=False):
 _Method = TypeVar("_Method", bound=Callable[[Any, Caller, Any], Awaitable[object]])
 
 
-def operation(**fields: Unpack[_Declaration]) -> Callable[[_Method], _Method]:
-    """Declare a method of an `OperationSet` as the `call` of an `Operation`.
+def endpoint(**fields: Unpack[_Declaration]) -> Callable[[_Method], _Method]:
+    """Declare a method of an `EndpointSet` as the `call` of an `Endpoint`.
 
     `takes` and `gives` default to the method's types. `begin` and `stream` get the method's object,
     and return the function.
@@ -275,11 +275,11 @@ def operation(**fields: Unpack[_Declaration]) -> Callable[[_Method], _Method]:
     return declare
 
 
-class OperationSet:
-    """Operations of one subject. Routes and clients have them in the order of their methods."""
+class EndpointSet:
+    """Endpoints of one subject. Routes and clients have them in the order of their methods."""
 
     def register(self, catalogue: Catalogue) -> None:
-        """Add the declared operations to the catalogue."""
+        """Add the declared endpoints to the catalogue."""
         for kind in reversed(type(self).__mro__):
             for name, method in vars(kind).items():
                 for declared in getattr(method, "declarations", ()):
@@ -287,4 +287,4 @@ class OperationSet:
                     fields = {"takes": takes, "gives": gives, **declared}
                     for each in declared.keys() & {"begin", "stream"}:
                         fields[each] = declared[each](self)
-                    catalogue.add(Operation(call=getattr(self, name), **fields))
+                    catalogue.add(Endpoint(call=getattr(self, name), **fields))

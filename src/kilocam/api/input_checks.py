@@ -1,4 +1,4 @@
-"""Checks of input that all operations have: query parameters, characters, and the order of times.
+"""Checks of input that all endpoints have: query parameters, characters, and the order of times.
 
 If a misspelt filter were ignored, the answer would look right and be wrong. Some names that
 released programs and pages add are allowed.
@@ -13,7 +13,7 @@ from pydantic import BaseModel, GetJsonSchemaHandler, ValidationError
 from pydantic.fields import FieldInfo
 from pydantic_core import CoreSchema
 
-from kilocam.api.catalogue import Operation
+from kilocam.api.catalogue import Endpoint
 from kilocam.api.problems import validation_problem
 from kilocam.api.text_limits import MAX_LONG_TEXT_LENGTH, Schema, check_text_lengths
 from kilocam.core import ConfigError, format_time, parse_duration
@@ -33,7 +33,7 @@ class _Repeatable:
 
 REPEATABLE: Final = _Repeatable()
 _ALWAYS_ALLOWED = frozenset({"tenant", "token", "again"})
-"""Allowed for all operations. Authentication reads `tenant`. Some programs also send their token,
+"""Allowed for all endpoints. Authentication reads `tenant`. Some programs also send their token,
 which has no effect. The page adds `again` against caches. Names that begin with `_` belong to
 libraries: jQuery's against caches, and directives of HLS players (RFC 8216bis section 6.2.5)."""
 _ALLOWED_FOR_FILES = frozenset(
@@ -119,21 +119,21 @@ def parse_duration_field(field: str, text: str) -> int:
         raise InvalidField(field, str(error)) from None
 
 
-async def call_operation(
-    caller: Caller, operation: Operation[BaseModel, object], given: Mapping[str, Any]
+async def call_endpoint(
+    caller: Caller, endpoint: Endpoint[BaseModel, object], given: Mapping[str, Any]
 ) -> object:
-    """Check the input, which has the form of REST, and call the operation.
+    """Check the input, which has the form of REST, and call the endpoint.
 
     Raises:
         Problem: the caller may not call it, or the input is not valid; the same as in REST.
     """
-    caller = operation.authorise(caller, given)
-    taken = parse_input(operation.takes, given)
-    fields = operation.takes.model_fields
+    caller = endpoint.authorise(caller, given)
+    taken = parse_input(endpoint.takes, given)
+    fields = endpoint.takes.model_fields
     check_storable_text(
         {field.alias or name: getattr(taken, name) for name, field in fields.items()}
     )
-    return await operation.run(caller, taken)
+    return await endpoint.run(caller, taken)
 
 
 def parse_input(takes: type[_M], given: Mapping[str, Any]) -> _M:

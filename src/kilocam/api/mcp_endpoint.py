@@ -32,7 +32,7 @@ class McpEndpoint:
     """The route `/mcp`.
 
     Args:
-        catalogue: all operations; those marked as tools are offered.
+        catalogue: all endpoints; those marked as tools are offered.
         identity: authenticates callers.
         translator: translates errors to problems.
         exchanges: the largest number of messages at once.

@@ -1,6 +1,6 @@
 """Tools and resources for language models, with the official SDK of MCP.
 
-Operations that are marked as tools are tools. Those with the method GET are also resources, at
+Endpoints that are marked as tools are tools. Those with the method GET are also resources, at
 `kilocam://` and their path, so that a model can read the links in answers. Pictures are returned
 directly, other files as a link to a resource.
 """
@@ -42,8 +42,8 @@ from starlette.requests import Request
 from starlette.types import Receive, Scope, Send
 
 from kilocam import __version__
-from kilocam.api.catalogue import BinaryAnswer, Catalogue, Operation, close_body
-from kilocam.api.input_checks import call_operation, read_query
+from kilocam.api.catalogue import BinaryAnswer, Catalogue, Endpoint, close_body
+from kilocam.api.input_checks import call_endpoint, read_query
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.text_limits import add_text_limits
 from kilocam.fleet.access.caller import Caller, role_allows
@@ -76,7 +76,7 @@ _WRITES = ToolAnnotations(
     read_only_hint=False, destructive_hint=False, idempotent_hint=True, open_world_hint=False
 )
 _log = logging.getLogger("kilocam.api.access_log.mcp")  # silent on a terminal, like the access log
-_Op = Operation[BaseModel, object]
+_Op = Endpoint[BaseModel, object]
 _Context = ServerRequestContext[Any, Request]
 
 
@@ -84,7 +84,7 @@ class McpTools:
     """Tools and resources.
 
     Args:
-        catalogue: all operations; those marked as tools are offered.
+        catalogue: all endpoints; those marked as tools are offered.
         translator: translates errors to problems.
     """
 
@@ -123,8 +123,8 @@ class McpTools:
         )
 
     async def _call_tool(self, context: _Context, params: CallToolRequestParams) -> CallToolResult:
-        operation = self._tools.get(params.name)
-        if operation is None:
+        endpoint = self._tools.get(params.name)
+        if endpoint is None:
             raise MCPError(
                 INVALID_PARAMS,
                 f"there is no tool {params.name[:80]!r}: there are {', '.join(self._tools)}",
@@ -132,9 +132,9 @@ class McpTools:
         given = params.arguments or {}
         request = _request(context)
         try:
-            result = await _answer(operation, request, given)
+            result = await _answer(endpoint, request, given)
             if isinstance(result, BinaryAnswer):
-                link = _link(operation, given)
+                link = _link(endpoint, given)
                 return CallToolResult(content=await _content(result, link, request))
             text = _text(result)
         except Exception as error:  # noqa: BLE001  unexpected errors become problems
@@ -180,8 +180,8 @@ class McpTools:
         self, context: _Context, params: ReadResourceRequestParams
     ) -> ReadResourceResult:
         try:
-            operation, given = self._resource(params.uri)
-            result = await _answer(operation, _request(context), given)
+            endpoint, given = self._resource(params.uri)
+            result = await _answer(endpoint, _request(context), given)
             if not isinstance(result, BinaryAnswer):
                 text = _text(result)
                 contents = TextResourceContents(
@@ -200,13 +200,13 @@ class McpTools:
         )
 
     def _resource(self, uri: str) -> tuple[_Op, dict[str, str]]:
-        """The operation and its input, for a URI or for a link from an answer."""
+        """The endpoint and its input, for a URI or for a link from an answer."""
         path, _, query = uri.removeprefix(SCHEME).partition("?")
-        for pattern, operation in self._resources:
+        for pattern, endpoint in self._resources:
             if found := pattern.fullmatch(path):
                 named = {name: unquote(value) for name, value in found.groupdict().items()}
                 pairs = parse_qsl(query, keep_blank_values=True)
-                return operation, {**read_query(pairs, operation.takes.model_fields), **named}
+                return endpoint, {**read_query(pairs, endpoint.takes.model_fields), **named}
         raise Problem(
             404, "not-found", f"there is no resource {uri[:200]!r}; see the resource templates"
         )
@@ -217,35 +217,35 @@ def _request(context: _Context) -> Request:
     return context.request
 
 
-async def _answer(operation: _Op, request: Request, given: Mapping[str, Any]) -> Any:
-    """Call an operation with input in the form of REST."""
+async def _answer(endpoint: _Op, request: Request, given: Mapping[str, Any]) -> Any:
+    """Call an endpoint with input in the form of REST."""
     caller: Caller = request.state.caller
-    _log.info("%s calls %s by MCP", caller.actor, operation.name)
-    return await call_operation(caller, operation, given)
+    _log.info("%s calls %s by MCP", caller.actor, endpoint.name)
+    return await call_endpoint(caller, endpoint, given)
 
 
-def _is_offered(operation: _Op, caller: Caller) -> bool:
+def _is_offered(endpoint: _Op, caller: Caller) -> bool:
     """A model that may only read sees no tool that writes."""
-    return not operation.writes or role_allows(caller.principal.role, operation.needs)
+    return not endpoint.writes or role_allows(caller.principal.role, endpoint.needs)
 
 
-def _tool(operation: _Op) -> Tool:
+def _tool(endpoint: _Op) -> Tool:
     output: dict[str, Any] | None = None
-    if operation.gives is not BinaryAnswer:
-        output = TypeAdapter(operation.gives).json_schema(by_alias=True, mode="serialization")
+    if endpoint.gives is not BinaryAnswer:
+        output = TypeAdapter(endpoint.gives).json_schema(by_alias=True, mode="serialization")
         _drop_keywords(output, {"title"})
-    takes = add_text_limits(operation.takes.model_json_schema(by_alias=True))
+    takes = add_text_limits(endpoint.takes.model_json_schema(by_alias=True))
     _drop_keywords(takes, {"title"})
     if "Plan" in takes.get("$defs", ()):
         # A model passes a plan on as `ask` gave it, and the schema of that answer explains it.
         for each in takes["$defs"].values():
             _drop_keywords(each, {"description", "default"})
     return Tool(
-        name=operation.name,
-        description=_description(operation),
+        name=endpoint.name,
+        description=_description(endpoint),
         input_schema=takes,
         output_schema=output,
-        annotations=_WRITES if operation.writes else _READS,
+        annotations=_WRITES if endpoint.writes else _READS,
     )
 
 
@@ -264,8 +264,8 @@ def _drop_keywords(schema: object, keywords: set[str]) -> None:
                 _drop_keywords(inner, keywords)
 
 
-def _description(operation: _Op) -> str:
-    return f"{operation.summary} {_DATA}"
+def _description(endpoint: _Op) -> str:
+    return f"{endpoint.summary} {_DATA}"
 
 
 def _text(result: BaseModel) -> str:
@@ -330,10 +330,10 @@ def _base64(data: bytes) -> str:
     return base64.b64encode(data).decode()
 
 
-def _link(operation: _Op, given: Mapping[str, Any]) -> str:
-    """The operation's path and query for valid input."""
-    in_path = set(_NAMED.findall(operation.path))
-    path = _NAMED.sub(lambda found: quote(str(given[found[1]]), safe=""), operation.path)
+def _link(endpoint: _Op, given: Mapping[str, Any]) -> str:
+    """The endpoint's path and query for valid input."""
+    in_path = set(_NAMED.findall(endpoint.path))
+    path = _NAMED.sub(lambda found: quote(str(given[found[1]]), safe=""), endpoint.path)
     query = {
         name: value for name, value in given.items() if name not in in_path and value is not None
     }
@@ -350,9 +350,9 @@ def _pattern(path: str) -> re.Pattern[str]:
     return re.compile("".join(text + name for text, name in zip(texts, [*names, ""], strict=True)))
 
 
-def _template(operation: _Op) -> str:
+def _template(endpoint: _Op) -> str:
     """The URI template (RFC 6570)."""
-    in_path = set(_NAMED.findall(operation.path))
-    fields = operation.takes.model_fields.items()
+    in_path = set(_NAMED.findall(endpoint.path))
+    fields = endpoint.takes.model_fields.items()
     query = [name for name in (field.alias or key for key, field in fields) if name not in in_path]
-    return operation.path + (f"{{?{','.join(query)}}}" if query else "")
+    return endpoint.path + (f"{{?{','.join(query)}}}" if query else "")

@@ -19,7 +19,7 @@ from kilocam.accounts.sessions import SessionManager
 from kilocam.api.access_log import MEDIA_CHECK_PATH, MEDIA_PATH
 from kilocam.api.authentication import FORWARDED_PRINCIPAL, CallerAuthenticator, client_address
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import BinaryAnswer, Catalogue, Operation
+from kilocam.api.catalogue import BinaryAnswer, Catalogue, Endpoint
 from kilocam.api.rate_limit import RateLimit
 from kilocam.core import CameraKey, now_us
 from kilocam.core.types.sub_streams import camera_of
@@ -49,8 +49,8 @@ class MediaLinks:
         for own in [each for each in catalogue if each.name == "get_playlist"]:
             catalogue.replace(replace(own, call=partial(self._playlist, own)))
 
-    async def _playlist(self, own: Operation[Any, Any], caller: Caller, given: Any) -> object:
-        """`Any`: the catalogue has erased the operation's types."""
+    async def _playlist(self, own: Endpoint[Any, Any], caller: Caller, given: Any) -> object:
+        """`Any`: the catalogue has erased the endpoint's types."""
         if caller.is_forwarded:  # the central server names and checks its viewers
             return await own.call(caller, given)
         _, view = await self.cameras.view(caller, given.id)

@@ -1,4 +1,4 @@
-"""REST: each operation of the catalogue becomes a FastAPI route, which OpenAPI describes."""
+"""REST: each endpoint of the catalogue becomes a FastAPI route, which OpenAPI describes."""
 
 import asyncio
 import inspect
@@ -20,12 +20,12 @@ from typing_extensions import override
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.byte_ranges import choose_part, wait_for_body
 from kilocam.api.catalogue import (
+    REGION_ENDPOINTS,
     REGION_FIELD,
-    REGION_OPERATIONS,
     BinaryAnswer,
     Catalogue,
+    Endpoint,
     NarrowToRegion,
-    Operation,
     close_body,
 )
 from kilocam.api.catalogue import Body as ReadBody
@@ -51,7 +51,7 @@ from kilocam.core import KilocamError
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 
-_Op = Operation[BaseModel, object]
+_Op = Endpoint[BaseModel, object]
 _AccessCheck = Callable[[], Awaitable[None]]
 """Raises when the caller's access has ended."""
 _log = logging.getLogger(__name__)
@@ -66,154 +66,154 @@ class _AnyText(PathConvertor):
     regex = "(?s:.*)"
 
 
-def mount_operations(
+def mount_endpoints(
     app: FastAPI,
     catalogue: Catalogue,
     identity: CallerAuthenticator,
     narrow: NarrowToRegion | None = None,
 ) -> None:
-    """Add a route for each operation; `identity` authenticates the callers."""
+    """Add a route for each endpoint; `identity` authenticates the callers."""
     register_url_convertor("text", _AnyText())
-    for operation in catalogue:
-        binary = operation.gives is BinaryAnswer
-        as_json = StatusResponse if operation.gives is OperationStatus else JSONResponse
-        to_region = narrow if operation.name in REGION_OPERATIONS else None
+    for endpoint in catalogue:
+        binary = endpoint.gives is BinaryAnswer
+        as_json = StatusResponse if endpoint.gives is OperationStatus else JSONResponse
+        to_region = narrow if endpoint.name in REGION_ENDPOINTS else None
         app.router.add_api_route(
-            operation.path,
-            EndpointFactory(_endpoint, operation, identity, to_region),
-            methods=[operation.method],
-            operation_id=operation.name,
-            summary=operation.summary,
-            status_code=operation.status,
-            response_model=None if binary or operation.status == 204 else operation.gives,
+            endpoint.path,
+            EndpointFactory(_endpoint, endpoint, identity, to_region),
+            methods=[endpoint.method],
+            operation_id=endpoint.name,
+            summary=endpoint.summary,
+            status_code=endpoint.status,
+            response_model=None if binary or endpoint.status == 204 else endpoint.gives,
             response_class=Response if binary else as_json,
-            responses=_other_responses(operation),
-            openapi_extra=_other_body(operation),
+            responses=_other_responses(endpoint),
+            openapi_extra=_other_body(endpoint),
             route_class_override=LazyRoute,
         )
 
 
-def _other_responses(operation: _Op) -> dict[int | str, dict[str, Any]]:
+def _other_responses(endpoint: _Op) -> dict[int | str, dict[str, Any]]:
     """OpenAPI description of all answers beside the usual JSON."""
-    found = _other_content(operation)
-    if operation.gives_status:
-        content = found.get(operation.status, {}).get("content", {})
-        found[operation.status] = {"content": content | status_content(operation.gives_status)}
-    if operation.begin and operation.gives is not OperationStatus:
+    found = _other_content(endpoint)
+    if endpoint.gives_status:
+        content = found.get(endpoint.status, {}).get("content", {})
+        found[endpoint.status] = {"content": content | status_content(endpoint.gives_status)}
+    if endpoint.begin and endpoint.gives is not OperationStatus:
         found[202] = {"content": status_content(OperationStatus)}
     return found
 
 
-def _other_content(operation: _Op) -> dict[int | str, dict[str, Any]]:
+def _other_content(endpoint: _Op) -> dict[int | str, dict[str, Any]]:
     """OpenAPI description of answers that are not JSON."""
-    if operation.gives is BinaryAnswer:
+    if endpoint.gives is BinaryAnswer:
         file = {"type": "string"}
-        if not operation.media_type.endswith("mpegurl"):  # a playlist is text
+        if not endpoint.media_type.endswith("mpegurl"):  # a playlist is text
             file["format"] = "binary"
-        return {operation.status: {"content": {operation.media_type: {"schema": file}}}}
-    if operation.stream is not None:
-        return {operation.status: SSE_CONTENT}
+        return {endpoint.status: {"content": {endpoint.media_type: {"schema": file}}}}
+    if endpoint.stream is not None:
+        return {endpoint.status: SSE_CONTENT}
     return {}
 
 
-def _other_body(operation: _Op) -> dict[str, Any] | None:
+def _other_body(endpoint: _Op) -> dict[str, Any] | None:
     """OpenAPI description of a request body that is not JSON."""
-    if not operation.accepts:
+    if not endpoint.accepts:
         return None
     file = {"schema": {"type": "string", "format": "binary"}}
-    return {"requestBody": {"required": True, "content": dict.fromkeys(operation.accepts, file)}}
+    return {"requestBody": {"required": True, "content": dict.fromkeys(endpoint.accepts, file)}}
 
 
 def _endpoint(
-    operation: _Op, identity: CallerAuthenticator, narrow: NarrowToRegion | None
+    endpoint: _Op, identity: CallerAuthenticator, narrow: NarrowToRegion | None
 ) -> Callable[..., Awaitable[Any]]:
-    fields = operation.takes.model_fields
-    named = {name for _, name, _, _ in string.Formatter().parse(operation.path) if name}
+    fields = endpoint.takes.model_fields
+    named = {name for _, name, _, _ in string.Formatter().parse(endpoint.path) if name}
     in_path = {n: f for n, f in fields.items() if (f.alias or n) in named}
-    beside = {*in_path, *operation.in_header, *(["body"] if operation.accepts else [])}
+    beside = {*in_path, *endpoint.in_header, *(["body"] if endpoint.accepts else [])}
     others = {n: f for n, f in fields.items() if n not in beside}
-    has_body = operation.method not in {"GET", "DELETE"} and not operation.accepts
+    has_body = endpoint.method not in {"GET", "DELETE"} and not endpoint.accepts
     queried = ({} if has_body else others) | ({"region": REGION_FIELD} if narrow else {})
 
     async def endpoint(**given: Any) -> Any:
         caller: Caller = given.pop("caller")
         request: Request = given.pop("request")
-        caller = operation.authorise(caller, given)
-        given |= _repeatable_values(request, queried, file=operation.gives is BinaryAnswer)
+        caller = endpoint.authorise(caller, given)
+        given |= _repeatable_values(request, queried, file=endpoint.gives is BinaryAnswer)
         if narrow and (region := given.pop("region")):
             caller = await narrow(caller, region)
         prefer, key = given.pop("prefer", None), given.pop("idempotency_key", None)
-        taken = _input(operation, request, given)
+        taken = _input(endpoint, request, given)
         try:
             if key is not None:
-                file = await _body_reader(request)() if operation.accepts else b""
-                caller = with_key(caller, key, operation.name, taken, file)
-            if operation.begin and (operation.call is operation.begin or prefers_async(prefer)):
-                begun = await operation.begin(caller, taken)
-                operation.audit(caller, taken, getattr(begun, "title", ""))
+                file = await _body_reader(request)() if endpoint.accepts else b""
+                caller = with_key(caller, key, endpoint.name, taken, file)
+            if endpoint.begin and (endpoint.call is endpoint.begin or prefers_async(prefer)):
+                begun = await endpoint.begin(caller, taken)
+                endpoint.audit(caller, taken, getattr(begun, "title", ""))
                 return accepted_response(request, begun)
             check_access = partial(identity.check_session, request)
-            response = await _respond(operation, caller, taken, request, check_access)
+            response = await _respond(endpoint, caller, taken, request, check_access)
             return _name_silent(response, caller)
         except ClientDisconnected:
             return Response(status_code=_GONE)
 
     parameters = [
         *(_parameter(name, field, Path) for name, field in in_path.items()),
-        *(_parameter(name, fields[name], Header) for name in operation.in_header),
+        *(_parameter(name, fields[name], Header) for name in endpoint.in_header),
         *(_parameter(name, field, Query) for name, field in queried.items()),
     ]
-    if operation.begin:
+    if endpoint.begin:
         parameters += [_parameter(n, f, Header) for n, f in LongHeaders.model_fields.items()]
     if has_body and others:
-        body = _body_model(operation, others) if beside else operation.takes
-        default = inspect.Parameter.empty if operation.needs_body else None
+        body = _body_model(endpoint, others) if beside else endpoint.takes
+        default = inspect.Parameter.empty if endpoint.needs_body else None
         parameters.append(_keyword("body", Annotated[body, Body()], default))
     caller_parameter = _keyword("caller", Annotated[Caller, Depends(identity.caller)])
     endpoint.__signature__ = inspect.Signature(  # type: ignore[attr-defined]  # read by FastAPI
         [*parameters, caller_parameter, _keyword("request", Request)]
     )
-    endpoint.__name__ = operation.name
+    endpoint.__name__ = endpoint.name
     return endpoint
 
 
-def _input(operation: _Op, request: Request, given: dict[str, Any]) -> BaseModel:
-    """The input of an operation, from values that FastAPI has checked."""
+def _input(endpoint: _Op, request: Request, given: dict[str, Any]) -> BaseModel:
+    """The input of an endpoint, from values that FastAPI has checked."""
     sent: BaseModel | None = given.pop("body", None)
     fields_set = set(given)
     if sent is not None:
         given |= {name: getattr(sent, name) for name in type(sent).model_fields}
         fields_set |= sent.model_fields_set
-    fields = operation.takes.model_fields
+    fields = endpoint.takes.model_fields
     check_storable_text({fields[name].alias or name: value for name, value in given.items()})
-    if operation.streams_body:
+    if endpoint.streams_body:
         given["body"] = partial(_stream_body, request)
-    elif operation.accepts:
+    elif endpoint.accepts:
         given["body"] = _body_reader(request)
-    return operation.takes.model_construct(_fields_set=fields_set, **given)
+    return endpoint.takes.model_construct(_fields_set=fields_set, **given)
 
 
 async def _respond(
-    operation: _Op, caller: Caller, taken: BaseModel, request: Request, check_access: _AccessCheck
+    endpoint: _Op, caller: Caller, taken: BaseModel, request: Request, check_access: _AccessCheck
 ) -> object:
-    """Call an operation; return its response.
+    """Call an endpoint; return its response.
 
     Raises:
         ClientDisconnected: before the answer.
     """
-    if operation.stream is None:
-        result = await operation.run(caller, taken)
+    if endpoint.stream is None:
+        result = await endpoint.run(caller, taken)
         if isinstance(result, BinaryAnswer):
             return await binary_response(request, result, check_access)
     elif wants_sse(request):
-        events = operation.stream(caller, taken)
+        events = endpoint.stream(caller, taken)
         try:
             return await operation_sse_response(request, events, check_access)
         finally:  # only now it is known whether regions are asked
-            operation.audit(caller, taken)
+            endpoint.audit(caller, taken)
     else:
-        result = await run_until_disconnect(request, operation.run(caller, taken))
-    return _answer(operation, result)
+        result = await run_until_disconnect(request, endpoint.run(caller, taken))
+    return _answer(endpoint, result)
 
 
 def _name_silent(response: object, caller: Caller) -> object:
@@ -288,23 +288,23 @@ def _keyword(
     )
 
 
-def _body_model(operation: _Op, others: dict[str, FieldInfo]) -> type[BaseModel]:
+def _body_model(endpoint: _Op, others: dict[str, FieldInfo]) -> type[BaseModel]:
     fields: dict[str, Any] = {name: (field.annotation, field) for name, field in others.items()}
-    name = "".join(part.title() for part in operation.name.split("_")) + "Body"
-    return create_model(name, __config__=operation.takes.model_config, **fields)
+    name = "".join(part.title() for part in endpoint.name.split("_")) + "Body"
+    return create_model(name, __config__=endpoint.takes.model_config, **fields)
 
 
-def _answer(operation: _Op, result: object) -> object:
-    if operation.status == 204:
+def _answer(endpoint: _Op, result: object) -> object:
+    if endpoint.status == 204:
         return Response(status_code=204)
     if not isinstance(result, BaseModel):
         return result
-    if type(result) is operation.gives_status:
+    if type(result) is endpoint.gives_status:
         return StatusResponse(result.model_dump(mode="json"))
     return Response(
         result.model_dump_json(by_alias=True),
-        status_code=operation.status,
-        headers={"Location": operation.location(result)} if operation.location else None,
+        status_code=endpoint.status,
+        headers={"Location": endpoint.location(result)} if endpoint.location else None,
         media_type="application/json",
     )
 

@@ -11,7 +11,7 @@ from tools.api_description import describe_api
 
 import kilocam.api
 from kilocam.api.catalogue import BinaryAnswer
-from kilocam.api.operations.audit.sentences import SENTENCES
+from kilocam.api.endpoints.audit.sentences import SENTENCES
 from kilocam.core import format_time, now_us
 from kilocam.fleet import AuditEntry, Role
 

@@ -24,12 +24,12 @@ from kilocam.accounts.sessions import SessionManager
 from kilocam.api import ApiServices, Catalogue, HealthSources, make_app
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.endpoints.accounts.sign_in_links import SignInLinkEndpoints
+from kilocam.api.endpoints.accounts.tokens import TokenEndpoints
+from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
+from kilocam.api.endpoints.footage.footage import FootageEndpoints
+from kilocam.api.endpoints.system.models import ModelEndpoints
 from kilocam.api.mask_access import MaskAccess
-from kilocam.api.operations.accounts.sign_in_links import SignInLinkOperations
-from kilocam.api.operations.accounts.tokens import TokenOperations
-from kilocam.api.operations.cameras.cameras import CameraOperations
-from kilocam.api.operations.footage.footage import FootageOperations
-from kilocam.api.operations.system.models import ModelOperations
 from kilocam.api.rate_limit import RateLimit
 from kilocam.core import CameraKey, CameraSession, GapCause, Piece
 from kilocam.core.metrics import Metrics
@@ -166,19 +166,19 @@ async def open_gateway(
     async with Playback(archive, replay, capabilities, masks=views.masks) as playback:
         cameras = CameraLookup(board, archive.keys, fleet, views=views)
         catalogue = Catalogue()
-        CameraOperations(
+        CameraEndpoints(
             fleet, board, UserDirectory(fleet, folder / "users.json"), TenantNetworks({})
         ).register(catalogue)
-        SignInLinkOperations(sessions).register(catalogue)
-        FootageOperations(playback, cameras).register(catalogue)
-        TokenOperations(fleet, sessions).register(catalogue)
+        SignInLinkEndpoints(sessions).register(catalogue)
+        FootageEndpoints(playback, cameras).register(catalogue)
+        TokenEndpoints(fleet, sessions).register(catalogue)
         PictureSearches(database).operations(cameras, _nothing, no_picture).register(catalogue)
 
         async def told() -> str | None:
             file = folder / "models.json"
             return file.read_text() if file.exists() else None
 
-        ModelOperations(told).register(catalogue)
+        ModelEndpoints(told).register(catalogue)
 
         async def roles() -> Mapping[str, bool]:
             return {"recorder-0": True, "postgres": False}

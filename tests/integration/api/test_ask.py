@@ -26,7 +26,7 @@ from tests.integration.api.test_events import served
 from tests.integration.events.rules.test_hits import LINE
 
 from kilocam.analysis import SkipReason
-from kilocam.api.operations.ask.ask import MAX_QUESTIONS_PER_CALLER
+from kilocam.api.endpoints.ask.ask import MAX_QUESTIONS_PER_CALLER
 from kilocam.ask import AskService, OpenData, Question, Reply, ReportStep
 from kilocam.ask.text_format import format_clock
 from kilocam.cli.commands.ask import ask

@@ -4,7 +4,7 @@ import pytest
 import pytest_asyncio
 from tests.fakes.question_gateway import question_gateway, store_two_minutes
 
-from kilocam.api.operations.ask import caller_data
+from kilocam.api.endpoints.ask import caller_data
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 

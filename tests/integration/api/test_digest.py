@@ -30,10 +30,10 @@ from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.operations.reports.digest import DigestOperations
+from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit
-from kilocam.api.rest import mount_operations
+from kilocam.api.rest import mount_endpoints
 from kilocam.core import CameraKey, format_time
 from kilocam.events import WindowWriter
 from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role
@@ -86,10 +86,10 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
         install_error_handlers(app, ProblemTranslator(PROBLEMS))
         clock = FakeClock(site_time_us(7, day=NEXT))
         cameras = CameraLookup(NoRecorders(), frozenset, fleet)
-        DigestOperations(
+        DigestEndpoints(
             DigestService(database, BERLIN, clock), fleet, cameras, clock, zone_of=lambda _: BERLIN
         ).register(catalogue)
-        mount_operations(app, catalogue, CallerAuthenticator(fleet.tokens, sessions, RateLimit()))
+        mount_endpoints(app, catalogue, CallerAuthenticator(fleet.tokens, sessions, RateLimit()))
         who = Principal(tenant="default", role=Role.VIEWER, subject="user/test")
         async with httpx.AsyncClient(
             transport=httpx.ASGITransport(app, raise_app_exceptions=False),

@@ -40,18 +40,18 @@ from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.operations.alerts.saved_searches import SavedSearchOperations
-from kilocam.api.operations.events.events import EVENT_PROBLEMS, EventOperations
-from kilocam.api.operations.search.by_words import SearchOperations
-from kilocam.api.operations.search.similarity import (
+from kilocam.api.endpoints.alerts.saved_searches import SavedSearchEndpoints
+from kilocam.api.endpoints.events.events import EVENT_PROBLEMS, EventEndpoints
+from kilocam.api.endpoints.search.by_words import SearchEndpoints
+from kilocam.api.endpoints.search.similarity import (
     MAX_UPLOADS,
     MAX_UPLOADS_PER_TENANT,
 )
-from kilocam.api.operations.system.analysis_stats import AnalysisOperations
-from kilocam.api.operations.system.privacy import PrivacyOperations
+from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
+from kilocam.api.endpoints.system.privacy import PrivacyEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit
-from kilocam.api.rest import mount_operations
+from kilocam.api.rest import mount_endpoints
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_stream import EventStreamRoutes
 from kilocam.core import CameraKey, format_time
@@ -156,17 +156,17 @@ async def open_gateway(postgres: PostgresServer, folder: Path) -> AsyncIterator[
             likeness = SimilarityIndex(database)
             model = FakeEmbedder(description="eye@1", words={"umbrella": (1.0, 0.0)})
             pictures = PictureSearches(database, model)
-            EventOperations(insight, feed, cameras).register(catalogue)
-            SearchOperations(insight, cameras, pictures.hybrid).register(catalogue)
+            EventEndpoints(insight, feed, cameras).register(catalogue)
+            SearchEndpoints(insight, cameras, pictures.hybrid).register(catalogue)
             eye = FakeImageModel()
             pictures.operations(cameras, _likeness_problem, eye.encode).register(catalogue)
-            PrivacyOperations(fleet).register(catalogue)
-            AnalysisOperations(insight, cameras, BackfillRequestStore(database, 1.0)).register(
+            PrivacyEndpoints(fleet).register(catalogue)
+            AnalysisEndpoints(insight, cameras, BackfillRequestStore(database, 1.0)).register(
                 catalogue
             )
             searches = SavedSearchStore(database, insight)
-            SavedSearchOperations(searches, cameras, read_at_gate).register(catalogue)
-            mount_operations(app, catalogue, identity)
+            SavedSearchEndpoints(searches, cameras, read_at_gate).register(catalogue)
+            mount_endpoints(app, catalogue, identity)
             EventStreamRoutes(feed, cameras, identity, translator).mount(app)
             AlertStreamRoute(searches, cameras, feed, identity).mount(app)
             async with served(app) as url, pictures.missing.serving():

@@ -12,9 +12,9 @@ from bench.harness.ports import free_port
 from cryptography.hazmat.primitives import serialization
 from pydantic import ValidationError
 
+from kilocam.api.endpoints.accounts.https import HttpsEndpoints, SetHttps
 from kilocam.api.https.certificates import PEM, ensure_certificate, list_hosts, read_chain
 from kilocam.api.https.listener import HttpsListener
-from kilocam.api.operations.accounts.https import HttpsOperations, SetHttps
 from kilocam.core.settings.http import HttpSettings, split_address
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import InvalidField, Principal, Role
@@ -41,7 +41,7 @@ async def listening(folder, **settings):
     await asyncio.sleep(0)
     await listener.refresh()
     try:
-        yield HttpsOperations(listener, is_shared=False)
+        yield HttpsEndpoints(listener, is_shared=False)
     finally:
         task.cancel()
         await asyncio.wait([task])

@@ -10,7 +10,7 @@ import pytest
 from tests.fakes import ordinary_worker
 from tests.fakes.whole_api import ok
 
-from kilocam.api.operations.erasure.schemas import ErasureOrder
+from kilocam.api.endpoints.erasure.schemas import ErasureOrder
 from kilocam.core import CameraKey, Span, format_time, now_us, parse_time
 from kilocam.core.background import cancel_tasks
 from kilocam.core.files import write_atomic

@@ -32,15 +32,15 @@ from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
+from kilocam.api.endpoints.events.events import EventEndpoints
+from kilocam.api.endpoints.footage.footage import FootageEndpoints
+from kilocam.api.endpoints.search.by_words import SearchEndpoints
 from kilocam.api.mcp_endpoint import PATH, McpEndpoint
 from kilocam.api.mcp_tools import SCHEME
-from kilocam.api.operations.cameras.cameras import CameraOperations
-from kilocam.api.operations.events.events import EventOperations
-from kilocam.api.operations.footage.footage import FootageOperations
-from kilocam.api.operations.search.by_words import SearchOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit
-from kilocam.api.rest import mount_operations
+from kilocam.api.rest import mount_endpoints
 from kilocam.core import CameraKey, format_time
 from kilocam.events import ChangeFeed, EventQueries, WindowWriter
 from kilocam.fleet import CameraInput, Fleet, Keyring, KeyUse, Role
@@ -114,14 +114,14 @@ async def gateway(
             app, catalogue = FastAPI(), Catalogue()
             translator = ProblemTranslator(PROBLEMS)
             install_error_handlers(app, translator)
-            CameraOperations(
+            CameraEndpoints(
                 fleet, board, UserDirectory(fleet, tmp_path / "users.json"), TenantNetworks({})
             ).register(catalogue)
-            FootageOperations(playback, cameras).register(catalogue)
-            EventOperations(insight, feed, cameras).register(catalogue)
-            SearchOperations(insight, cameras).register(catalogue)
+            FootageEndpoints(playback, cameras).register(catalogue)
+            EventEndpoints(insight, feed, cameras).register(catalogue)
+            SearchEndpoints(insight, cameras).register(catalogue)
             identity = CallerAuthenticator(fleet.tokens, SessionManager(keyring), RateLimit())
-            mount_operations(app, catalogue, identity)
+            mount_endpoints(app, catalogue, identity)
             McpEndpoint(catalogue, identity, translator).mount(app)
             windows = WindowWriter(database, VERSION)
             await windows.write(

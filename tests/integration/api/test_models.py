@@ -7,7 +7,7 @@ from tests.integration.api.conftest import GatewayFixture
 
 from kilocam.analysis import CanaryCounts, CanaryTrial, CanaryVerdict, ModelManifest
 from kilocam.analysis.canary.verdict import DetectorAgreement
-from kilocam.api.operations.system.models import ModelOperations
+from kilocam.api.endpoints.system.models import ModelEndpoints
 from kilocam.roles.analyst.model_status_file import model_list, write_model_status
 
 pytestmark = pytest.mark.asyncio
@@ -86,7 +86,7 @@ async def test_problem_of_similarity_search_is_separate(gateway: GatewayFixture)
     async def read() -> str | None:
         return file.read_text() if file.exists() else None
 
-    models = ModelOperations(read)
+    models = ModelEndpoints(read)
     assert await models.likeness_problem() == ""
     write_model_status(file, shown)
     assert await models.likeness_problem() == "model glass: it is broken"

@@ -19,12 +19,12 @@ from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.operations.events.apply_rule import RuleEvaluation
-from kilocam.api.operations.events.events import EventOperations
-from kilocam.api.operations.events.rules import RuleOperations
+from kilocam.api.endpoints.events.apply_rule import RuleEvaluation
+from kilocam.api.endpoints.events.events import EventEndpoints
+from kilocam.api.endpoints.events.rules import RuleEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit
-from kilocam.api.rest import mount_operations
+from kilocam.api.rest import mount_endpoints
 from kilocam.core import CameraKey, format_time
 from kilocam.events import ChangeFeed, EventQueries, RuleHitStore, WindowWriter
 from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role, load_camera_rules
@@ -73,11 +73,11 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
         async with ChangeFeed(insight) as feed:
             app, catalogue = FastAPI(), Catalogue()
             install_error_handlers(app, ProblemTranslator(PROBLEMS))
-            EventOperations(insight, feed, cameras).register(catalogue)
+            EventEndpoints(insight, feed, cameras).register(catalogue)
             hits = RuleHitStore(database, load_camera_rules)
-            RuleOperations(fleet, hits, cameras).register(catalogue)
+            RuleEndpoints(fleet, hits, cameras).register(catalogue)
             RuleEvaluation(fleet, hits, long_calls(database, fleet, tmp_path)).register(catalogue)
-            mount_operations(
+            mount_endpoints(
                 app, catalogue, CallerAuthenticator(fleet.tokens, sessions, RateLimit())
             )
             yield GatewayFixture(

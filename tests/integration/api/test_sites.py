@@ -19,14 +19,14 @@ from kilocam.accounts.sessions import SessionManager
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
+from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
+from kilocam.api.endpoints.events.analyse_windows import SkippedWindowEndpoints
+from kilocam.api.endpoints.footage.fetch_footage import FetchEndpoints
+from kilocam.api.endpoints.sites.sites import SiteCameraStatuses, SiteEndpoints
 from kilocam.api.long_calls import LongCalls
-from kilocam.api.operations.cameras.cameras import CameraOperations
-from kilocam.api.operations.events.analyse_windows import SkippedWindowOperations
-from kilocam.api.operations.footage.fetch_footage import FetchOperations
-from kilocam.api.operations.sites.sites import SiteCameraStatuses, SiteOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit
-from kilocam.api.rest import mount_operations
+from kilocam.api.rest import mount_endpoints
 from kilocam.core import CameraKey, format_time, make_timed_id, now_us
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import Event, EventFilter, EventQueries, SiteEventStore
@@ -83,10 +83,10 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
         prepare_paths([tmp_path])
         app, catalogue = FastAPI(), Catalogue()
         install_error_handlers(app, ProblemTranslator(PROBLEMS))
-        CameraOperations(
+        CameraEndpoints(
             fleet, states, UserDirectory(fleet, tmp_path / "users.json"), TenantNetworks({})
         ).register(catalogue)
-        SiteOperations(
+        SiteEndpoints(
             SiteCameras(database, fleet),
             SiteEventStore(database, load_camera_rules),
             FootageImporter(tmp_path / "parts", tmp_path, 7 * DAY),
@@ -94,9 +94,9 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
             7 * DAY,
         ).register(catalogue)
         long = long_calls(database, fleet, tmp_path)
-        FetchOperations(long, SiteCameras(database, fleet)).register(catalogue)
-        SkippedWindowOperations(long, fleet).register(catalogue)
-        mount_operations(
+        FetchEndpoints(long, SiteCameras(database, fleet)).register(catalogue)
+        SkippedWindowEndpoints(long, fleet).register(catalogue)
+        mount_endpoints(
             app, catalogue, CallerAuthenticator(fleet.tokens, SessionManager(keyring), RateLimit())
         )
         yield GatewayFixture(app, fleet, EventQueries(database), long)

@@ -14,7 +14,7 @@ from tests.fakes.text_image_model import install_joint_model
 from tests.fakes.whole_api import YARD, ok, refused_field, whole_api
 
 from kilocam.analysis import models_directory
-from kilocam.api.operations.people.site_copies import _server
+from kilocam.api.endpoints.people.site_copies import _server
 from kilocam.api.regions.state_boxes import StateBoxLookup
 from kilocam.core import format_time, now_us, parse_time
 from kilocam.core.types.model_states import DESCRIPTION_MODEL

@@ -6,7 +6,7 @@ import pytest
 from bench.harness.sample_windows import make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.api.operations.sites.sites import _site_event
+from kilocam.api.endpoints.sites.sites import _site_event
 from kilocam.core.types.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES
 from kilocam.core.types.known_names import PERSON_KIND
 from kilocam.events import Event, EventFilter, SiteEventStore

@@ -8,10 +8,10 @@ import pytest
 from tests.fakes.fleet_history import fleet_history
 from tests.integration.fleet.conftest import FleetFixture
 
-from kilocam.api.operations.sites.sites import (
+from kilocam.api.endpoints.sites.sites import (
     SiteCameraIn,
     SiteCameraStatuses,
-    SiteOperations,
+    SiteEndpoints,
     SiteReport,
 )
 from kilocam.core.types.camera_rules import Redactions
@@ -71,10 +71,10 @@ async def test_unchanged_masks_apply_while_others_change(env: FleetFixture) -> N
 BLURS: list[dict[str, Any]] = [{"kind": "blur", "hides": ["people"]}]
 
 
-def _operations(env: FleetFixture) -> tuple[SiteOperations, SiteCameraStatuses, Caller]:
+def _operations(env: FleetFixture) -> tuple[SiteEndpoints, SiteCameraStatuses, Caller]:
     nothing = cast("Any", None)  # neither events nor footage come
     states = SiteCameraStatuses(cast("Any", NoRecorders()))
-    operations = SiteOperations(SiteCameras(env.database, env.fleet), nothing, nothing, states, 0)
+    operations = SiteEndpoints(SiteCameras(env.database, env.fleet), nothing, nothing, states, 0)
     principal = Principal(tenant="default", role=Role.SITE, subject="token/1", name="north")
     return operations, states, Caller(tenant="default", principal=principal)
 

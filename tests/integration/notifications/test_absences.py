@@ -16,7 +16,7 @@ from tests.integration.notifications.test_service import put_rule
 
 from kilocam.alerts.absence.evidence import LocalEvidence
 from kilocam.analysis import SkipReason
-from kilocam.api.operations.alerts.condition_targets import ConditionTargets
+from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
 from kilocam.core import format_time
 from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.events import BackfillRequestStore, CameraFaultStore, DisabledClassLog, WindowWriter

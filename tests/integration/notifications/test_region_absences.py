@@ -13,7 +13,7 @@ from tests.integration.notifications.scenes import film, track
 from tests.integration.notifications.test_absences import BY, Dock
 
 from kilocam.alerts.absence.evidence import LocalEvidence
-from kilocam.api.operations.alerts.condition_targets import ConditionTargets
+from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
 from kilocam.api.regions.absence_evidence import RegionEvidence
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.events import BackfillRequestStore, SiteEvent, SiteEventStore

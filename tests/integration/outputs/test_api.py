@@ -15,10 +15,10 @@ from kilocam.accounts.sessions import SessionManager
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.operations.outputs.outputs import OutputOperations
+from kilocam.api.endpoints.outputs.outputs import OutputEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit
-from kilocam.api.rest import mount_operations
+from kilocam.api.rest import mount_endpoints
 from kilocam.fleet import Fleet, Keyring, Principal, Role
 from kilocam.outputs import OutputCursorStore, OutputStatusReader
 from kilocam.outputs.cursors import make_dead_letter
@@ -46,8 +46,8 @@ async def gateway(env: OutputsFixture, tmp_path: Path) -> AsyncIterator[GatewayF
     identity = CallerAuthenticator(Fleet(env.database, keyring).tokens, sessions, RateLimit())
     install_error_handlers(app, ProblemTranslator(PROBLEMS))
     long = long_calls(env.database, Fleet(env.database, keyring), tmp_path)
-    OutputOperations(OutputStatusReader(env.database), long).register(catalogue)
-    mount_operations(app, catalogue, identity)
+    OutputEndpoints(OutputStatusReader(env.database), long).register(catalogue)
+    mount_endpoints(app, catalogue, identity)
     yield GatewayFixture(app, sessions)
 
 

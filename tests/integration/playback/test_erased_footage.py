@@ -28,8 +28,8 @@ from tests.integration.playback.test_thinned_footage import (
     thinned,
 )
 
-from kilocam.api.operations.footage.footage import ClipIn
-from kilocam.api.operations.health.wall import WallOperations
+from kilocam.api.endpoints.footage.footage import ClipIn
+from kilocam.api.endpoints.health.wall import WallEndpoints
 from kilocam.core import format_time
 from kilocam.core.erasure_list import ErasureList
 from kilocam.fleet import Principal, Role
@@ -96,7 +96,7 @@ async def test_api_serves_nothing_from_its_caches(postgres, tmp_path: Path, monk
     async def offline_since(*_) -> int:
         return T0 + 2_500_000
 
-    monkeypatch.setattr(WallOperations, "_offline_since", offline_since)
+    monkeypatch.setattr(WallEndpoints, "_offline_since", offline_since)
     store_playable_log(tmp_path / "log", FootageSpec(start_us=T0, seconds=8))
     async with whole_api(postgres, tmp_path / "data", tmp_path / "log") as api:
         http, camera = api.admin(), "/v1/cameras/gate"

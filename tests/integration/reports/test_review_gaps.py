@@ -4,7 +4,7 @@ import pytest
 from bench.harness.sample_windows import NOW_US, VERSION
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.api.operations.review.notes import find_blind_times
+from kilocam.api.endpoints.review.notes import find_blind_times
 from kilocam.core.units import HOUR_US, MINUTE_US
 from kilocam.reports.review.ranges import CameraRange
 from kilocam.reports.review.service import ReviewService

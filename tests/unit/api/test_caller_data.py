@@ -7,7 +7,7 @@ import pytest
 from bench.harness.clock import FakeClock
 
 from kilocam.api.app import PROBLEMS
-from kilocam.api.operations.ask.caller_data import PermittedData
+from kilocam.api.endpoints.ask.caller_data import PermittedData
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
 from kilocam.ask import ToolRefused, TooManyCalls

@@ -1,6 +1,6 @@
 from zoneinfo import ZoneInfo
 
-from kilocam.api.operations.footage.footage import file_headers, header_text
+from kilocam.api.endpoints.footage.footage import file_headers, header_text
 from kilocam.core import parse_time
 
 

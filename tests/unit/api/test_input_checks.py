@@ -2,8 +2,8 @@
 
 import pytest
 
+from kilocam.api.endpoints.events.events import ListEvents
 from kilocam.api.input_checks import read_query
-from kilocam.api.operations.events.events import ListEvents
 from kilocam.fleet.access.problem import Problem
 
 FIELDS = ListEvents.model_fields

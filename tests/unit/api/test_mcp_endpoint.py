@@ -13,7 +13,7 @@ from pydantic import Field
 
 from kilocam.accounts.sessions import SessionManager
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.catalogue import BinaryAnswer, Catalogue, Operation
+from kilocam.api.catalogue import BinaryAnswer, Catalogue, Endpoint
 from kilocam.api.mcp_endpoint import MAX_EXCHANGE_S, PATH, McpEndpoint
 from kilocam.api.mcp_tools import MAX_FILE_BYTES, MAX_PICTURE_BYTES, MAX_TEXT_BYTES, SCHEME
 from kilocam.api.middleware import BodyLimitMiddleware
@@ -83,7 +83,7 @@ class McpFixture:
         media_type: str = "application/json",
     ) -> None:
         self.catalogue.add(
-            Operation(
+            Endpoint(
                 name=name,
                 summary=f"Does {name}.",
                 method="GET",

@@ -1,4 +1,4 @@
-from kilocam.api.catalogue import BinaryAnswer, Catalogue, OperationSet, operation
+from kilocam.api.catalogue import BinaryAnswer, Catalogue, EndpointSet, endpoint
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller
@@ -8,13 +8,13 @@ class Name(ApiModel):
     name: str
 
 
-class Greetings(OperationSet):
-    @operation(name="greet", summary="", method="GET", path="/a", needs=Role.VIEWER)
-    @operation(name="greet_again", summary="", method="GET", path="/b", needs=Role.ADMIN)
+class Greetings(EndpointSet):
+    @endpoint(name="greet", summary="", method="GET", path="/a", needs=Role.VIEWER)
+    @endpoint(name="greet_again", summary="", method="GET", path="/b", needs=Role.ADMIN)
     async def greet(self, caller: Caller, given: Nothing) -> Name:
         return Name(name=caller.tenant)
 
-    @operation(
+    @endpoint(
         name="export",
         summary="",
         method="POST",

@@ -5,7 +5,7 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from kilocam.api.operations.storage.retention import RetentionOperations
+from kilocam.api.endpoints.storage.retention import RetentionEndpoints
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Principal, Role
@@ -27,7 +27,7 @@ async def test_a_further_tenant_gets_days_but_no_sizes():
         has_store=False,
     )
     reports = Mock(current=AsyncMock(return_value=[report]))
-    operations = RetentionOperations(Mock(), StorageSettings(), reports)
+    operations = RetentionEndpoints(Mock(), StorageSettings(), reports)
     for tenant in ("default", "acme"):
         principal = Principal(tenant=tenant, role=Role.ADMIN, subject="token/a")
         shown = await operations.forecast(Caller(tenant=tenant, principal=principal), Nothing())

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import httpx2
 import pytest
 
-from kilocam.api.catalogue import BinaryAnswer, Operation
+from kilocam.api.catalogue import BinaryAnswer, Endpoint
 from kilocam.api.forwarding.segments import SiteSegments
 from kilocam.api.forwarding.site_calls import MAX_ANSWER_BYTES, SiteCalls
 from kilocam.api.sites.links import LinkedSite
@@ -26,7 +26,7 @@ async def forward(media_type, status, headers, body=b""):
     async def request(*_, **__):
         yield httpx2.Response(status, headers=headers, stream=httpx2.ByteStream(body))
 
-    operation = Operation(
+    operation = Endpoint(
         name="get",
         summary="",
         method="GET",

@@ -1,6 +1,6 @@
 """How a busy server slows the single pictures of walls."""
 
-from kilocam.api.operations.health.wall import choose_pause_ms
+from kilocam.api.endpoints.health.wall import choose_pause_ms
 
 
 def test_machine_with_free_cores_asks_for_no_pause():

@@ -5,7 +5,7 @@ import re
 import pytest
 from tests.unit.web.test_locales import SOURCE
 
-from kilocam.api.operations.player.analysis_details import REMOVED
+from kilocam.api.endpoints.player.analysis_details import REMOVED
 from kilocam.core.types.analysed_pictures import Verdict
 from kilocam.core.types.analysis_results import SkipReason
 

@@ -6,10 +6,10 @@ from functools import partial
 from pydantic import BaseModel
 
 from kilocam.api.catalogue import Catalogue
+from kilocam.api.endpoints.cases.case_schemas import CaseList, CaseOut, KeepFootage, ShareCase
+from kilocam.api.endpoints.footage.exports import ExportEndpoints
 from kilocam.api.forwarding.long_operations import RegionOperations, key_header
-from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
-from kilocam.api.operations.cases.case_schemas import CaseList, CaseOut, KeepFootage, ShareCase
-from kilocam.api.operations.footage.exports import ExportOperations
+from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.region_ids import central_id, locate
 from kilocam.api.sites.regions import CENTRAL, Regions
@@ -25,14 +25,14 @@ _OF_ONE_CASE = (
 
 
 def forward_cases_and_operations(
-    catalogue: Catalogue, calls: SiteCalls, regions: Regions, exports: ExportOperations
+    catalogue: Catalogue, calls: SiteCalls, regions: Regions, exports: ExportEndpoints
 ) -> None:
     """Change the operations of a complete catalogue, after `forward_to_sites`."""
     exports.read_through("clip", catalogue["get_clip"])
     exports.read_through("timelapse", catalogue["get_timelapse"])
     long = RegionOperations(catalogue, calls, regions)
     long.install()
-    listing: AnyOperation = catalogue["list_cases"]
+    listing: AnyEndpoint = catalogue["list_cases"]
     cases = _RegionCases(calls, regions, long, listing)
     catalogue.replace(replace(listing, call=cases.list))
     for own in (catalogue[name] for name in _OF_ONE_CASE):
@@ -44,7 +44,7 @@ class _RegionCases:
     """Methods get this server's `own` operation."""
 
     def __init__(
-        self, calls: SiteCalls, regions: Regions, long: RegionOperations, listing: AnyOperation
+        self, calls: SiteCalls, regions: Regions, long: RegionOperations, listing: AnyEndpoint
     ) -> None:
         self._calls = calls
         self._regions = regions
@@ -62,7 +62,7 @@ class _RegionCases:
             region_fingerprints={region: found.fingerprints for region, found in answers.items()},
         )
 
-    async def call(self, own: AnyOperation, caller: Caller, given: BaseModel) -> object:
+    async def call(self, own: AnyEndpoint, caller: Caller, given: BaseModel) -> object:
         site, given = await self._locate(caller, given)
         if site is None:
             return await own.call(caller, given)
@@ -76,7 +76,7 @@ class _RegionCases:
         answer = await self._calls.call(caller, site, own, given, headers=key_header(caller))
         return _central_case(site.name, answer) if isinstance(answer, CaseOut) else answer
 
-    async def begin(self, own: AnyOperation, caller: Caller, given: BaseModel) -> BaseModel:
+    async def begin(self, own: AnyEndpoint, caller: Caller, given: BaseModel) -> BaseModel:
         return await self._long.begin(own, caller, *await self._locate(caller, given))
 
     async def _locate(

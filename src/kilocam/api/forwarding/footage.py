@@ -10,15 +10,15 @@ from typing import Any
 from kilocam.api.byte_ranges import SizedBody
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer
-from kilocam.api.forwarding.segments import SiteSegments
-from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
-from kilocam.api.operations.footage.footage import FootageOut, GapOut, RangeIn, SpanOut, span_out
-from kilocam.api.operations.footage.stored_files import while_masks_hold
-from kilocam.api.operations.player.analysis_details import (
+from kilocam.api.endpoints.footage.footage import FootageOut, GapOut, RangeIn, SpanOut, span_out
+from kilocam.api.endpoints.footage.stored_files import while_masks_hold
+from kilocam.api.endpoints.player.analysis_details import (
     AnalysisDetailsIn,
     AnalysisDetailsOut,
     redact_details,
 )
+from kilocam.api.forwarding.segments import SiteSegments
+from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
 from kilocam.api.sites.links import LinkedSite, SiteSilent
 from kilocam.core import KilocamError, Span, now_us, parse_time
 from kilocam.core.spans import merge_spans
@@ -31,7 +31,7 @@ _MISSING_AT_SITE = frozenset({404, 503})
 
 
 class SiteFootage:
-    """Each method gets this server's own operation. `Any`: inputs of several operations."""
+    """Each method gets this server's own endpoint. `Any`: inputs of several endpoints."""
 
     def __init__(self, calls: SiteCalls, cameras: CameraLookup, segments: SiteSegments) -> None:
         self._calls = calls
@@ -39,12 +39,12 @@ class SiteFootage:
         self._segments = segments
 
     async def ranges(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: RangeIn
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: RangeIn
     ) -> FootageOut:
         """The site's ranges, and footage that has outlived them here."""
-        here: FootageOut = await operation.call(caller, given)
+        here: FootageOut = await endpoint.call(caller, given)
         try:
-            there: FootageOut = await self._calls.call(caller, site, operation, given)
+            there: FootageOut = await self._calls.call(caller, site, endpoint, given)
         except Problem as problem:
             if site.events == "stay" or problem.status not in _MISSING_AT_SITE:
                 raise
@@ -64,46 +64,46 @@ class SiteFootage:
         )
 
     async def streams(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: Any
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: Any
     ) -> object:
         """The site's streams; while it is away, this server's answer has that state."""
         with suppress(SiteSilent):
-            there = await self._calls.call(caller, site, operation, given)
+            there = await self._calls.call(caller, site, endpoint, given)
             return there.model_copy(update={"restream_urls": []})  # they hold only at the site
-        return await operation.call(caller, given)
+        return await endpoint.call(caller, given)
 
     async def analysis_details(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: AnalysisDetailsIn
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: AnalysisDetailsIn
     ) -> object:
         """The site's answer, under this server's masks too. Only a region keeps its tracks."""
         if site.events != "stay" and not given.windows:
-            return await operation.call(caller, given)
+            return await endpoint.call(caller, given)
         _, view = await self._cameras.view(caller, given.id)
-        there: AnalysisDetailsOut = await self._calls.call(caller, site, operation, given)
+        there: AnalysisDetailsOut = await self._calls.call(caller, site, endpoint, given)
         return redact_details(there, view.hidden)
 
     async def media(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: Any
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: Any
     ) -> object:
         """A picture, a playlist or a file."""
         has_copies = site.events == "send"
         if has_copies and getattr(given, "at", None) is not None:
             with suppress(KilocamError):  # the picture of an event is here, which spares the link
-                return await operation.call(caller, given)
+                return await endpoint.call(caller, given)
         try:
-            return await self._from_site(operation, caller, site, given)
+            return await self._from_site(endpoint, caller, site, given)
         except Problem as problem:
             if has_copies and problem.status in _MISSING_AT_SITE and problem.kind != "busy":
                 with suppress(KilocamError):
-                    return await operation.call(caller, given)
+                    return await endpoint.call(caller, given)
             raise
 
     async def _from_site(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: Any
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: Any
     ) -> BinaryAnswer:
         """The site learns this server's masks with the request, so a change ends the answer."""
         key, view = await self._cameras.view(caller, given.id)
-        answer: BinaryAnswer = await self._calls.call(caller, site, operation, given)
+        answer: BinaryAnswer = await self._calls.call(caller, site, endpoint, given)
         await self._cameras.check_view(caller, key, view)
         if isinstance(answer.body, bytes) and answer.content_type == CONTENT_TYPE:
             rewrite = partial(self._segments.rewrite, answer.body, site, key, view.masks)

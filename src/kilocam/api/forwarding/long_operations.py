@@ -10,9 +10,9 @@ from typing import Any
 from pydantic import BaseModel
 
 from kilocam.api.catalogue import BinaryAnswer, Catalogue
-from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
+from kilocam.api.endpoints.system.operation_states import ListOperations, OperationStatusList
+from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
 from kilocam.api.long_calls import OperationStatus
-from kilocam.api.operations.system.operation_states import ListOperations, OperationStatusList
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.region_ids import central_id, locate
 from kilocam.api.sites.regions import CENTRAL, Regions
@@ -32,7 +32,7 @@ class RegionOperations:
         self._calls = calls
         self._regions = regions
         self._followers = ListenerLimit("operations of regions", _MAX_FOLLOWERS)
-        listing: AnyOperation = catalogue["list_operations"]
+        listing: AnyEndpoint = catalogue["list_operations"]
         self._listing = regions.share(
             listing.name, ListOperations, OperationStatusList, listing.call
         )
@@ -46,11 +46,11 @@ class RegionOperations:
             own = catalogue[name]
             stream = partial(self._follow, own) if own.stream else None
             catalogue.replace(replace(own, call=partial(self._one, own), stream=stream))
-        listing: AnyOperation = catalogue["list_operations"]
+        listing: AnyEndpoint = catalogue["list_operations"]
         catalogue.replace(replace(listing, call=self._list))
 
     async def begin(
-        self, own: AnyOperation, caller: Caller, site: LinkedSite | None, given: BaseModel
+        self, own: AnyEndpoint, caller: Caller, site: LinkedSite | None, given: BaseModel
     ) -> BaseModel:
         """Begin an operation at a region, or without one here."""
         if site is None:
@@ -62,10 +62,10 @@ class RegionOperations:
         )
         return _central_status(caller, site.name, begun)
 
-    async def _begin_for_camera(self, own: AnyOperation, caller: Caller, given: Any) -> BaseModel:
+    async def _begin_for_camera(self, own: AnyEndpoint, caller: Caller, given: Any) -> BaseModel:
         return await self.begin(own, caller, await self._regions.of_camera(caller, given.id), given)
 
-    async def _one(self, own: AnyOperation, caller: Caller, given: Any) -> Any:
+    async def _one(self, own: AnyEndpoint, caller: Caller, given: Any) -> Any:
         site, given = await locate(self._regions, caller, given)
         if site is None:
             return await own.call(caller, given)
@@ -75,7 +75,7 @@ class RegionOperations:
         return _central_status(caller, site.name, status)
 
     async def _follow(
-        self, own: AnyOperation, caller: Caller, given: Any
+        self, own: AnyEndpoint, caller: Caller, given: Any
     ) -> AsyncGenerator[tuple[str, str], None]:
         if (await locate(self._regions, caller, given))[0] is None:
             assert own.stream is not None

@@ -8,9 +8,7 @@ from collections.abc import Sequence
 from typing import TypeAlias
 from zlib import crc32
 
-from kilocam.api.forwarding.setup import need_admin
-from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
-from kilocam.api.operations.events.rules import (
+from kilocam.api.endpoints.events.rules import (
     Definition,
     OneRule,
     PutRule,
@@ -18,6 +16,8 @@ from kilocam.api.operations.events.rules import (
     RuleOut,
     RulesOfCamera,
 )
+from kilocam.api.forwarding.setup import need_admin
+from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
 from kilocam.api.sites.links import LinkedSite
 from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.fleet.access.caller import Caller
@@ -30,47 +30,47 @@ _NamedRule: TypeAlias = OneRule | PutRule
 
 
 class SiteRules:
-    """Methods get this server's operation; the others are `list_rules` and `remove_rule`."""
+    """Methods get this server's endpoint; the others are `list_rules` and `remove_rule`."""
 
-    def __init__(self, calls: SiteCalls, listing: AnyOperation, removal: AnyOperation) -> None:
+    def __init__(self, calls: SiteCalls, listing: AnyEndpoint, removal: AnyEndpoint) -> None:
         self._calls = calls
         self._listing = listing
         self._removal = removal
 
     async def list(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: RulesOfCamera
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: RulesOfCamera
     ) -> RuleList:
         """The rules of a region, and this server's own masks."""
         if site.events == "send":
             return RuleList(items=[*await self._here(caller, given.id)])
-        there: RuleList = await self._calls.call(caller, site, operation, given)
+        there: RuleList = await self._calls.call(caller, site, endpoint, given)
         rules = {rule.name: rule for rule in there.items} | await self._own_masks(caller, given.id)
         return RuleList(items=[rules[name] for name in sorted(rules)])
 
     async def one(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: _NamedRule
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: _NamedRule
     ) -> object:
         """Get, put or remove a rule."""
-        changes_copy = SITE_MASK_NAME.fullmatch(given.name) and operation.method != "GET"
+        changes_copy = SITE_MASK_NAME.fullmatch(given.name) and endpoint.method != "GET"
         if changes_copy:
             need_admin(site)
         if site.events == "send":
             if changes_copy:
-                await self._change_original(operation, caller, site, given)
-            elif operation.method != "GET" and site.allow == "admin":
-                await self._copy_package_zone(operation, caller, site, given)
-            return await operation.call(caller, given)
+                await self._change_original(endpoint, caller, site, given)
+            elif endpoint.method != "GET" and site.allow == "admin":
+                await self._copy_package_zone(endpoint, caller, site, given)
+            return await endpoint.call(caller, given)
         is_mask = isinstance(given, PutRule) and given.kind in _HIDING
         is_here = given.name in await self._own_masks(caller, given.id)
         if is_here or (is_mask and site.allow != "admin"):
-            return await operation.call(caller, given)
-        answer = await self._calls.call(caller, site, operation, given)
-        if operation.gives is RuleTitle:  # for the audit log; the answer has no body
+            return await endpoint.call(caller, given)
+        answer = await self._calls.call(caller, site, endpoint, given)
+        if endpoint.gives is RuleTitle:  # for the audit log; the answer has no body
             return RuleTitle(id=f"{given.id}/{given.name}", title=given.name)
         return answer
 
     async def _change_original(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: _NamedRule
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: _NamedRule
     ) -> None:
         """The rule is the copy of a site's mask: do the same to that mask."""
         copies = [_shape(e) for e in await self._here(caller, given.id) if e.name == given.name]
@@ -78,16 +78,16 @@ class SiteRules:
         for rule in there.items:
             if _shape(rule) in copies:
                 names = {"name": rule.name} | ({"title": ""} if isinstance(given, PutRule) else {})
-                await self._calls.call(caller, site, operation, given.model_copy(update=names))
+                await self._calls.call(caller, site, endpoint, given.model_copy(update=names))
 
     async def _copy_package_zone(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: _NamedRule
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: _NamedRule
     ) -> None:
         """The copy has another name, so that it replaces none of the site's own rules."""
         name = f"central-{crc32(given.name.encode()):08x}"
         if isinstance(given, PutRule) and _is_package_zone(given):
             copy = given.model_copy(update={"name": name, "title": ""})
-            await self._calls.call(caller, site, operation, copy)
+            await self._calls.call(caller, site, endpoint, copy)
         elif any(
             e.name == given.name and _is_package_zone(e) for e in await self._here(caller, given.id)
         ):

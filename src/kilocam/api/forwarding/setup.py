@@ -8,9 +8,8 @@ from contextlib import suppress
 from typing import Any
 
 from kilocam.api.catalogue import Catalogue
-from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls, site_deadline
-from kilocam.api.operations.camera_setup.camera_discovery import DiscoveryOut
-from kilocam.api.operations.cameras.cameras import (
+from kilocam.api.endpoints.camera_setup.camera_discovery import DiscoveryOut
+from kilocam.api.endpoints.cameras.cameras import (
     AddCamera,
     CameraList,
     CameraOut,
@@ -19,6 +18,7 @@ from kilocam.api.operations.cameras.cameras import (
     OneCamera,
     RestoreCamera,
 )
+from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls, site_deadline
 from kilocam.api.sites.links import LinkedSite
 from kilocam.core import SITE_SCHEME, url_scheme
 from kilocam.fleet import FleetNotFound, InvalidField, SiteCameras, id_from_name
@@ -30,13 +30,13 @@ _SETTINGS_WAIT_S = 5.0
 
 
 class SiteCameraSetup:
-    """Each method gets this server's own operation; `catalogue` must not forward yet."""
+    """Each method gets this server's own endpoint; `catalogue` must not forward yet."""
 
     def __init__(self, calls: SiteCalls, cameras: SiteCameras, catalogue: Catalogue) -> None:
         self._calls = calls
         self._cameras = cameras
-        self._change: AnyOperation = catalogue["change_camera"]
-        self._get: AnyOperation = catalogue["get_camera"]
+        self._change: AnyEndpoint = catalogue["change_camera"]
+        self._get: AnyEndpoint = catalogue["get_camera"]
 
     async def named_site(self, caller: Caller, name: str) -> LinkedSite:
         """The site in the field `site`; raises unless it allows set-up."""
@@ -48,9 +48,9 @@ class SiteCameraSetup:
         text = f"site {name!r} has never connected: check its name, and `edge.allow` at the site"
         raise InvalidField("site", text)
 
-    async def list(self, operation: AnyOperation, caller: Caller, given: ListCameras) -> CameraList:
+    async def list(self, endpoint: AnyEndpoint, caller: Caller, given: ListCameras) -> CameraList:
         """The cameras as this server has them, with what their sites allow."""
-        page: CameraList = await operation.call(caller, given)
+        page: CameraList = await endpoint.call(caller, given)
         for index, camera in enumerate(page.items):
             is_remote = url_scheme(camera.url) == SITE_SCHEME
             if is_remote and (site := await self._calls.site_of(caller, camera.id)):
@@ -58,28 +58,28 @@ class SiteCameraSetup:
         return page
 
     async def get(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: OneCamera
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: OneCamera
     ) -> CameraOut:
         """With the site's settings, if they can be changed here and the site answers."""
-        here = there = await operation.call(caller, given)
+        here = there = await endpoint.call(caller, given)
         if site.allow == "admin" and caller.operates(given.id):
             with suppress(Problem):
                 async with site_deadline(site, _SETTINGS_WAIT_S):
-                    there = await self._calls.call(caller, site, operation, given)
+                    there = await self._calls.call(caller, site, endpoint, given)
         return _joined(site, here, there)
 
     async def search(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: Any
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: Any
     ) -> object:
-        """Discover or test cameras. `Any`: inputs of several operations."""
-        found = await self._calls.call(caller, site, operation, given)
+        """Discover or test cameras. `Any`: inputs of several endpoints."""
+        found = await self._calls.call(caller, site, endpoint, given)
         is_list = isinstance(found, DiscoveryOut)
         for ids in [each.added_as for each in found.items] if is_list else [found.same_as]:
             ids[:] = [f"{site.name}-{camera}" for camera in ids]
         return found
 
     async def add(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: AddCamera
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: AddCamera
     ) -> CameraOut:
         """Add a camera there, and here without waiting for the site's next report."""
         if not given.id and not given.name:
@@ -88,7 +88,7 @@ class SiteCameraSetup:
         # With an id that is too long or taken here, all reports of the site would be refused.
         id_ = (await self._cameras.camera_names(caller.tenant, site.name)).local_id(camera)
         sent = given.model_copy(update={"id": camera, "groups": (), "labels": ()})
-        there = await self._calls.call(caller, site, operation, sent)
+        there = await self._calls.call(caller, site, endpoint, sent)
         await self._adopt(caller, site, camera)
         groups = tuple(dict.fromkeys((site.name, *given.groups)))
         own = ChangeCamera.model_construct(
@@ -97,7 +97,7 @@ class SiteCameraSetup:
         return _joined(site, await self._change.call(caller, own), there)
 
     async def change(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: ChangeCamera
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: ChangeCamera
     ) -> CameraOut:
         """`keep` holds for the footage that a site has sent, and with `admin` at the site."""
         own = _OWN_FIELDS | {"keep"} if site.events == "send" else _OWN_FIELDS
@@ -105,17 +105,17 @@ class SiteCameraSetup:
         sent = changed - (_OWN_FIELDS if site.allow == "admin" else own)
         if sent - {"id", "version"}:
             need_admin(site)
-            there = await self._calls.call(caller, site, operation, _only(given, sent))
+            there = await self._calls.call(caller, site, endpoint, _only(given, sent))
         if changed & own:
-            await operation.call(caller, _only(given, changed & own))
+            await endpoint.call(caller, _only(given, changed & own))
         here = await self._get.call(caller, OneCamera(id=given.id))
         return _joined(site, here, there or here)
 
     async def remove(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: OneCamera
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: OneCamera
     ) -> object:
         """Without `admin`, only a camera that the site no longer has can be removed."""
-        asked = operation if site.allow == "admin" else self._get
+        asked = endpoint if site.allow == "admin" else self._get
         try:
             await self._calls.call(caller, site, asked, given)
             need_admin(site)
@@ -123,17 +123,17 @@ class SiteCameraSetup:
             if problem.status != 404:
                 raise
         with suppress(FleetNotFound):  # a report of the site was faster
-            await operation.call(caller, given)
+            await endpoint.call(caller, given)
         await self._calls.links.directory.reload(caller.tenant)
-        return operation.gives()
+        return endpoint.gives()
 
     async def restore(
-        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: RestoreCamera
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: RestoreCamera
     ) -> CameraOut:
         """Return to one of the site's versions."""
         camera = given.id.removeprefix(f"{site.name}-")
         (await self._cameras.camera_names(caller.tenant, site.name)).local_id(camera)
-        there = await self._calls.call(caller, site, operation, given)
+        there = await self._calls.call(caller, site, endpoint, given)
         await self._adopt(caller, site, camera)
         return _joined(site, await self._get.call(caller, OneCamera(id=given.id)), there)
 

@@ -1,6 +1,6 @@
 """Checks what a site answers. It reaches browsers that have a session of this server.
 
-So only listed headers pass, and the media type is always that of this server's own operation.
+So only listed headers pass, and the media type is always that of this server's own endpoint.
 """
 
 import json
@@ -10,7 +10,7 @@ from typing import Annotated, TypeVar
 
 from pydantic import BaseModel, Field
 
-from kilocam.api.operations.footage.footage import GapOut
+from kilocam.api.endpoints.footage.footage import GapOut
 from kilocam.api.sites.camera_ids import from_site
 from kilocam.api.sites.links import LinkedSite
 from kilocam.fleet.access.problem import Problem
@@ -57,7 +57,7 @@ def parse_problem(site: LinkedSite, body: bytes | str) -> Problem:
         return invalid_answer(site)
     facts = sent.model_dump(include={"errors", "gaps"}, exclude_none=True)
     detail = " ".join(sent.detail[:1000].split())
-    if detail.startswith("there is nothing at /v1/"):  # this server has the operation
+    if detail.startswith("there is nothing at /v1/"):  # this server has the endpoint
         detail = "its release is too old for this: upgrade it"
     return Problem(
         sent.status, sent.type.rpartition(":")[2], f"site {site.name}: {detail}", **facts

@@ -1,4 +1,4 @@
-"""Calls an operation of the catalogue at a site, through the site's own connection."""
+"""Calls an endpoint of the catalogue at a site, through the site's own connection."""
 
 import asyncio
 import re
@@ -14,7 +14,7 @@ from websockets.asyncio.client import ClientConnection
 from websockets.exceptions import ConnectionClosed
 
 from kilocam.api.byte_ranges import SizedBody
-from kilocam.api.catalogue import BinaryAnswer, Operation
+from kilocam.api.catalogue import BinaryAnswer, Endpoint
 from kilocam.api.forwarding.site_answers import (
     invalid_answer,
     parse_answer,
@@ -28,7 +28,7 @@ from kilocam.core.types.api_model import Nothing
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 
-AnyOperation: TypeAlias = Operation[Any, Any]  # `Any`: each has its own types
+AnyEndpoint: TypeAlias = Endpoint[Any, Any]  # `Any`: each has its own types
 MAX_ANSWER_BYTES = 16 << 20
 """Of JSON, pictures and playlists, which are held in memory."""
 _MAX_FILE_BYTES = 1 << 40
@@ -64,9 +64,9 @@ class _Response:
         return self.headers.get("content-type", "").partition(";")[0]
 
 
-def site_request(operation: AnyOperation, given: BaseModel, site: LinkedSite) -> SiteRequest:
+def site_request(endpoint: AnyEndpoint, given: BaseModel, site: LinkedSite) -> SiteRequest:
     """The input as REST has it. A query has no defaults, which an older site may not know."""
-    in_query = operation.method in {"GET", "DELETE"}
+    in_query = endpoint.method in {"GET", "DELETE"}
     values = to_site(
         given.model_dump(
             mode="json",
@@ -78,16 +78,16 @@ def site_request(operation: AnyOperation, given: BaseModel, site: LinkedSite) ->
         site,
     )
     values |= {n: format_time(v) for n, v in values.items() if n in _MOMENTS and isinstance(v, int)}
-    if operation.path.startswith("/v1/cameras/{id}"):
+    if endpoint.path.startswith("/v1/cameras/{id}"):
         values["id"] = site_camera_id(values["id"], site)
     # Dots are escaped too, or a preset with the name ".." would stand for its camera.
     path = _PATH_FIELD.sub(
-        lambda name: quote(str(values.pop(name[1])), safe="").replace(".", "%2E"), operation.path
+        lambda name: quote(str(values.pop(name[1])), safe="").replace(".", "%2E"), endpoint.path
     )
     if in_query:
-        return SiteRequest(operation.method, path, {n: str(v) for n, v in values.items()})
+        return SiteRequest(endpoint.method, path, {n: str(v) for n, v in values.items()})
     headers = {"Content-Type": "application/json"}
-    return SiteRequest(operation.method, path, headers=headers, content=to_json(values))
+    return SiteRequest(endpoint.method, path, headers=headers, content=to_json(values))
 
 
 class SiteCalls:
@@ -107,28 +107,28 @@ class SiteCalls:
         self,
         caller: Caller,
         site: LinkedSite,
-        operation: AnyOperation,
+        endpoint: AnyEndpoint,
         given: BaseModel,
         *,
         headers: Mapping[str, str] | None = None,
         gives: type[BaseModel] | None = None,
     ) -> Any:
-        """The operation's output, or `gives` if `headers` ask for another one."""
-        request = site_request(operation, given, site)
+        """The endpoint's output, or `gives` if `headers` ask for another one."""
+        request = site_request(endpoint, given, site)
         request = replace(request, headers={**request.headers, **(headers or {})})
-        if gives is not None or operation.gives is not BinaryAnswer:
+        if gives is not None or endpoint.gives is not BinaryAnswer:
             body = await self.read(caller, site, request)
-            if operation.status == 204:
+            if endpoint.status == 204:
                 return Nothing()
-            return parse_answer(site, body, gives or operation.gives)
-        if operation.media_type in _FILE_TYPES:
+            return parse_answer(site, body, gives or endpoint.gives)
+        if endpoint.media_type in _FILE_TYPES:
             return await self.file(caller, site, request)
         async with self._open(caller, site, request) as response:
-            if response.media_type != operation.media_type:
+            if response.media_type != endpoint.media_type:
                 raise invalid_answer(site)
             body = await _read(site, response, MAX_ANSWER_BYTES)
         passed = passed_headers(response.headers)
-        return BinaryAnswer(content_type=operation.media_type, body=body, headers=passed)
+        return BinaryAnswer(content_type=endpoint.media_type, body=body, headers=passed)
 
     async def read(self, caller: Caller, site: LinkedSite, request: SiteRequest) -> bytes:
         """A short body, unchecked."""

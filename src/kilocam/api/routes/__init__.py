@@ -1,1 +1,1 @@
-"""Routes that are no operation of the catalogue: streams, WebSockets and sign-in."""
+"""Routes that are no endpoint of the catalogue: streams, WebSockets and sign-in."""

@@ -14,8 +14,8 @@ from starlette.responses import PlainTextResponse, Response
 from kilocam.api.access_log import HOOK_PATH
 from kilocam.api.authentication import CallerAuthenticator, client_address
 from kilocam.api.catalogue import Catalogue
+from kilocam.api.endpoints.events.added_events import AddEvent
 from kilocam.api.middleware import IS_HEAD
-from kilocam.api.operations.events.added_events import AddEvent
 from kilocam.api.peers import ApiPeers
 from kilocam.api.rate_limit import RateLimit
 from kilocam.fleet import Principal, Role

@@ -1,4 +1,4 @@
-"""Live events by server-sent events and by WebSocket; long polling is an operation.
+"""Live events by server-sent events and by WebSocket; long polling is an endpoint.
 
 Both send the same events in the same order, each with its cursor. After an interruption, a client
 continues from its cursor: browsers send `Last-Event-ID`, and WebSockets are opened with `?after=`.
@@ -23,13 +23,13 @@ from starlette.websockets import WebSocket
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import REGION_FIELD, NarrowToRegion
-from kilocam.api.input_checks import check_storable_text, read_query
-from kilocam.api.operations.events.events import (
+from kilocam.api.endpoints.events.events import (
     FollowEvents,
     Restricted,
     event_filter,
     permitted_cameras,
 )
+from kilocam.api.input_checks import check_storable_text, read_query
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.regions.event_feed import Changed, EventFollower, RegionalFeed
 from kilocam.api.routes.websocket import (
@@ -137,10 +137,10 @@ class EventStreamRoutes:
                 partial(self._identity.check_session, socket),
             )
 
-    async def _begin(self, connection: HTTPConnection, operation: str) -> EventFollower:
+    async def _begin(self, connection: HTTPConnection, endpoint: str) -> EventFollower:
         """Check the caller, the filter, and the cursor to start from."""
         caller = await self._identity.caller(connection)
-        caller.need(Role.VIEWER, operation, reach=Reach.PERMITTED)
+        caller.need(Role.VIEWER, endpoint, reach=Reach.PERMITTED)
         pairs = connection.query_params.multi_items()
         query = read_query(pairs, _StreamQuery.model_fields)
         check_storable_text(query)

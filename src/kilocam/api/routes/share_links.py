@@ -18,11 +18,11 @@ from kilocam.accounts import verify_password
 from kilocam.accounts.sessions import SessionManager
 from kilocam.api.authentication import CallerAuthenticator, client_address, set_private_cookie
 from kilocam.api.catalogue import BinaryAnswer
+from kilocam.api.endpoints.accounts.account import Secret
+from kilocam.api.endpoints.alerts.notification_rules import Language
+from kilocam.api.endpoints.cases.case_schemas import KeptClipOut, clip_out
+from kilocam.api.endpoints.cases.cases import clip_answer, zip_answer
 from kilocam.api.link_authors import LinkAuthors
-from kilocam.api.operations.accounts.account import Secret
-from kilocam.api.operations.alerts.notification_rules import Language
-from kilocam.api.operations.cases.case_schemas import KeptClipOut, clip_out
-from kilocam.api.operations.cases.cases import clip_answer, zip_answer
 from kilocam.api.rate_limit import GuessLimit
 from kilocam.api.rest import binary_response
 from kilocam.core import Clock, SystemClock, format_time

@@ -12,7 +12,7 @@ from starlette.responses import RedirectResponse, Response
 from kilocam.accounts import Credentials, OidcClient, Passkeys, UserDirectory, user_id
 from kilocam.accounts.sessions import LINK_US, SessionManager
 from kilocam.api.authentication import CallerAuthenticator, client_address, set_private_cookie
-from kilocam.api.operations.accounts.account import PasskeyAnswer, Secret
+from kilocam.api.endpoints.accounts.account import PasskeyAnswer, Secret
 from kilocam.api.rate_limit import GuessLimit
 from kilocam.api.routes.sign_in import SignedIn
 from kilocam.core import KilocamError, now_us

@@ -17,7 +17,7 @@ from kilocam.fleet.access.problem import Problem
 
 ROLE_RANK = {Role.VIEWER: 1, Role.OPERATOR: 2, Role.SERVICE: 2, Role.ADMIN: 3}
 """A role has the permissions of all lower ranks. The role of sites has no rank."""
-LIVE_OPERATIONS = frozenset({
+LIVE_ENDPOINTS = frozenset({
     "get_plan", "get_snapshot", "get_status", "list_cameras", "list_layouts", "watch_live",
     "get_streams", "get_still", "list_active_cameras",
 })  # fmt: skip
@@ -27,7 +27,7 @@ NO_CAMERA = "-"
 
 
 class Reach(Enum):
-    """What an operation concerns, which matters for callers with a role for some cameras."""
+    """What an endpoint concerns, which matters for callers with a role for some cameras."""
 
     TENANT = auto()
     """It needs the role for all cameras."""
@@ -82,14 +82,14 @@ class Caller:
         return who.role is Role.ADMIN and (who.tenant == SYSTEM or who.is_first_administrator)
 
     def need(
-        self, role: Role, operation: str, *, in_system: bool = False, reach: Reach = Reach.TENANT
+        self, role: Role, endpoint: str, *, in_system: bool = False, reach: Reach = Reach.TENANT
     ) -> None:
-        """Raise 403 if the caller lacks `role`, 422 if the tenant has no such operation."""
+        """Raise 403 if the caller lacks `role`, 422 if the tenant has no such endpoint."""
         if self.tenant == SYSTEM and not in_system:
             raise Problem(
                 422,
                 "invalid",
-                f"{operation} does not work in tenant {SYSTEM!r}, which has tokens only: "
+                f"{endpoint} does not work in tenant {SYSTEM!r}, which has tokens only: "
                 "name another with ?tenant=",
             )
         has = self.principal.role
@@ -97,13 +97,13 @@ class Caller:
             has = Role.OPERATOR
         if not role_allows(has, role):
             refusal = f"needs the role {role}, {self.actor} has {has}"
-        elif self.principal.live_only and operation not in LIVE_OPERATIONS:
+        elif self.principal.live_only and endpoint not in LIVE_ENDPOINTS:
             refusal = "is not for wall screens: sign in as a person"
         elif reach is Reach.TENANT and self.principal.cameras is not None:
             refusal = "concerns all cameras, and you see only some: ask an administrator"
         else:
             return
-        raise Problem(403, "forbidden", f"{operation} {refusal}")
+        raise Problem(403, "forbidden", f"{endpoint} {refusal}")
 
     def operates(self, camera: str) -> bool:
         """Whether it has at least the role operator for a camera."""

@@ -1,4 +1,4 @@
-"""Puts the web application together: all operations and routes."""
+"""Puts the web application together: all endpoints and routes."""
 
 import asyncio
 from collections.abc import Sequence
@@ -12,35 +12,35 @@ from kilocam.alerts.checker import AlertChecker
 from kilocam.api import ApiServices, Catalogue, HealthSources, make_app
 from kilocam.api.app import PROBLEMS, WebApp
 from kilocam.api.authentication import CallerAuthenticator
+from kilocam.api.endpoints.accounts.account import AccountEndpoints
+from kilocam.api.endpoints.accounts.https import HttpsEndpoints
+from kilocam.api.endpoints.accounts.site_list import SiteListEndpoints
+from kilocam.api.endpoints.accounts.users import UserEndpoints
+from kilocam.api.endpoints.alerts.muted_cameras import MutedCameraEndpoints
+from kilocam.api.endpoints.audit.entries import AuditEndpoints
+from kilocam.api.endpoints.cameras.camera_card import CameraCardEndpoints
+from kilocam.api.endpoints.cameras.camera_controls import CameraControlEndpoints
+from kilocam.api.endpoints.cameras.camera_device import CameraDeviceEndpoints
+from kilocam.api.endpoints.cameras.layouts import LayoutEndpoints
+from kilocam.api.endpoints.cases.cases import CaseEndpoints
+from kilocam.api.endpoints.erasure.site_erasures import SiteErasures
+from kilocam.api.endpoints.erasure.steps import ErasureSteps
+from kilocam.api.endpoints.events.event_addresses import EventAddressEndpoints
+from kilocam.api.endpoints.events.plate_lists import PlateListEndpoints
+from kilocam.api.endpoints.footage.exports import ExportEndpoints
+from kilocam.api.endpoints.footage.keep_footage import KeepSteps
+from kilocam.api.endpoints.health.overview import HealthEndpoints
+from kilocam.api.endpoints.outputs.output_settings import OutputSettingEndpoints
+from kilocam.api.endpoints.people.site_copies import SitePeople
+from kilocam.api.endpoints.system.api_servers import ApiServerEndpoints
+from kilocam.api.endpoints.system.machines import MachineEndpoints
+from kilocam.api.endpoints.system.model_catalogue import ModelCatalogueEndpoints
 from kilocam.api.forwarding.cases import forward_cases_and_operations
-from kilocam.api.forwarding.operations import forward_to_sites
+from kilocam.api.forwarding.endpoints import forward_to_sites
 from kilocam.api.forwarding.segments import SiteSegments
 from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.link_authors import LinkAuthors
-from kilocam.api.operations.accounts.account import AccountOperations
-from kilocam.api.operations.accounts.https import HttpsOperations
-from kilocam.api.operations.accounts.site_list import SiteListOperations
-from kilocam.api.operations.accounts.users import UserOperations
-from kilocam.api.operations.alerts.muted_cameras import MutedCameraOperations
-from kilocam.api.operations.audit.entries import AuditOperations
-from kilocam.api.operations.cameras.camera_card import CameraCardOperations
-from kilocam.api.operations.cameras.camera_controls import CameraControlOperations
-from kilocam.api.operations.cameras.camera_device import CameraDeviceOperations
-from kilocam.api.operations.cameras.layouts import LayoutOperations
-from kilocam.api.operations.cases.cases import CaseOperations
-from kilocam.api.operations.erasure.site_erasures import SiteErasures
-from kilocam.api.operations.erasure.steps import ErasureSteps
-from kilocam.api.operations.events.event_addresses import EventAddressOperations
-from kilocam.api.operations.events.plate_lists import PlateListOperations
-from kilocam.api.operations.footage.exports import ExportOperations
-from kilocam.api.operations.footage.keep_footage import KeepSteps
-from kilocam.api.operations.health.overview import HealthOperations
-from kilocam.api.operations.outputs.output_settings import OutputSettingOperations
-from kilocam.api.operations.people.site_copies import SitePeople
-from kilocam.api.operations.system.api_servers import ApiServerOperations
-from kilocam.api.operations.system.machines import MachineOperations
-from kilocam.api.operations.system.model_catalogue import ModelCatalogueOperations
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import GuessLimit, RateLimit
 from kilocam.api.regions.notification_feed import RegionFollower
@@ -74,18 +74,18 @@ from kilocam.onvif.controls import CameraControls
 from kilocam.outputs import OutputStatusReader
 from kilocam.roles.api.camera_controls import open_camera_controls
 from kilocam.roles.api.camera_health import CameraHealthMonitor
-from kilocam.roles.api.erasing import erasure_operations
-from kilocam.roles.api.health_overview import health_operations, wall_operations
-from kilocam.roles.api.imports import import_operations
-from kilocam.roles.api.known_people import people_operations
-from kilocam.roles.api.machine_admin import MachineAdmin
-from kilocam.roles.api.notifying import build_notifying
-from kilocam.roles.api.operation_groups import (
-    OperationGroup,
-    camera_operations,
-    event_operations,
+from kilocam.roles.api.endpoint_groups import (
+    EndpointGroup,
+    camera_endpoints,
+    event_endpoints,
     read_model_status,
 )
+from kilocam.roles.api.erasing import erasure_endpoints
+from kilocam.roles.api.health_overview import health_endpoints, wall_endpoints
+from kilocam.roles.api.imports import import_endpoints
+from kilocam.roles.api.known_people import people_endpoints
+from kilocam.roles.api.machine_admin import MachineAdmin
+from kilocam.roles.api.notifying import build_notifying
 from kilocam.roles.api.server import ApiServer, open_clip_files
 from kilocam.roles.api.stores import ApiStores, media_url_keys
 from kilocam.supervisor.status import read_readiness
@@ -94,18 +94,18 @@ from kilocam.web import page_directory
 
 @dataclass(frozen=True, slots=True)
 class ApiApplication:
-    """The web application, its operations, and the services that must run beside it."""
+    """The web application, its endpoints, and the services that must run beside it."""
 
     app: WebApp
     catalogue: Catalogue
     https: HttpsListener
     notifications: NotificationService
     limit: RateLimit
-    servers: ApiServerOperations
+    servers: ApiServerEndpoints
     clips: ClipFiles
     health: CameraHealthMonitor
     alerts: AlertChecker
-    overview: HealthOperations
+    overview: HealthEndpoints
     follower: RegionFollower
     site_people: SitePeople
     site_erasures: SiteErasures
@@ -124,7 +124,7 @@ async def build_application(
     peers = server.peers
     services = replace(_services(installation, stores, metrics), peers=peers, drain=server.drain)
     services.limit.share(peers, "requests")
-    servers = ApiServerOperations(installation.machine_name, server.drain, peers)
+    servers = ApiServerEndpoints(installation.machine_name, server.drain, peers)
     catalogue, identity, documents = services.catalogue, services.identity, stores.fleet.documents
     sign_in = _user_sign_in(installation, stores, identity, GuessLimit(peers=peers))
     allowed = installation.settings.security.tenant_networks
@@ -138,7 +138,7 @@ async def build_application(
     clips = open_clip_files(installation, stores.database)
     written, sites = OperationFiles(clips), SiteCameras(stores.database, stores.fleet)
     keeping = KeepSteps(stores.operations, written, stores.playback, stores.cameras, sites)
-    exports = ExportOperations(stores.operations, written, stores.cameras, documents)
+    exports = ExportEndpoints(stores.operations, written, stores.cameras, documents)
     exporter = CaseExporter(clips, installation.keyring, installation.settings.site.language)
     controls = open_camera_controls(installation, stores, peers, networks, stack)
     has_several = installation.limits.api_processes > 1
@@ -153,7 +153,7 @@ async def build_application(
         model_manager.keep_orders(is_shared=installation.is_shared)
     if installation.settings.llm.is_local and server.is_first:
         model_manager.require(VISION_MODEL)
-    on_events, judge = await event_operations(
+    on_events, judge = await event_endpoints(
         installation,
         stores,
         services,
@@ -173,7 +173,7 @@ async def build_application(
         tenants=stores.fleet.tenant_ids,
         on_alert=notifications.wake,
     )
-    overview = health_operations(
+    overview = health_endpoints(
         installation,
         stores,
         health,
@@ -182,24 +182,24 @@ async def build_application(
         model_report=lambda: read_model_status(installation.data.run, server.models),
         notifying=notifying,
     )
-    on_people, site_people = await people_operations(
+    on_people, site_people = await people_endpoints(
         installation.keyring, stores, notifications.rules, stack
     )
-    erasing, site_erasures, erasures = erasure_operations(installation, stores, clips, server.bus)
-    subjects: Sequence[OperationGroup] = (
-        *camera_operations(installation, stores, health, networks),
+    erasing, site_erasures, erasures = erasure_endpoints(installation, stores, clips, server.bus)
+    subjects: Sequence[EndpointGroup] = (
+        *camera_endpoints(installation, stores, health, networks),
         *on_events,
-        *import_operations(installation, stores, server.bus, stack),
-        UserOperations(stores.users, sign_in.credentials, notifications.inbox, authors),
-        AuditOperations(stores.audit_log, stores.users, documents),
-        AccountOperations(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
-        HttpsOperations(https, is_shared=installation.is_shared),
-        CameraControlOperations(controls),
-        LayoutOperations(documents),
-        wall_operations(stores, health),
+        *import_endpoints(installation, stores, server.bus, stack),
+        UserEndpoints(stores.users, sign_in.credentials, notifications.inbox, authors),
+        AuditEndpoints(stores.audit_log, stores.users, documents),
+        AccountEndpoints(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
+        HttpsEndpoints(https, is_shared=installation.is_shared),
+        CameraControlEndpoints(controls),
+        LayoutEndpoints(documents),
+        wall_endpoints(stores, health),
         overview,
-        *_settings_operations(installation, stores, server, model_manager, networks),
-        CaseOperations(
+        *_settings_endpoints(installation, stores, server, model_manager, networks),
+        CaseEndpoints(
             documents=documents,
             files=clips,
             keeping=keeping,
@@ -210,11 +210,11 @@ async def build_application(
             exporter=exporter,
         ),
         *notifying.operations,
-        EventAddressOperations(stores.fleet),
-        PlateListOperations(documents, stores.cameras.plates, stores.users.zone, stores.searches),
+        EventAddressEndpoints(stores.fleet),
+        PlateListEndpoints(documents, stores.cameras.plates, stores.users.zone, stores.searches),
         *on_people,
         servers,
-        SiteListOperations(stores.site_links),
+        SiteListEndpoints(stores.site_links),
         erasing,
         site_erasures,
     )
@@ -251,21 +251,21 @@ async def build_application(
     )
 
 
-def _settings_operations(
+def _settings_endpoints(
     installation: Installation,
     stores: ApiStores,
     server: ApiServer,
     model_manager: ModelManager,
     networks: TenantNetworks,
-) -> Sequence[OperationGroup]:
+) -> Sequence[EndpointGroup]:
     documents = stores.fleet.documents
     return (
-        CameraDeviceOperations(stores.fleet, server.devices),
-        CameraCardOperations(stores.fleet, server.devices),
-        MachineOperations(MachineAdmin(installation, documents)),
-        ModelCatalogueOperations(model_manager, stores.operations),
-        MutedCameraOperations(stores.fleet),
-        OutputSettingOperations(
+        CameraDeviceEndpoints(stores.fleet, server.devices),
+        CameraCardEndpoints(stores.fleet, server.devices),
+        MachineEndpoints(MachineAdmin(installation, documents)),
+        ModelCatalogueEndpoints(model_manager, stores.operations),
+        MutedCameraEndpoints(stores.fleet),
+        OutputSettingEndpoints(
             stores.fleet,
             installation.keyring,
             installation.data,
@@ -279,7 +279,7 @@ def _make_routes(
     installation: Installation,
     stores: ApiStores,
     services: ApiServices,
-    exports: ExportOperations,
+    exports: ExportEndpoints,
     controls: CameraControls,
 ) -> WebApp:
     """The routes of a complete catalogue, and the streams; all of them reach sites, too."""

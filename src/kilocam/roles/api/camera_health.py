@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from typing import cast
 
 from kilocam.analysis.health.connection_check import ConnectionCheck
-from kilocam.api.operations.cameras.cameras import CameraStatusSource
+from kilocam.api.endpoints.cameras.cameras import CameraStatusSource
 from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.types.reported_events import FaultLabel, FaultVerdict

@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 from dataclasses import asdict
 from pathlib import Path
 
-from kilocam.api.operations.camera_setup.camera_setup import (
+from kilocam.api.endpoints.camera_setup.camera_setup import (
     FoundStreamsOut,
     ProbeOut,
     SubStreamOut,

@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from kilocam.api.operations.reports.digest import DigestOperations
+from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.api.sites.regions import Regions
 from kilocam.core.settings import Settings
 from kilocam.fleet import Principal, Role
@@ -17,7 +17,7 @@ def regional_digest_mailer(settings: Settings, stores: ApiStores) -> DigestMaile
     """The mailer; without regions it leaves the digest to the control process."""
     fleet, tenant = stores.fleet, settings.mail.tenant
     service = DigestService(stores.database, settings.site.zone)
-    digests = DigestOperations(
+    digests = DigestEndpoints(
         service,
         fleet,
         stores.cameras,

@@ -1,9 +1,9 @@
-"""Builds the operations that erase footage and all that was derived from it."""
+"""Builds the endpoints that erase footage and all that was derived from it."""
 
-from kilocam.api.operations.erasure.erase import ErasureOperations
-from kilocam.api.operations.erasure.preview import LocalPreview
-from kilocam.api.operations.erasure.site_erasures import SiteErasures
-from kilocam.api.operations.erasure.steps import ErasureSteps
+from kilocam.api.endpoints.erasure.erase import ErasureEndpoints
+from kilocam.api.endpoints.erasure.preview import LocalPreview
+from kilocam.api.endpoints.erasure.site_erasures import SiteErasures
+from kilocam.api.endpoints.erasure.steps import ErasureSteps
 from kilocam.api.regions.event_lookup import EventLookup
 from kilocam.bus import Bus
 from kilocam.evidence import ClipFiles
@@ -15,10 +15,10 @@ from kilocam.retention.erased_rows.tables import RowEraser
 from kilocam.roles.api.stores import ApiStores
 
 
-def erasure_operations(
+def erasure_endpoints(
     installation: Installation, stores: ApiStores, files: ClipFiles, bus: Bus | None
-) -> tuple[ErasureOperations, SiteErasures, ErasureSteps]:
-    """The operations of administrators, those between sites and their server, and their steps."""
+) -> tuple[ErasureEndpoints, SiteErasures, ErasureSteps]:
+    """The endpoints of administrators, those between sites and their server, and their steps."""
     database, long, settings = stores.database, stores.operations, installation.settings
     rows = RowEraser(database, PeopleStore(database, installation.keyring), bus)
     local = LocalPreview(rows, stores.playback, OutputStatusReader(database, settings.stream))
@@ -35,4 +35,4 @@ def erasure_operations(
         edge=settings.edge,
     )
     events = EventLookup(stores.events, stores.cameras, stores.regions)
-    return ErasureOperations(long, sites, stores.cameras, events), sites, steps
+    return ErasureEndpoints(long, sites, stores.cameras, events), sites, steps

@@ -4,16 +4,16 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial
 
-from kilocam.api.operations.cameras.cameras import CameraStatusSource
-from kilocam.api.operations.health.camera_checks import CameraChecks
-from kilocam.api.operations.health.camera_effort import list_efforts
-from kilocam.api.operations.health.checks import HealthCheck
-from kilocam.api.operations.health.failure_checks import FailureChecks
-from kilocam.api.operations.health.overview import HealthOperations
-from kilocam.api.operations.health.site_checks import site_check
-from kilocam.api.operations.health.system_checks import SystemChecks
-from kilocam.api.operations.health.wall import WallOperations
-from kilocam.api.operations.system.model_catalogue import ModelSource
+from kilocam.api.endpoints.cameras.cameras import CameraStatusSource
+from kilocam.api.endpoints.health.camera_checks import CameraChecks
+from kilocam.api.endpoints.health.camera_effort import list_efforts
+from kilocam.api.endpoints.health.checks import HealthCheck
+from kilocam.api.endpoints.health.failure_checks import FailureChecks
+from kilocam.api.endpoints.health.overview import HealthEndpoints
+from kilocam.api.endpoints.health.site_checks import site_check
+from kilocam.api.endpoints.health.system_checks import SystemChecks
+from kilocam.api.endpoints.health.wall import WallEndpoints
+from kilocam.api.endpoints.system.model_catalogue import ModelSource
 from kilocam.core import Clock, SystemClock
 from kilocam.core.types.analysis_effort import EffortReports
 from kilocam.database import TenantDatabase
@@ -35,7 +35,7 @@ from kilocam.roles.api.stores import ApiStores
 from kilocam.supervisor.status import read_failures, read_readiness
 
 
-def health_operations(
+def health_endpoints(
     installation: Installation,
     stores: ApiStores,
     statuses: CameraStatusSource,
@@ -45,8 +45,8 @@ def health_operations(
     efforts: EffortReports | None = None,
     notifying: Notifying | None = None,
     clock: Clock | None = None,
-) -> HealthOperations:
-    """The operation behind the page Health; `statuses` must have the cameras' faults."""
+) -> HealthEndpoints:
+    """The endpoint behind the page Health; `statuses` must have the cameras' faults."""
     clock, fleet, run_dir = clock or SystemClock(), stores.fleet, installation.data.run
     shared = fleet.documents if installation.is_shared else None
     has_copies = installation.is_shared or installation.settings.storage.cold
@@ -73,7 +73,7 @@ def health_operations(
         clock,
     )
     efforts_of = partial(list_efforts, statuses, efforts)
-    overview = HealthOperations(
+    overview = HealthEndpoints(
         checks,
         failures,
         fleet,
@@ -91,10 +91,10 @@ def health_operations(
     return overview
 
 
-def wall_operations(stores: ApiStores, statuses: CameraStatusSource) -> WallOperations:
-    """The operations behind the wall."""
+def wall_endpoints(stores: ApiStores, statuses: CameraStatusSource) -> WallEndpoints:
+    """The endpoints behind the wall."""
     load_active = partial(load_active_cameras, stores.database)
-    return WallOperations(stores.playback, stores.cameras, statuses, load_active, stores.regions)
+    return WallEndpoints(stores.playback, stores.cameras, statuses, load_active, stores.regions)
 
 
 async def _wanted_outputs(

@@ -1,15 +1,15 @@
-"""Builds the operations on known people."""
+"""Builds the endpoints on known people."""
 
 from collections.abc import Sequence
 from contextlib import AsyncExitStack
 
 from kilocam.analysis import models_directory
-from kilocam.api.catalogue import OperationSet
-from kilocam.api.operations.people.central_link import CentralLinkWatch
-from kilocam.api.operations.people.event_faces import EventFaces
-from kilocam.api.operations.people.face_settings import FaceSettingOperations
-from kilocam.api.operations.people.people import NameCopies, PeopleOperations
-from kilocam.api.operations.people.site_copies import PeopleStores, SitePeople
+from kilocam.api.catalogue import EndpointSet
+from kilocam.api.endpoints.people.central_link import CentralLinkWatch
+from kilocam.api.endpoints.people.event_faces import EventFaces
+from kilocam.api.endpoints.people.face_settings import FaceSettingEndpoints
+from kilocam.api.endpoints.people.people import NameCopies, PeopleEndpoints
+from kilocam.api.endpoints.people.site_copies import PeopleStores, SitePeople
 from kilocam.api.regions.event_lookup import EventLookup
 from kilocam.core import SystemClock
 from kilocam.events.store.faces import EventFaceStore
@@ -20,10 +20,10 @@ from kilocam.roles.api.face_worker import face_worker
 from kilocam.roles.api.stores import ApiStores
 
 
-async def people_operations(
+async def people_endpoints(
     keyring: Keyring, stores: ApiStores, copies: NameCopies, stack: AsyncExitStack
-) -> tuple[Sequence[OperationSet], SitePeople]:
-    """The operations, and the service that keeps sites up to date."""
+) -> tuple[Sequence[EndpointSet], SitePeople]:
+    """The endpoints, and the service that keeps sites up to date."""
     database, cameras, regions = stores.database, stores.cameras, stores.regions
     worker = face_worker(models_directory(), stores.footage, database)
     sampler = await stack.enter_async_context(worker)
@@ -38,8 +38,8 @@ async def people_operations(
         sampler, stores.events, kept.events, cameras=cameras, masks=stores.masks, regions=regions
     )
     return (
-        FaceSettingOperations(stores.fleet, cameras, sites, sampler.is_installed),
-        PeopleOperations(kept, sampler, lookup=lookup, faces=faces, sites=sites, copies=copies),
+        FaceSettingEndpoints(stores.fleet, cameras, sites, sampler.is_installed),
+        PeopleEndpoints(kept, sampler, lookup=lookup, faces=faces, sites=sites, copies=copies),
     ), sites
 
 

@@ -15,10 +15,10 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
-from kilocam.api.operations.alerts.condition_choices import ConditionChoiceOperations
-from kilocam.api.operations.alerts.inbox import InboxOperations
-from kilocam.api.operations.alerts.notification_rules import NotificationRuleOperations
-from kilocam.api.operations.alerts.rule_actions import RuleActions
+from kilocam.api.endpoints.alerts.condition_choices import ConditionChoiceEndpoints
+from kilocam.api.endpoints.alerts.inbox import InboxEndpoints
+from kilocam.api.endpoints.alerts.notification_rules import NotificationRuleEndpoints
+from kilocam.api.endpoints.alerts.rule_actions import RuleActions
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.regions.absence_evidence import RegionEvidence
 from kilocam.api.regions.notification_feed import RegionFollower
@@ -58,8 +58,8 @@ from kilocam.notifications.problems.notifier import ProblemNotifier
 from kilocam.notifications.stored_rules import StoredRules
 from kilocam.reports.story.facts import NO_PATH, ObjectPath, PathStore
 from kilocam.roles.api.camera_health import CameraHealthMonitor
-from kilocam.roles.api.operation_groups import (
-    OperationGroup,
+from kilocam.roles.api.endpoint_groups import (
+    EndpointGroup,
 )
 from kilocam.roles.api.stores import ApiStores
 
@@ -72,7 +72,7 @@ class Notifying:
     follower: RegionFollower
     conditions: RegionConditions
     health: CameraHealthMonitor
-    operations: Sequence[OperationGroup]
+    operations: Sequence[EndpointGroup]
 
 
 def build_notifying(
@@ -114,7 +114,7 @@ def build_notifying(
         stores.database, notifications.past, backfills, notifications.abilities, check_picture
     )
     evidence = RegionEvidence(local, stores.events, stores.cameras, stores.regions)
-    rules = NotificationRuleOperations(
+    rules = NotificationRuleEndpoints(
         notifications,
         stores.fleet.rules,
         stores.cameras,
@@ -124,10 +124,10 @@ def build_notifying(
         evidence=evidence,
     )
     notifications.further_steps["looking for absences"] = rules.absences.check, CHECK_S
-    operations: Sequence[OperationGroup] = (
+    operations: Sequence[EndpointGroup] = (
         rules,
-        InboxOperations(notifications.sender, notified),
-        ConditionChoiceOperations(stores.cameras),
+        InboxEndpoints(notifications.sender, notified),
+        ConditionChoiceEndpoints(stores.cameras),
     )
     return Notifying(notifications, follower, conditions, health, operations)
 

@@ -6,7 +6,7 @@ from contextlib import AsyncExitStack, asynccontextmanager
 
 from kilocam.alerts.check_queue import MAX_CHECK_S
 from kilocam.analysis import models_directory
-from kilocam.api.operations.search.similarity import SimilarityOperations
+from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.core import SystemClock
@@ -41,7 +41,7 @@ async def picture_searches(
     *,
     is_first: bool,
     queries: SharedQueries,
-) -> AsyncIterator[tuple[HybridSearch, SimilarityOperations, PictureChecks, EmbeddingWorkers]]:
+) -> AsyncIterator[tuple[HybridSearch, SimilarityEndpoints, PictureChecks, EmbeddingWorkers]]:
     """Search by description, similarity search, picture check, and their embedding workers.
 
     `problem` is that of the analyst's model.
@@ -58,7 +58,7 @@ async def picture_searches(
         nearest = NearestVectors(database, clock, copy_bytes)
         descriptions = DescriptionSearch(database, workers, missing, nearest, clock)
         hybrid = HybridSearch(stores.events, descriptions)
-        similarity = SimilarityOperations(
+        similarity = SimilarityEndpoints(
             index=SimilarityIndex(database),
             same_objects=SameObjectSearch(database, missing),
             events=stores.events,

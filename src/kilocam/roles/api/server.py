@@ -5,7 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from kilocam.api.draining import Drain
-from kilocam.api.operations.sites.sites import FootageReceiver
+from kilocam.api.endpoints.sites.sites import FootageReceiver
 from kilocam.api.peers import ApiPeers
 from kilocam.bus import Bus, PeerGroup
 from kilocam.core import RetryDelay, SystemClock

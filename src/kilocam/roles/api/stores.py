@@ -1,4 +1,4 @@
-"""Opens the stores that several operations of the API share."""
+"""Opens the stores that several endpoints of the API share."""
 
 from collections.abc import Iterator, Mapping
 from contextlib import AsyncExitStack
@@ -14,10 +14,10 @@ from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import RedactionDetector, models_directory
 from kilocam.api.app import PROBLEMS
 from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.endpoints.events.event_classes import EventClasses
+from kilocam.api.endpoints.sites.sites import SiteCameraStatuses
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.mask_access import MaskAccess
-from kilocam.api.operations.events.event_classes import EventClasses
-from kilocam.api.operations.sites.sites import SiteCameraStatuses
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.regions.imported_times import ImportedTimes
 from kilocam.api.regions.state_boxes import StateBoxLookup

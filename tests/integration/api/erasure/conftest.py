@@ -9,7 +9,7 @@ from kilocam.installation.installation import Installation
 def machines(monkeypatch):
     listed = []
     monkeypatch.setattr(Installation, "footage_machines", lambda _: listed)
-    monkeypatch.setattr("kilocam.api.operations.erasure.steps._POLL_S", 0.02)
+    monkeypatch.setattr("kilocam.api.endpoints.erasure.steps._POLL_S", 0.02)
     monkeypatch.setattr("kilocam.operations.worker.POLL_S", 0.02)
     monkeypatch.setattr("kilocam.api.sites.regions.SILENT_S", 60)
     return listed

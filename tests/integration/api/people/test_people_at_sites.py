@@ -15,8 +15,8 @@ from tests.fakes.known_people import (
 from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import GATE, YARD, ok
 
-from kilocam.api.operations.people import site_copies
-from kilocam.api.operations.people.central_link import GONE_US, CentralLinkWatch
+from kilocam.api.endpoints.people import site_copies
+from kilocam.api.endpoints.people.central_link import GONE_US, CentralLinkWatch
 from kilocam.api.sites import links, regions
 from kilocam.core.settings import EdgeSettings
 from kilocam.fleet import CameraInput

@@ -40,7 +40,7 @@ from kilocam.analysis.errors import WorkerStartError
 from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.analysis.models.manifest import YOLOX_MODEL
 from kilocam.analysis.pictures import StoredPieces
-from kilocam.api.operations.system.models import ModelList
+from kilocam.api.endpoints.system.models import ModelList
 from kilocam.bus import Bus, BusUnavailable
 from kilocam.core import CameraKey, SystemClock, Window, failures
 from kilocam.core.settings import AnalysisSettings

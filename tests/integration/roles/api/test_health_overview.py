@@ -9,8 +9,8 @@ import pytest
 from bench.harness.clock import FakeClock
 from tests.fakes.whole_api import GATE, T0, VAULT, YARD, S, ok
 
-from kilocam.api.operations.health import wall
-from kilocam.api.operations.health.overview import HealthIn
+from kilocam.api.endpoints.health import wall
+from kilocam.api.endpoints.health.overview import HealthIn
 from kilocam.core import format_time, now_us, parse_time
 from kilocam.core.ids import subpartitions_of
 from kilocam.core.settings import StreamSettings
@@ -25,7 +25,7 @@ from kilocam.machines import MachineState, MachineStates
 from kilocam.outputs.cursors import OutputCursorStore
 from kilocam.outputs.home_assistant.bridge import HomeBridge
 from kilocam.retention.storage_reports import StorageReport
-from kilocam.roles.api.health_overview import health_operations
+from kilocam.roles.api.health_overview import health_endpoints
 from kilocam.roles.api.machine_admin import MachineAdmin
 
 pytestmark = pytest.mark.asyncio
@@ -69,7 +69,7 @@ def report(api, cameras=None, *, warning="", roles=("recorder",), ready=True):
 
 def start_server(api, clock, model_problem="", machines=(), efforts=None):
     models = json.dumps({"items": [], "problem": model_problem})
-    return health_operations(
+    return health_endpoints(
         api.installation,
         api.stores,
         api.application.health,

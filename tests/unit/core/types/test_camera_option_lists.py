@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner
 
 import kilocam
-from kilocam.api.operations.camera_setup.camera_csv import _request
+from kilocam.api.endpoints.camera_setup.camera_csv import _request
 from kilocam.cli.api_client import ApiClient
 from kilocam.cli.commands.camera import camera
 from kilocam.core.types.camera_options import CameraOptions

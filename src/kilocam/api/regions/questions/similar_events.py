@@ -73,7 +73,7 @@ class _PictureAnswer:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SimilaritySources:
-    """What one Kilocam compares with; see `SimilarityOperations`."""
+    """What one Kilocam compares with; see `SimilarityEndpoints`."""
 
     index: SimilarityIndex
     same_objects: SameObjectSearch

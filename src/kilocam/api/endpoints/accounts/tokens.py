@@ -1,0 +1,135 @@
+"""Endpoints on API tokens."""
+
+from typing import Annotated, Literal
+
+from pydantic import Field
+
+from kilocam.accounts.sessions import SessionManager
+from kilocam.accounts.token_revocations import RevocationUnstored, TokenRevoker
+from kilocam.api.catalogue import EndpointSet, endpoint
+from kilocam.core import format_time, now_us, parse_duration
+from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.fleet import Fleet, Role, Token
+from kilocam.fleet.access.caller import Caller
+
+
+class CreateToken(ApiModel):
+    """A new token."""
+
+    role: Literal["admin", "operator", "viewer", "service", "site"]
+    name: Annotated[str, Field(description="Name of the program, or of the site.")] = ""
+    expires_in: Annotated[
+        str | None,
+        Field(
+            max_length=30, description="Lifetime, such as 30d. Default: the token never expires."
+        ),
+    ] = None
+
+
+class TokenOut(ApiModel):
+    """A token without its secret part."""
+
+    id: str
+    tenant: str
+    role: str
+    name: str
+    created: str
+    expires: str | None
+    revoked: str | None
+
+
+class NewTokenOut(TokenOut):
+    """A new token; only this answer shows it."""
+
+    token: str
+
+
+class TokenList(ApiModel):
+    """A page of tokens."""
+
+    items: list[TokenOut]
+    next_cursor: str | None
+
+
+class ListTokens(ApiModel):
+    """A page of tokens."""
+
+    cursor: str | None = None
+    limit: Annotated[int, Field(ge=1, le=500)] = 100
+
+
+class OneToken(ApiModel):
+    """A token."""
+
+    id: str
+
+
+class TokenEndpoints(EndpointSet):
+    """The endpoints on tokens."""
+
+    def __init__(self, fleet: Fleet, sessions: SessionManager) -> None:
+        self._tokens = fleet.tokens
+        self._revoker = TokenRevoker(fleet.tokens, sessions)
+
+    @endpoint(
+        name="create_token",
+        summary="Create an API token; the answer alone shows it.",
+        method="POST",
+        path="/v1/tokens",
+        needs=Role.ADMIN,
+        status=201,
+        in_system=True,
+    )
+    async def create(self, caller: Caller, given: CreateToken) -> NewTokenOut:
+        """A new token with its secret."""
+        expires = None
+        # An empty text is refused: a variable of a script may be unset.
+        if given.expires_in is not None:
+            expires = now_us() + parse_duration(given.expires_in)
+        created = await self._tokens.create(
+            caller.tenant, Role(given.role), actor=caller.actor, name=given.name, expires_us=expires
+        )
+        return NewTokenOut(**_token_out(created.token).model_dump(), token=created.secret)
+
+    @endpoint(
+        name="list_tokens",
+        summary="List the API tokens of a tenant, also revoked ones.",
+        method="GET",
+        path="/v1/tokens",
+        needs=Role.ADMIN,
+        in_system=True,
+    )
+    async def list(self, caller: Caller, given: ListTokens) -> TokenList:
+        """A page of the tenant's tokens."""
+        page = await self._tokens.list(caller.tenant, cursor=given.cursor, limit=given.limit)
+        return TokenList(items=[_token_out(t) for t in page.items], next_cursor=page.next_cursor)
+
+    @endpoint(
+        name="revoke_token",
+        summary="Revoke an API token.",
+        method="DELETE",
+        path="/v1/tokens/{id}",
+        needs=Role.ADMIN,
+        status=204,
+        in_system=True,
+    )
+    async def revoke(self, caller: Caller, given: OneToken) -> Nothing:
+        """Revoke a token, and end its sessions and playlists."""
+        try:
+            await self._revoker.revoke(caller.tenant, given.id, actor=caller.actor)
+        except RevocationUnstored:
+            caller.audit("revoke_token", detail=f'id="{given.id}"')
+            raise
+        return Nothing()
+
+
+def _token_out(token: Token) -> TokenOut:
+    return TokenOut(
+        id=token.id,
+        tenant=token.tenant,
+        role=token.role,
+        name=token.name,
+        created=format_time(token.created_us),
+        expires=None if token.expires_us is None else format_time(token.expires_us),
+        revoked=None if token.revoked_us is None else format_time(token.revoked_us),
+    )

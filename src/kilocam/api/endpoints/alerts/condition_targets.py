@@ -1,0 +1,156 @@
+"""Refuses a condition that names something which does not exist, so that it could never fire."""
+
+from collections.abc import Sequence
+
+from kilocam.alerts.condition import Condition
+from kilocam.alerts.recognised_targets import RecognisedTargets, may_see_names
+from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.endpoints.alerts.camera_abilities import AllAbilities
+from kilocam.api.endpoints.events.events import check_labels
+from kilocam.api.regions.zones import AllZones, check_zones_known
+from kilocam.api.sites.regions import Regions
+from kilocam.core.types.api_model import Nothing
+from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.fleet import InvalidField, Principal, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.plates.lists import PlateList
+from kilocam.fleet.rules import CameraRuleStore, CameraZone
+from kilocam.notifications import NotificationService
+from kilocam.notifications.rule_targets import RuleTargets
+
+_NOTHING = Condition()
+
+
+class ConditionTargets:
+    """For notification rules and saved searches alike."""
+
+    def __init__(
+        self,
+        service: NotificationService,
+        camera_rules: CameraRuleStore,
+        cameras: CameraLookup,
+        regions: Regions,
+    ) -> None:
+        self._service = service
+        self._cameras = cameras
+        self._regions = regions
+        self._zones = AllZones(camera_rules, regions)
+        self._abilities = AllAbilities(service.abilities, regions)
+
+    async def load(self, caller: Caller, conditions: Sequence[Condition] = ()) -> RuleTargets:
+        """What exists; drawn rules and abilities are only read if a condition needs them."""
+        cameras, zones = await self._zones.load(caller)
+        searches = await self._service.searches.list_searches(caller.tenant)
+        conditions = [*conditions, *(each.condition for each in searches)]
+        has_drawn = any(each.rules for each in conditions)
+        needs_abilities = any(each.implied_classes for each in conditions)
+        abilities, unanswered = await self._abilities.load(caller) if needs_abilities else ((), ())
+        return RuleTargets(
+            cameras={id_: self._service.users.groups(caller.tenant, id_) for id_ in cameras},
+            zones=zones,
+            searches={each.name: each for each in searches},
+            drawn_rules=await self._zones.drawn_rules(caller) if has_drawn else (),
+            abilities=abilities,
+            unanswered_cameras=frozenset(unanswered),
+        )
+
+    async def watched_cameras(self, user: Principal, condition: Condition) -> list[str]:
+        """The cameras of a user at which an event can fit: those that are set up for it."""
+        needs_setup = condition.zones or condition.rules or condition.implied_classes
+        silent = await self._cameras.without_address(user.tenant)
+        if condition.cameras and not (condition.groups or needs_setup):
+            return [each for each in condition.cameras if user.sees(each) and each not in silent]
+        caller = Caller(tenant=user.tenant, principal=user)
+        targets = await self.load(caller, [condition])
+        cameras = targets.cameras_of(condition, user) - silent
+        for names, drawn in (
+            (condition.zones, targets.zones),
+            (condition.rules, targets.drawn_rules),
+        ):
+            if names and not caller.silent_regions:  # else any camera may have them
+                cameras &= {each.camera for each in drawn if each.name in names}
+        if condition.implied_classes:  # without any, an absence must still say "could not see"
+            recognised = await self._recognised(targets, user)
+            cameras = recognised.able_cameras(condition, cameras) or cameras
+        return sorted(cameras)
+
+    async def check_recognised(
+        self, caller: Caller, given: Condition, targets: RuleTargets, before: Condition = _NOTHING
+    ) -> None:
+        """Refuse new boxes, states and names that are unknown, and faces without permission."""
+        if not given.implied_classes:
+            return
+        recognised = await self._recognised(targets, caller.principal)
+        known = recognised.names
+        is_shown = known.people.cameras if given.faces else may_see_names(given, known)
+        if not is_shown and (given.faces, given.names) != (before.faces, before.names):
+            caller.need(Role.OPERATOR, "an alert for faces or names", reach=Reach.PERMITTED)
+        recognised.check(given, before, targets.cameras_of(given, caller.principal))
+
+    async def warning(self, given: Condition, targets: RuleTargets, user: Principal) -> str:
+        """See `RecognisedTargets.warning`."""
+        if not given.implied_classes:
+            return ""
+        recognised = await self._recognised(targets, user)
+        return recognised.warning(given, targets.cameras_of(given, user))
+
+    async def review(self, caller: Caller, given: Condition, user: Principal | None = None) -> str:
+        """Both for a new condition of the caller, or of `user`."""
+        if not given.implied_classes:
+            return ""
+        targets = await self.load(caller, [given])
+        await self.check_recognised(caller, given, targets)
+        return await self.warning(given, targets, user or caller.principal)
+
+    async def _recognised(self, targets: RuleTargets, user: Principal) -> RecognisedTargets:
+        return RecognisedTargets(
+            abilities=targets.abilities,
+            unanswered_cameras=targets.unanswered_cameras,
+            names=await self._service.known_names(user),
+        )
+
+    async def check(self, caller: Caller, given: Condition, before: Condition = _NOTHING) -> None:
+        """Check all but its places. What it had `before` may stay, so that a pause always works."""
+        for camera in given.cameras:
+            caller.for_camera(camera)
+        for field in ("classes", "excluded_classes", "with_classes"):
+            added = [each for each in getattr(given, field) if each not in getattr(before, field)]
+            await check_labels(self._cameras, caller, field, added)
+        lists = await self._service.documents.list(caller.tenant, PlateList, given.plate_lists)
+        for id_ in sorted({*given.plate_lists} - {each.id for each in lists}):
+            raise InvalidField("plate_lists", f"no list of plates has the id {id_!r}: add it first")
+        words = " ".join(given.words)
+        if words and not await self._service.searches.can_find(caller.tenant, words):
+            raise InvalidField("words", "these are too common to be found: make them a phrase")
+        if given.description not in ("", before.description):
+            caller.need(Role.OPERATOR, "an alert with a description")
+            # `create_alert` shares this call; each region checks its pictures itself.
+            call = self._regions.calls["has_vision_model"]
+            if not any((await call.gather(caller, Nothing(), given.cameras)).values()):
+                raise InvalidField(
+                    "description",
+                    f'it needs a vision model: run "kilocam models add {VISION_MODEL}"',
+                )
+
+
+def check_places(caller: Caller, given: Condition, targets: RuleTargets, user: Principal) -> None:
+    """Refuse zones and drawn rules that the cameras of a user's condition lack."""
+    drawn = targets.drawn_rules_of(given, user)
+    _check_names(caller, "zones", given.zones, targets.zones_of(given, user))
+    _check_names(caller, "rules", given.rules, drawn)
+    if given.direction and not any(e.kind == "line" and e.name in given.rules for e in drawn):
+        raise InvalidField("direction", "only a line has a direction: leave it out")
+
+
+def _check_names(
+    caller: Caller, field: str, names: Sequence[str], present: Sequence[CameraZone]
+) -> None:
+    known = sorted({each.name for each in present})
+    for name in names:
+        if name not in known:
+            check_zones_known(caller)
+            remedy = f"choose from {', '.join(known[:20])}" if known else "draw it first"
+            noun = field.removesuffix("s")
+            raise InvalidField(
+                field, f"the cameras of this alert have no {noun} {name!r}: {remedy}"
+            )

@@ -1,0 +1,501 @@
+"""Questions about events: an answer in words, with links to the footage and its coverage."""
+
+import asyncio
+import json
+from collections import Counter
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import asdict, replace
+from datetime import tzinfo
+from functools import partial
+from typing import Annotated, Any, Literal, Self, TypeVar
+from urllib.parse import quote
+
+from pydantic import Field, model_validator
+
+from kilocam.alerts.condition import Condition
+from kilocam.alerts.request_words import name_alert
+from kilocam.api.catalogue import Catalogue, Endpoint, RegionalAnswer
+from kilocam.api.endpoints.ask.caller_data import PermittedData
+from kilocam.api.endpoints.ask.reads import AnswerSources
+from kilocam.api.endpoints.ask.regional_reads import RegionalReads
+from kilocam.api.endpoints.ask.shared_reads import SharedReads
+from kilocam.api.endpoints.footage.footage import Moment
+from kilocam.api.endpoints.typed_times import TypedTimes, ZoneOf
+from kilocam.api.problems import ProblemTranslator
+from kilocam.api.rate_limit import RateLimit
+from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
+from kilocam.api.regions.questions.queries import SharedQueries
+from kilocam.api.regions.zones import AllZones
+from kilocam.api.sites.regions import Regions
+from kilocam.ask import (
+    AlertReading,
+    AskService,
+    CoverageGap,
+    CurrentPicture,
+    OpenData,
+    Plan,
+    Question,
+    Reply,
+    ReportStep,
+    Step,
+    ToolRefused,
+)
+from kilocam.ask.plan import TEXT_CLASSES
+from kilocam.core import format_time
+from kilocam.core.languages import ENGLISH, parse_language, use_language
+from kilocam.core.types.api_model import ApiModel
+from kilocam.events.search.back_translation import translate_back
+from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
+from kilocam.reports.story.public_story import StoryOut, story_out
+
+MAX_QUESTIONS, MAX_QUESTIONS_PER_CALLER = 8, 2
+"""Largest number of questions at once, of all callers and of one."""
+_Answer = TypeVar("_Answer")
+
+
+class AskIn(TypedTimes):
+    """A question in plain words, or a plan."""
+
+    question: Annotated[
+        str,
+        Field(
+            max_length=500,
+            description="A question, a description, a request for a summary, or an alert such as "
+            "'tell me when a dog is in the yard', which is only proposed.",
+        ),
+    ] = ""
+    plan: Annotated[Plan | None, Field(description="Instead of `question`.")] = None
+    previous: Annotated[
+        Plan | None, Field(description="`plan` of the last answer, for 'and yesterday?'.")
+    ] = None
+    language: Annotated[
+        str,
+        Field(
+            max_length=35,
+            description="Of the answer, if the question does not show it. Default: the site's.",
+        ),
+    ] = ""
+    last_visit: Annotated[
+        Moment | None, Field(description="Start of 'since I was away'. Default: 24 hours ago.")
+    ] = None
+
+    @model_validator(mode="after")
+    def _has_one_source(self) -> Self:
+        if bool(self.question) == (self.plan is not None):
+            raise ValueError("send either question or plan")
+        return self
+
+
+class ReadCondition(TypedTimes):
+    """An alert in plain words."""
+
+    text: Annotated[
+        str,
+        Field(
+            min_length=1,
+            max_length=500,
+            description="Such as 'tell me when someone crosses the door after 8 pm', or 'red car'.",
+        ),
+    ]
+    language: Annotated[
+        str, Field(max_length=35, description="Of `note` and of errors, unless the text shows it.")
+    ] = ""
+
+
+class ConditionOut(RegionalAnswer):
+    """How a sentence was understood."""
+
+    condition: Condition
+    name: Annotated[str, Field(description="A name for the alert.")]
+    note: Annotated[str, Field(description="What the condition does not check, as sentences.")]
+
+
+class StepOut(ApiModel):
+    """One step that led to the answer."""
+
+    did: Annotated[
+        str, Field(description="Name of an operation, or `read`, `wait`, `look`, `model`.")
+    ]
+    given: dict[str, Any]
+    came: Annotated[str, Field(description="Result in a few words.")]
+
+
+class CitationOut(ApiModel):
+    """Footage that proves the answer; the link needs authentication."""
+
+    camera: str
+    start: str
+    end: str
+    event_id: str
+    clip_url: str
+    snapshot_url: str = ""
+
+
+class SectionOut(ApiModel):
+    """One part of a summary."""
+
+    kind: Annotated[
+        str, Field(description="`gaps`, `unusual`, `alerts`, `speech`, `totals` or `incidents`.")
+    ]
+    text: str
+    event_ids: Annotated[list[str], Field(description="Its citations.")]
+    stories: Annotated[
+        tuple[StoryOut, ...], Field(description="The incidents with which `text` ends.")
+    ] = ()
+
+
+class CurrentPictureOut(ApiModel):
+    """The picture behind an answer about now."""
+
+    camera: str
+    at: Annotated[str | None, Field(description="Null: the newest one, which no model has seen.")]
+    snapshot_url: str
+
+
+class SuggestionOut(ApiModel):
+    """A question that works, in place of a refused one."""
+
+    label: Annotated[str, Field(description="The name of a camera to choose, or the question.")]
+    question: str
+
+
+class DarkOut(ApiModel):
+    """A gap and its cause."""
+
+    start: str
+    end: str
+    cause: str
+
+
+class CoveredOut(ApiModel):
+    """Recorded and analysed time of one camera."""
+
+    camera: str
+    start: str
+    end: str
+    recorded: Annotated[
+        float | None, Field(description="Share of the time that was recorded. Null: see `problem`.")
+    ]
+    gaps: list[DarkOut]
+    looked: Annotated[int, Field(description="Analysed windows in the full hours around the time.")]
+    skipped: Annotated[
+        dict[str, int], Field(description="Skipped windows in these hours, by reason.")
+    ]
+    problem: str
+
+
+class AskOut(RegionalAnswer):
+    """The answer, its footage, and its coverage."""
+
+    answer: Annotated[str, Field(description="The whole text: `headline`, `doubt`, then details.")]
+    headline: Annotated[
+        str, Field(description="The sentence that answers. Empty: `answer` is not divided.")
+    ] = ""
+    doubt: Annotated[str, Field(description="Why it may be wrong or incomplete.")] = ""
+    verdict: Annotated[
+        Literal["", "yes", "no", "cannot tell"], Field(description="Of a question for yes or no.")
+    ] = ""
+    read_as: Annotated[
+        str, Field(description="The question as it was answered, if it was corrected or reworded.")
+    ] = ""
+    suggestions: tuple[SuggestionOut, ...] = ()
+    citations: list[CitationOut]
+    coverage: Annotated[
+        str, Field(description="Recorded and analysed share of the time, as a sentence.")
+    ]
+    steps: list[StepOut]
+    cameras: Annotated[list[CoveredOut], Field(description="Coverage of each camera.")]
+    refused: Annotated[bool, Field(description="True: there is no answer, and `answer` says why.")]
+    answered_by: Annotated[
+        str, Field(description="`built-in`, or the model that judged pictures or made the plan.")
+    ]
+    timezone: Annotated[
+        str, Field(description="Time zone of the times in `answer`, such as Europe/Berlin.")
+    ]
+    plan: Annotated[Plan | None, Field(description="Null: the question was not understood.")] = None
+    plan_words: Annotated[
+        tuple[str, ...], Field(description="`words` of the plan in `language`, to show them.")
+    ] = ()
+    condition: Annotated[
+        Condition | None, Field(description="Of a proposed alert, as `read_condition` gives it.")
+    ] = None
+    language: Annotated[str, Field(description="Language of `answer`.")] = ENGLISH
+    unchecked: Annotated[
+        int, Field(description="Pictures that may change the answer. Send the plan to check more.")
+    ] = 0
+    missing_model: Annotated[str, Field(description="The model to add for a better answer.")] = ""
+    sections: Annotated[tuple[SectionOut, ...], Field(description="The parts of a summary.")] = ()
+    pictures: tuple[CurrentPictureOut, ...] = ()
+    unknown_things: Annotated[
+        tuple[str, ...],
+        Field(description="Ids of cited events that are no matches, but were not identified."),
+    ] = ()
+
+
+class AskEndpoints:
+    """The endpoints `ask` and `read_condition`.
+
+    Args:
+        asking: answers questions.
+        sources: the data that answers use.
+        translator: translates errors to problems.
+        limit: each call counts as one of the caller's requests.
+        zone_of: the time zone of a tenant; without it that of `asking`.
+        queries: reach the regions.
+    """
+
+    def __init__(
+        self,
+        asking: AskService,
+        sources: AnswerSources,
+        translator: ProblemTranslator,
+        limit: RateLimit,
+        *,
+        zone_of: ZoneOf | None = None,
+        queries: SharedQueries | None = None,
+    ) -> None:
+        self._queries = queries or SharedQueries(Regions(), sources.events, sources.cameras)
+        self._shared = SharedReads(self._queries.regions, sources)
+        self._zones = AllZones(sources.fleet.rules, self._queries.regions)
+        self._catalogue = Catalogue()
+        self._zone_of = zone_of
+        self._asking = asking
+        self._sources = sources
+        self._translator = translator
+        self._limit = limit
+        self._running: Counter[str] = Counter()
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add the operations to the catalogue."""
+        self._catalogue = catalogue
+        catalogue.add(
+            Endpoint(
+                name="ask",
+                summary="Answer a question, summarise a time or propose an alert, with its "
+                "footage.",
+                method="POST",
+                path="/v1/ask",
+                needs=Role.VIEWER,
+                tool=True,
+                takes=AskIn,
+                gives=AskOut,
+                call=self.ask,
+                stream=self.stream,
+                reach=Reach.PERMITTED,
+            )
+        )
+        catalogue.add(
+            Endpoint(
+                name="read_condition",
+                summary="Read an alert in plain words; nothing is saved.",
+                method="POST",
+                path="/v1/conditions/read",
+                needs=Role.VIEWER,
+                tool=True,
+                takes=ReadCondition,
+                gives=ConditionOut,
+                call=self.read_condition,
+                reach=Reach.PERMITTED,
+                repeats=True,
+            )
+        )
+
+    async def read_condition(self, caller: Caller, given: ReadCondition) -> ConditionOut:
+        """The condition of a sentence."""
+        question = Question(text=given.text, language=_known_language(given.language))
+        reading = await self.read_alert(caller, question, given)
+        return ConditionOut(
+            condition=reading.condition, name=name_alert(given.text), note=reading.note
+        )
+
+    async def read_alert(
+        self, caller: Caller, question: Question, times: TypedTimes
+    ) -> AlertReading:
+        """The condition of a sentence or a plan, for all operations that take one."""
+        question = replace(question, zone=self._zone(caller, times))
+        return await self._inquire(
+            caller,
+            question.text,
+            lambda open_data, *_: self._asking.read_alert(question, open_data),
+        )
+
+    async def ask(self, caller: Caller, given: AskIn) -> AskOut:
+        """The answer, with all steps."""
+        steps: list[Step] = []
+        zone = self._zone(caller, given)
+        with self._count_question(caller):
+            return _out(await self._reply(caller, given, zone, steps.append), steps, str(zone))
+
+    async def stream(self, caller: Caller, given: AskIn) -> AsyncGenerator[tuple[str, str], None]:
+        """Server-sent events: each `step`, then the `answer` or the `problem`; names and JSON."""
+        with self._count_question(caller):
+            queue: asyncio.Queue[Step | None] = asyncio.Queue()  # a question has few steps
+            steps: list[Step] = []
+            zone = self._zone(caller, given)
+            task = asyncio.create_task(self._reply(caller, given, zone, queue.put_nowait))
+            task.add_done_callback(lambda _: queue.put_nowait(None))
+            try:
+                while (step := await queue.get()) is not None:
+                    steps.append(step)
+                    yield "step", _step(step).model_dump_json()
+                yield "answer", _out(task.result(), steps, str(zone)).model_dump_json(by_alias=True)
+            except Exception as error:  # noqa: BLE001 - it becomes the last event
+                yield "problem", json.dumps(self._translator.problem(error).body())
+            finally:
+                task.cancel()
+                await asyncio.wait({task})
+
+    def _zone(self, caller: Caller, given: TypedTimes) -> tzinfo:
+        return given.zone(caller.tenant, self._zone_of) or self._asking.zone
+
+    async def _reply(
+        self, caller: Caller, given: AskIn, zone: tzinfo, report_step: ReportStep
+    ) -> Reply:
+        question = Question(
+            text=given.question,
+            plan=given.plan,
+            previous=given.previous,
+            zone=zone,
+            language=_known_language(given.language),
+            last_visit_us=given.last_visit,
+        )
+
+        async def answer(open_data: OpenData, reads: RegionalReads) -> Reply:
+            without_plates = reads.inquiry.caller.regions_without_plates
+            reply = await self._asking.ask(question, open_data, report_step, without_plates)
+            return replace(reply, silent_regions=reads.inquiry.settle(reads.cameras))
+
+        return await self._inquire(caller, given.question, answer)
+
+    async def _inquire(
+        self,
+        caller: Caller,
+        text: str,
+        answer: Callable[[OpenData, RegionalReads], Awaitable[_Answer]],
+    ) -> _Answer:
+        """Call a function with the data that the caller may see here and in the regions."""
+        preview = next((e for e in self._catalogue if e.name == "preview_notification_rule"), None)
+
+        async def run(inquiry: Inquiry) -> _Answer:
+            reads = RegionalReads(self._shared, inquiry, self._queries.open(inquiry))
+            open_data = partial(
+                PermittedData,
+                sources=self._sources,
+                caller=inquiry.caller,
+                limit=self._limit,
+                translator=self._translator,
+                reads=reads if inquiry.regions else None,
+                zones=self._zones,
+                preview=preview,
+            )
+            return await answer(open_data, reads)
+
+        try:
+            return await self._queries.inquiries.run(caller, InquirySubject("ask", text), run)
+        except ToolRefused as error:
+            raise Problem(error.status, error.kind, str(error)) from error
+
+    @contextmanager
+    def _count_question(self, caller: Caller) -> Iterator[None]:
+        """Count a question; raise 429 if the caller has too many, 503 if all callers have."""
+        caller_name = f"{caller.principal.tenant} {caller.actor}"
+        if self._running[caller_name] >= MAX_QUESTIONS_PER_CALLER:
+            raise Problem(
+                429,
+                "too-many-requests",
+                f"{MAX_QUESTIONS_PER_CALLER} questions of yours are being answered; try again soon",
+                headers={"Retry-After": "1"},
+            )
+        if self._running.total() >= MAX_QUESTIONS:
+            raise Problem(
+                503, "busy", f"{MAX_QUESTIONS} questions are being answered; ask again soon"
+            )
+        self._running[caller_name] += 1
+        try:
+            yield
+        finally:
+            self._running[caller_name] -= 1
+            if not self._running[caller_name]:
+                del self._running[caller_name]
+
+
+def _known_language(code: str) -> str:
+    with suppress(ValueError):  # a browser may have any language
+        return parse_language(code)
+    return ""
+
+
+def _step(step: Step) -> StepOut:
+    return StepOut(did=step.did, given=dict(step.given), came=step.came)
+
+
+def _out(reply: Reply, steps: list[Step], timezone: str) -> AskOut:
+    return AskOut(
+        answer=reply.answer,
+        headline=reply.headline,
+        doubt=reply.doubt,
+        verdict=reply.verdict,
+        read_as=reply.read_as,
+        suggestions=tuple(SuggestionOut(**asdict(each)) for each in reply.suggestions),
+        citations=[CitationOut(**asdict(each)) for each in reply.citations],
+        coverage=reply.coverage,
+        steps=[_step(each) for each in steps],
+        cameras=[
+            CoveredOut(
+                camera=each.camera,
+                start=format_time(each.start_us),
+                end=format_time(each.end_us),
+                recorded=each.recorded,
+                gaps=[_gap(gap) for gap in each.gaps],
+                looked=each.looked,
+                skipped=dict(each.skipped),
+                problem=each.problem,
+            )
+            for each in reply.cameras
+        ],
+        silent_regions=reply.silent_regions,
+        refused=reply.refused,
+        answered_by=reply.by,
+        timezone=timezone,
+        plan=reply.plan,
+        plan_words=_shown_words(reply),
+        condition=reply.condition,
+        language=reply.language,
+        unchecked=reply.unchecked,
+        missing_model=reply.missing_model,
+        unknown_things=reply.unknown_things,
+        sections=tuple(
+            SectionOut(
+                kind=each.kind,
+                text=each.text,
+                event_ids=[e.id for e in each.events],
+                stories=tuple(map(story_out, each.stories)),
+            )
+            for each in reply.sections
+        ),
+        pictures=tuple(map(_picture, reply.pictures)),
+    )
+
+
+def _shown_words(reply: Reply) -> tuple[str, ...]:
+    """Words that were not translated into English, or are searched in texts, stay as typed."""
+    if (plan := reply.plan) is None:
+        return ()
+    if "is_foreign" in plan.options or TEXT_CLASSES.intersection(plan.classes):
+        return plan.words
+    phrases = [each for each in plan.words if each.startswith('"')]
+    with use_language(reply.language):
+        return *translate_back([each for each in plan.words if each not in phrases]), *phrases
+
+
+def _picture(picture: CurrentPicture) -> CurrentPictureOut:
+    at = None if picture.at_us is None else format_time(picture.at_us)
+    url = f"/v1/cameras/{quote(picture.camera)}/snapshot.jpg{f'?at={at}' if at else ''}"
+    return CurrentPictureOut(camera=picture.camera, at=at, snapshot_url=url)
+
+
+def _gap(gap: CoverageGap) -> DarkOut:
+    return DarkOut(start=format_time(gap.start_us), end=format_time(gap.end_us), cause=gap.cause)

@@ -1,0 +1,485 @@
+"""Data that answers to questions read on behalf of a user, with the user's permissions.
+
+Each read counts as a request of the user.
+"""
+
+import asyncio
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from datetime import date, tzinfo
+from uuid import UUID
+
+from pydantic import BaseModel
+
+from kilocam.alerts.condition import Condition
+from kilocam.alerts.types import Alert
+from kilocam.api.camera_lookup import access_filter
+from kilocam.api.catalogue import Endpoint
+from kilocam.api.endpoints.alerts.notification_rules import PreviewNotificationRule, RulePreviewOut
+from kilocam.api.endpoints.ask.reads import AnswerSources, LocalReads
+from kilocam.api.endpoints.cameras.cameras import UNREPORTED
+from kilocam.api.endpoints.search.similarity import RouteOf, SimilarTo
+from kilocam.api.input_checks import check_time_order
+from kilocam.api.mask_access import redact_urls_for
+from kilocam.api.problems import ProblemTranslator
+from kilocam.api.rate_limit import RateLimit
+from kilocam.api.regions.zones import AllZones
+from kilocam.ask import (
+    PAGE_SIZE,
+    AnalysisCoverage,
+    CameraRule,
+    CameraState,
+    Citation,
+    RecordedFootage,
+    ReportStep,
+    Step,
+    ToolRefused,
+    TooManyCalls,
+)
+from kilocam.ask.countable_events import countable_events
+from kilocam.ask.recognition_setup import RecognitionSetup
+from kilocam.core import KilocamError, Span, format_time
+from kilocam.core.names import NamedCamera
+from kilocam.core.tracing import child_span
+from kilocam.core.types.plates import KnownPlates
+from kilocam.core.types.reported_status import IMPORTED_STATE, ReportedCameraStatus
+from kilocam.core.types.state_boxes import StateBox
+from kilocam.events import (
+    Event,
+    EventFilter,
+    HitCount,
+    QueryContext,
+    RuleHit,
+    SearchMatch,
+    SimilarEvent,
+)
+from kilocam.events.errors import DayNotStored
+from kilocam.events.public_event import clip_url, snapshot_url
+from kilocam.events.rules.stays import ZoneVisits
+from kilocam.fleet import Camera, Role
+from kilocam.fleet.access.caller import Caller, role_allows
+from kilocam.fleet.rules import CameraZone
+from kilocam.notifications.rules import RuleConditions
+from kilocam.reports.digest.daily_digest import Digest, EventCounts
+from kilocam.reports.story.facts import ObjectPath
+from kilocam.visual_search.picture_checks.types import (
+    ActionCaption,
+    ActionRequest,
+    PictureModels,
+    PictureRequest,
+    PictureResult,
+    ReportProgress,
+)
+
+_MAX_CAMERAS = _MAX_EVENTS = 5_000
+
+
+@dataclass(slots=True)
+class _Summary:
+    """The result of a read in a few words, without text from cameras."""
+
+    text: str = "1 found"
+
+    def count(self, found: Sequence[object], more: object = None) -> None:
+        """Tell how many items were found, and whether there are more."""
+        self.text = f"{len(found)} found{', and more' if more else ''}"
+
+
+class PermittedData:
+    """Data that one caller may see; implements `CallerData`.
+
+    Args:
+        sources: all data.
+        caller: whose permissions apply.
+        translator: translates errors to problems.
+        limit: each read counts as one of the caller's requests.
+        report_step: gets each read.
+        max_reads: the largest number of reads.
+        zones: has the drawn rules of all regions.
+        preview: the operation that tries a rule, if this API has it.
+        reads: also from regions; without it only from `sources`.
+    """
+
+    def __init__(
+        self,
+        report_step: ReportStep,
+        max_reads: int,
+        *,
+        sources: AnswerSources,
+        caller: Caller,
+        translator: ProblemTranslator,
+        limit: RateLimit,
+        zones: AllZones,
+        preview: Endpoint[BaseModel, object] | None,
+        reads: LocalReads | None = None,
+    ) -> None:
+        self._zones, self._preview = zones, preview
+        self._reads = reads or LocalReads(sources, caller)
+        self._report_step = report_step
+        self._reads_left = max_reads
+        self._sources = sources
+        self._caller = caller
+        self._tenant = caller.tenant
+        self._translator = translator
+        self._limit = limit
+
+    def focus(self, cameras: Sequence[str]) -> None:
+        """Name the cameras of the question."""
+        self._reads.cameras = cameras
+
+    def silent_regions(self) -> Sequence[str]:
+        """The regions of these cameras that have not answered, or not about plates."""
+        return self._reads.inquiry.missing_regions(self._reads.cameras)
+
+    async def cameras(self) -> Sequence[CameraState]:
+        """All cameras that the caller may see."""
+        found: list[Camera] = []
+        cursor: str | None = None
+        while len(found) < _MAX_CAMERAS:
+            with self._read("list_cameras", {"limit": PAGE_SIZE, "cursor": cursor}) as summary:
+                page = await self._sources.fleet.cameras(
+                    self._tenant,
+                    cursor=cursor,
+                    limit=PAGE_SIZE,
+                    only=self._caller.principal.cameras,
+                )
+                summary.count(page.items, page.next_cursor)
+            found += page.items
+            cursor = page.next_cursor
+            if cursor is None:
+                break
+        statuses = await self._sources.statuses.figures()
+        context = await self._sources.cameras.query_context(self._caller)
+        names = {each.id: self._reads.inquiry.with_region(each) for each in context.cameras}
+        states = [self._camera_state(e, names.get(e.id), statuses.get(e.key)) for e in found]
+        if (imported := self._sources.imported) is None:
+            return states
+        films = [each.id for each in states if not each.is_live]
+        extents = await imported.extents(self._caller, [each.id for each in states], films)
+        spans = {id_: Span(start_us=e.start_us, end_us=e.end_us) for id_, e in extents.items()}
+        return [replace(each, imported=spans.get(each.id)) for each in states]
+
+    def _camera_state(
+        self, camera: Camera, names: NamedCamera | None, status: ReportedCameraStatus | None
+    ) -> CameraState:
+        state = CameraState(
+            id=camera.id, created_us=camera.created_us, state="unknown", reason=UNREPORTED
+        )
+        if names is not None:
+            region = self._reads.inquiry.region_of(camera.id)
+            state = replace(
+                state, name=names.name, groups=names.groups, region=region.name if region else ""
+            )
+        if not camera.has_address:
+            return replace(state, state=IMPORTED_STATE, reason="")
+        if status is None:
+            return state
+        reason = redact_urls_for(self._caller, status.reason)
+        return replace(state, state=status.state, since_us=status.since_us, reason=reason)
+
+    async def known_plates(self) -> KnownPlates | None:
+        """The plates on the tenant's lists; None if plates are switched off."""
+        return await self._sources.cameras.plates.load(self._tenant)
+
+    async def events(
+        self, wanted: EventFilter, *, newest_only: bool = False
+    ) -> tuple[Sequence[Event], bool]:
+        """Matching events, newest first, and whether these are all."""
+        given = {
+            "camera": ",".join(wanted.cameras),
+            "class": ",".join(wanted.labels),
+            "zone": ",".join(wanted.zones),
+            "text": wanted.text,
+            **_times(wanted),
+            "limit": PAGE_SIZE,
+            **{name: ",".join(each) for name, each in wanted.attributes.by_attribute().items()},
+        }
+        found: list[Event] = []
+        cursor: str | None = None
+        while len(found) < (1 if newest_only else _MAX_EVENTS):
+            with self._read("list_events", {**given, "cursor": cursor}) as summary:
+                check_time_order(wanted.from_us, wanted.to_us)
+                page = await self._reads.events.events(
+                    self._tenant,
+                    self._narrow(wanted),
+                    cursor=cursor,
+                    limit=PAGE_SIZE,
+                    access_filter=access_filter(self._caller, self._sources.cameras.redact_events),
+                )
+                summary.count(page.items, page.next_cursor)
+            found = countable_events([*found, *page.items], wanted.text, wanted.labels)
+            cursor = page.next_cursor
+            if cursor is None:
+                return found, True
+        return found, False
+
+    def _narrow(self, wanted: EventFilter) -> EventFilter:
+        return replace(wanted, cameras=self._caller.narrow(wanted.cameras))
+
+    async def event(self, id_: str) -> Event:
+        """One event."""
+        with self._read("get_event", {"id": id_}):
+            found = await self._reads.events.event(self._tenant, id_)
+            return await self._sources.cameras.redact_event(self._caller, found)
+
+    async def similar_events(self, id_: str, limit: int) -> Sequence[SimilarEvent]:
+        """Events whose objects look similar, the most similar first."""
+        with self._read("list_similar_events", {"id": id_, "limit": limit}) as summary:
+            wanted = SimilarTo(id=UUID(id_), limit=limit)
+            found = (await self._sources.similarity.find_similar(self._reads.inquiry, wanted)).found
+            summary.count(found)
+        return found
+
+    async def search(self, query: str, wanted: EventFilter, limit: int) -> Sequence[SearchMatch]:
+        """The best matches of a search."""
+        given = {
+            "query": query,
+            "cameras": wanted.cameras,
+            "classes": wanted.labels,
+            **_times(wanted),
+            "limit": limit,
+        }
+        with self._read("search", given) as summary:
+            check_time_order(wanted.from_us, wanted.to_us)
+            answer = await self._reads.events.search(
+                self._tenant,
+                query,
+                self._narrow(wanted),
+                limit=limit,
+                access_filter=access_filter(self._caller, self._sources.cameras.redact_results),
+                context=QueryContext(permitted=self._caller.principal.cameras),
+            )
+            summary.count(answer.found)
+        events = [each.event for each in answer.found]
+        kept = {each.id for each in countable_events(events, query, wanted.labels)}
+        return [each for each in answer.found if each.event.id in kept]
+
+    async def footage(self, camera: str, from_us: int, to_us: int) -> RecordedFootage:
+        """What was recorded of a camera."""
+        given = {"id": camera, "from": format_time(from_us), "to": format_time(to_us)}
+        with self._read("get_footage", given) as summary:
+            found = await self._reads.footage(camera, from_us, to_us)
+            summary.text = f"{found.share:.1%} recorded, {len(found.gaps)} gaps"
+        return found
+
+    async def analysis(self, cameras: Sequence[str], from_us: int) -> Sequence[AnalysisCoverage]:
+        """What was analysed of these cameras, from a time up to now."""
+        given = {"camera": ",".join(cameras), "from": format_time(from_us)}
+        with self._read("show_analysis", given) as summary:
+            found = await self._reads.analysis(cameras, from_us)
+            looked = sum(each.windows.looked for each in found)
+            offered = sum(each.windows.offered for each in found)
+            summary.text = f"{looked} of {offered} windows looked at"
+        return found
+
+    async def rules(self, camera: str) -> Sequence[CameraRule]:
+        """The rules of a camera."""
+        with self._read("list_rules", {"id": camera}) as summary:
+            found = await self._reads.rules(camera)
+            summary.count(found)
+        return found
+
+    async def drawn_rules(self) -> Sequence[CameraZone]:
+        """The rules of the caller's cameras that have hits, without zones."""
+        with self._request():
+            found = await self._zones.drawn_rules(self._caller)
+        return [each for each in found if each.kind != "zone"]
+
+    async def preview(self, condition: Condition) -> tuple[int, bool] | None:
+        """The messages that an alert would have sent last week, and whether these are all."""
+        if self._preview is None:
+            return None
+        rule = RuleConditions(name="preview", **dict(condition))
+        with self._read(self._preview.name, {}) as summary:
+            found = await self._preview.call(self._caller, PreviewNotificationRule(rule=rule))
+            assert isinstance(found, RulePreviewOut)
+            summary.count(range(found.messages), found.since)
+        return found.messages, found.since is None
+
+    def sees_plate_lists(self) -> bool:
+        """Whether the caller may know which names are on lists."""
+        return role_allows(self._caller.principal.role, Role.OPERATOR)
+
+    async def hit_counts(self, rule: CameraRule, from_us: int, to_us: int) -> Sequence[HitCount]:
+        """Numbers of a rule's hits by direction and class."""
+        with self._read("count_hits", _hits_of(rule, from_us, to_us)) as summary:
+            check_time_order(from_us, to_us)
+            found = await self._reads.hit_counts(rule, from_us, to_us)
+            summary.count(found)
+        return found
+
+    async def hits(self, rule: CameraRule, from_us: int, to_us: int) -> Sequence[RuleHit]:
+        """The newest hits of a rule."""
+        given = {**_hits_of(rule, from_us, to_us), "limit": PAGE_SIZE}
+        with self._read("list_hits", given) as summary:
+            page = await self._reads.hits(rule, from_us, to_us)
+            summary.count(page.items, page.next_cursor)
+        return page.items
+
+    def cite(self, events: Sequence[Event]) -> tuple[Citation, ...]:
+        """The citations of events."""
+        return tuple(
+            Citation(
+                camera=each.camera,
+                start=format_time(each.start_us),
+                end=format_time(each.end_us),
+                event_id=each.id,
+                clip_url=clip_url(each),
+                snapshot_url=snapshot_url(each),
+            )
+            for each in events
+        )
+
+    async def zone_names(self) -> Sequence[str]:
+        """The names of the zones of the caller's cameras."""
+        with self._request():
+            return await self._reads.zone_names()
+
+    async def zone_visits(self, events: Sequence[Event]) -> ZoneVisits:
+        """When some events, which the caller has read, were in which zones."""
+        with self._request():
+            return await self._reads.zone_visits(events)
+
+    async def route(self, id_: str) -> tuple[Sequence[Event], int]:
+        """An event and its likely sightings in order of time, and how many are not compared yet."""
+        with self._read("get_route", {"id": id_}) as summary:
+            wanted = RouteOf(id=UUID(id_))
+            sightings, route = await self._sources.similarity.find_route(
+                self._reads.inquiry, wanted
+            )
+            summary.count(sightings)
+        return [each.event for each in sightings], route.progress.unchecked
+
+    # -- summaries ---------------------------------------------------------------------------------
+
+    async def paths(self, events: Sequence[Event]) -> dict[str, ObjectPath]:
+        """How the objects of some events, which the caller has read, have moved; by id."""
+        with self._request():
+            return await self._sources.paths.find(self._caller, events)
+
+    async def counts(self, wanted: EventFilter, bounds: Sequence[int]) -> Sequence[EventCounts]:
+        """Numbers of the events that began between these times, without OCR text."""
+        with self._request():
+            return await self._reads.counts(wanted, bounds)
+
+    async def digest(self, day: date, zone: tzinfo, cameras: Sequence[str]) -> Digest | None:
+        """The digest of these cameras, or of all; None if nothing is stored of the day."""
+        with self._read("show_digest", {"day": str(day)}) as summary:
+            permitted = tuple(self._caller.narrow(cameras))
+            digests = self._sources.digests
+            try:
+                if self._reads.inquiry.regions:
+                    digest = await digests.load_all(self._caller, zone, day, permitted)
+                else:
+                    digest = await digests.load(self._tenant, zone, day, permitted)
+            except DayNotStored:
+                summary.count(())
+                return None
+            events = [each.event for each in digest.unusual if each.event]
+            visible = await self._sources.cameras.redact_events(self._caller, events)
+            shown = {each.id: each for each in visible}
+            unusual = [
+                replace(each, event=shown[each.event.id]) if each.event else each
+                for each in digest.unusual
+                if each.event is None or each.event.id in shown
+            ]
+            summary.count(unusual)
+        return replace(digest, unusual=tuple(unusual), accounts=())
+
+    async def alerts(self, wanted: EventFilter) -> Sequence[Alert]:
+        """The newest alerts of some cameras in a time."""
+        with self._read("list_alerts", _times(wanted)) as summary:
+            visible = await self._reads.alerts(wanted)
+            summary.count(visible)
+        return visible
+
+    # -- pictures ----------------------------------------------------------------------------------
+
+    async def picture_models(self) -> PictureModels:
+        """The models that can judge pictures."""
+        return await self._reads.picture_models()
+
+    async def check_pictures(
+        self, request: PictureRequest, report: ReportProgress
+    ) -> PictureResult:
+        """What these models say of some events."""
+        with self._request(), child_span("check pictures"):
+            return await self._reads.check_pictures(request, report)
+
+    async def caption_action(self, event: Event, request: ActionRequest) -> ActionCaption:
+        """What the vision model says that the object of an event is doing."""
+        with self._request(), child_span("caption action"):
+            return await self._reads.caption_action(event, request)
+
+    async def recognition_setup(self) -> RecognitionSetup:
+        """What the cameras recognise, as far as the caller may know it."""
+        sources, caller = self._sources, self._caller
+        with self._request():
+            names = await sources.cameras.known_names(caller)
+            if not (sources.abilities and sources.state_boxes):
+                return RecognitionSetup(names=names)
+            (abilities, unanswered), boxes = await asyncio.gather(
+                sources.abilities(caller), sources.state_boxes(caller)
+            )
+        return RecognitionSetup(
+            boxes=boxes, names=names, abilities=abilities, unanswered_cameras=unanswered
+        )
+
+    async def present_boxes(self, camera: str) -> Sequence[StateBox]:
+        """The boxes of a camera; this waits for its site."""
+        with self._request():
+            load = self._sources.state_boxes
+            return await load(self._caller, [camera], awaits_sites=True) if load else ()
+
+    async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:
+        """A model's answer about the newest picture, None if it is unsure, and the time."""
+        with self._read("get_snapshot", {"id": camera}):
+            return await self._reads.look_now(camera, question, limit_s)
+
+    # -- limits and steps --------------------------------------------------------------------------
+
+    @contextmanager
+    def _read(self, name: str, given: Mapping[str, object]) -> Iterator[_Summary]:
+        """Report a read as a step, with the name of the operation that returns the same."""
+        given, summary = _without_empty(given), _Summary()
+        try:
+            with self._request(), child_span(name):
+                yield summary
+        except ToolRefused as error:
+            self._report_step(Step(did=name, given=given, came=f"refused: {error}"[:300]))
+            raise
+        self._report_step(Step(did=name, given=given, came=summary.text))
+
+    @contextmanager
+    def _request(self) -> Iterator[None]:
+        """Count a request of the caller; an error becomes the problem that a request gets."""
+        if self._reads_left <= 0:
+            raise TooManyCalls("it needs more steps than one question may have")
+        self._reads_left -= 1
+        try:
+            self._limit.take(f"{self._caller.principal.tenant} {self._caller.actor}")
+            yield
+        except KilocamError as error:
+            problem = self._translator.problem(error)
+            raise ToolRefused(problem.status, problem.kind, str(problem)) from error
+
+
+def _without_empty(given: Mapping[str, object]) -> dict[str, object]:
+    return {key: value for key, value in given.items() if value not in (None, "", ())}
+
+
+def _times(wanted: EventFilter) -> dict[str, object]:
+    return {
+        name: None if time_us is None else format_time(time_us)
+        for name, time_us in (("from", wanted.from_us), ("to", wanted.to_us))
+    }
+
+
+def _hits_of(rule: CameraRule, from_us: int, to_us: int) -> dict[str, object]:
+    return {
+        "id": rule.camera,
+        "rule": rule.name,
+        "from": format_time(from_us),
+        "to": format_time(to_us),
+    }

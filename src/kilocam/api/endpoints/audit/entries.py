@@ -1,0 +1,190 @@
+"""Endpoints that list and export the audit log."""
+
+import csv
+import io
+import re
+from collections.abc import AsyncIterator, Iterable, Sequence
+from datetime import datetime
+from typing import Annotated
+
+from pydantic import Field
+
+from kilocam.accounts import UserDirectory
+from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
+from kilocam.api.endpoints.alerts.notification_rules import Language
+from kilocam.api.endpoints.audit.wording import (
+    AuditWording,
+    find_actions,
+    merge_views,
+    name_actor,
+    read_fields,
+)
+from kilocam.api.endpoints.cameras.cameras import Limit
+from kilocam.api.endpoints.footage.footage import Moment
+from kilocam.api.input_checks import check_time_order
+from kilocam.core import format_time
+from kilocam.core.languages import use_language
+from kilocam.core.types.api_model import ApiModel
+from kilocam.evidence import Case
+from kilocam.fleet import AuditEntry, AuditLog, DocumentStore, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.people.types import KnownPerson
+from kilocam.fleet.types import ListPage
+from kilocam.notifications import NotificationRule
+
+_COLUMNS = ("time", "who", "sentence", "facts", "camera", "address", "actor", "action", "detail")
+_FORMULA_START = re.compile(r'(^|[;\t\r\n])(?=[\s"]*[=+\-@\uff1d\uff0b\uff0d\uff20])')
+"""Spreadsheets of some countries begin a new cell at a semicolon, even inside these quotes."""
+
+
+class AuditFilter(ApiModel):
+    """A part of the audit log."""
+
+    text: Annotated[str, Field(max_length=200, description="Only entries that contain it.")] = ""
+    start: Annotated[Moment | None, Field(alias="from", description="First moment.")] = None
+    end: Annotated[Moment | None, Field(alias="to", description="Only entries before it.")] = None
+    language: Annotated[
+        Language, Field(description="Of the sentences; `text` then finds them, too.")
+    ] = ""
+
+
+class ListAudit(AuditFilter):
+    """A page of the audit log."""
+
+    merged: Annotated[bool, Field(description="Join what a person saw within a minute.")] = False
+    cursor: str | None = None
+    limit: Limit = 100
+
+
+class AuditEntryOut(ApiModel):
+    """One action. Of merged ones, only `sentence` and `facts` cover all."""
+
+    at: str
+    actor: str
+    actor_name: str
+    address: str
+    action: Annotated[str, Field(description="The name of an operation.")]
+    camera: str
+    detail: str
+    sentence: str
+    facts: Annotated[list[str], Field(description="Further values of `detail` in words.")]
+
+
+class AuditList(ApiModel):
+    """Entries, newest first."""
+
+    items: list[AuditEntryOut]
+    next_cursor: str | None
+
+
+class AuditEndpoints(EndpointSet):
+    """The endpoints on the audit log."""
+
+    def __init__(self, log: AuditLog, users: UserDirectory, documents: DocumentStore) -> None:
+        self._log = log
+        self._users = users
+        self._documents = documents
+
+    @endpoint(
+        name="list_audit_entries",
+        summary="List views, exports and changes, with authors.",
+        method="GET",
+        path="/v1/audit",
+        needs=Role.ADMIN,
+    )
+    async def entries(self, caller: Caller, given: ListAudit) -> AuditList:
+        """A page of entries."""
+        page, wording = await self._read(caller.tenant, given, given.cursor, given.limit)
+        lines = merge_views(page.items) if given.merged else [[each] for each in page.items]
+        with use_language(given.language):
+            items = [_entry_out(line, wording) for line in lines]
+        return AuditList(items=items, next_cursor=page.next_cursor)
+
+    @endpoint(
+        name="export_audit_entries",
+        summary="Get the audit log as a CSV file.",
+        method="GET",
+        path="/v1/audit.csv",
+        needs=Role.ADMIN,
+        media_type="text/csv",
+    )
+    async def export(self, caller: Caller, given: AuditFilter) -> BinaryAnswer:
+        """Each entry in a row of its own. The file is written while it is sent."""
+        first = await self._read(caller.tenant, given)
+
+        async def chunks() -> AsyncIterator[bytes]:
+            page, wording = first
+            yield _write_rows([_COLUMNS]).encode("utf-8-sig")
+            while True:
+                with use_language(given.language):
+                    text = _write_rows(_row(each, wording) for each in page.items)
+                yield text.encode()
+                if page.next_cursor is None:
+                    return
+                page, wording = await self._read(caller.tenant, given, page.next_cursor)
+
+        headers = {
+            "Content-Disposition": 'attachment; filename="audit-log.csv"',
+            "Cache-Control": "private, no-store",
+        }
+        return BinaryAnswer(content_type="text/csv; charset=utf-8", body=chunks(), headers=headers)
+
+    async def _read(
+        self, tenant: str, given: AuditFilter, cursor: str | None = None, limit: int = 500
+    ) -> tuple[ListPage[AuditEntry], AuditWording]:
+        check_time_order(given.start, given.end)
+        with use_language(given.language):
+            actions = find_actions(given.text) if given.language and given.text else []
+        page = await self._log.entries(
+            tenant,
+            text=given.text,
+            actions=actions,
+            span=(given.start, given.end),
+            cursor=cursor,
+            limit=limit,
+        )
+        fields = [(each.action, read_fields(each)) for each in page.items]
+        ids = [id_ for _, e in fields if (id_ := str(e.get("id", ""))) and id_.isprintable()]
+        names = {str(e.get("id")): str(e.get("name")) for a, e in fields if a == "remove_case"}
+        names |= {e.id: e.name for e in await self._documents.list(tenant, NotificationRule, ids)}
+        names |= {e.id: e.name for e in await self._documents.list(tenant, Case, ids)}
+        names |= {e.id: e.name for e in await self._documents.list(tenant, KnownPerson) if e.name}
+        cameras = {id_: each.name for id_, each in self._users.cameras(tenant).items()}
+        return page, AuditWording(cameras, names, self._users.zone(tenant))
+
+
+def _entry_out(line: Sequence[AuditEntry], wording: AuditWording) -> AuditEntryOut:
+    first, (sentence, facts) = line[0], wording.describe(line)
+    return AuditEntryOut(
+        at=format_time(max(each.at_us for each in line)),
+        actor=first.actor,
+        actor_name=first.actor_name,
+        address=first.address,
+        action=first.action,
+        camera=first.camera,
+        detail=first.detail,
+        sentence=sentence,
+        facts=facts,
+    )
+
+
+def _row(entry: AuditEntry, wording: AuditWording) -> Sequence[str]:
+    sentence, facts = wording.describe([entry])
+    at = datetime.fromtimestamp(entry.at_us // 1_000_000, wording.zone).isoformat(" ")
+    return (
+        at,
+        name_actor(entry),
+        sentence,
+        " · ".join(facts),
+        wording.name_camera(entry.camera),
+        entry.address,
+        entry.actor,
+        entry.action,
+        entry.detail,
+    )
+
+
+def _write_rows(rows: Iterable[Sequence[str]]) -> str:
+    text = io.StringIO()
+    csv.writer(text).writerows([_FORMULA_START.sub(r"\1'", cell) for cell in row] for row in rows)
+    return text.getvalue()

@@ -1,0 +1,293 @@
+"""Endpoints that help to set cameras up: brands, tests of an address, and disk space."""
+
+import asyncio
+import shutil
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager, suppress
+from pathlib import Path
+from typing import Annotated, Literal, Protocol
+
+from pydantic import Field
+
+from kilocam.api.catalogue import EndpointSet, endpoint
+from kilocam.api.endpoints.cameras.cameras import CameraAddress, OneCamera, SetupSite
+from kilocam.api.tenant_reach import NetworkGuard, address_check
+from kilocam.camera_setup.brands import known_brands
+from kilocam.core import format_duration, redact_camera_url
+from kilocam.core.settings import StorageSettings
+from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.core.types.sub_streams import StreamFit
+from kilocam.fleet import (
+    Assignment,
+    CameraChange,
+    Fleet,
+    FleetConflict,
+    FleetUnavailable,
+    Role,
+    check_camera_url,
+)
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.camera_logins import address_with_login
+from kilocam.retention.rule_store import StorageDefaults, load_defaults
+
+_MAX_PROBES = 4
+
+
+class BrandList(ApiModel):
+    """Brands whose paths Kilocam knows."""
+
+    items: list[str]
+    next_cursor: None = None
+
+
+class TrackOut(ApiModel):
+    """The video or the sound of a camera, as measured."""
+
+    media: str
+    codec: str
+    clock_rate: int
+    channels: int
+    width: int
+    height: int
+    fps: float
+    bitrate_bps: int
+    key_frame_s: float
+    advice: Annotated[str, Field(description="Settings to change in the camera; empty if none.")]
+
+
+class ProbeOut(ApiModel):
+    """A camera that plays."""
+
+    tracks: list[TrackOut]
+    picture: Annotated[str, Field(description="JPEG in base 64; empty if none could be decoded.")]
+    same_as: Annotated[list[str], Field(description="Cameras that have this address already.")]
+
+
+class ProbeCamera(CameraAddress):
+    """An address to test."""
+
+    site: SetupSite = ""
+
+
+class FindStreams(ApiModel):
+    """A camera, by whatever is known of it."""
+
+    url: Annotated[
+        str,
+        Field(
+            repr=False,
+            max_length=2000,
+            description="Its host, such as 192.168.1.10, its ONVIF address or that of a stream.",
+        ),
+    ]
+    onvif: Annotated[bool, Field(description="`url` is an ONVIF address with any path.")] = False
+    brand: Annotated[str, Field(description="One of `list_brands`; limits the search.")] = ""
+    user: Annotated[str, Field(max_length=500, description="Login, if it is not in `url`.")] = ""
+    password: Annotated[str, Field(max_length=500, repr=False)] = ""
+    site: SetupSite = ""
+
+
+class FoundStreamsOut(ProbeOut):
+    """A camera that plays. Give its addresses to `add_camera` together with the login."""
+
+    searched: Annotated[bool, Field(description="False if the given address is the stream.")]
+    url: Annotated[str, Field(description="Main stream, without the login.")]
+    detect_url: Annotated[str, Field(description="Sub stream; empty if none was found.")]
+    onvif_url: str
+    sub_tracks: list[TrackOut]
+    transport: Annotated[str, Field(description="How the packets travelled.")]
+    brand: str
+    model: str
+    firmware: str
+    clock_offset_s: Annotated[float | None, Field(description="Its clock minus the server's.")]
+    features: Annotated[list[str], Field(description="Of `events`, `ptz`, `talk` and `card`.")]
+    advice: list[str]
+
+
+class FindSubStream(OneCamera):
+    """A camera without a sub stream."""
+
+    use: Annotated[
+        Literal["never", "without_advice", "always"],
+        Field(description="When the stream that is found becomes the camera's `detect_url`."),
+    ] = "never"
+
+
+class SubStreamOut(ApiModel):
+    """The result of the search for a camera's sub stream."""
+
+    found: Annotated[bool, Field(description="A smaller stream shows the same scene.")]
+    reason: Annotated[str, Field(description="Why none was found.")] = ""
+    used: Annotated[bool, Field(description="It is the camera's `detect_url` now.")] = False
+    detect_url: Annotated[str, Field(description="Its address, without the login.")] = ""
+    source: Annotated[
+        Literal["brand", "onvif"] | None, Field(description="What has named the address.")
+    ] = None
+    codec: str = ""
+    width: Annotated[int, Field(description="In square pixels.")] = 0
+    height: int = 0
+    fit: Annotated[
+        StreamFit | None, Field(description="How it shows the main stream's picture.")
+    ] = None
+    advice: Annotated[str, Field(description="What analysis would lose with it.")] = ""
+
+
+class CameraProber(Protocol):
+    """Connects to cameras; raises `InvalidField` with the field to correct."""
+
+    async def probe(self, url: str) -> ProbeOut:
+        """Play one address."""
+        ...
+
+    async def find(self, address: str, brand: str, *, is_onvif: bool) -> FoundStreamsOut:
+        """Search the streams at an address with its login, and play them."""
+        ...
+
+    async def find_sub_stream(self, camera: Assignment) -> tuple[SubStreamOut, str]:
+        """The result, and the sub stream's address with its login; none found is no error."""
+        ...
+
+
+class StorageOut(ApiModel):
+    """The space for the footage of all tenants; the sizes are 0 for further tenants."""
+
+    keep: Annotated[str, Field(description="Retention of cameras that have none of their own.")]
+    max_bytes: int
+    free_bytes: int
+
+
+class CameraSetupEndpoints(EndpointSet):
+    """The endpoints; `prober` plays addresses, and `folders` have the footage."""
+
+    def __init__(
+        self,
+        fleet: Fleet,
+        prober: CameraProber,
+        storage: StorageSettings,
+        folders: Sequence[Path],
+        networks: NetworkGuard,
+    ) -> None:
+        self._networks = networks
+        self._fleet = fleet
+        self._prober = prober
+        self._storage = storage
+        self._defaults = StorageDefaults().with_file(storage)
+        self._folders = folders
+        self._probing = asyncio.Semaphore(_MAX_PROBES)
+
+    @endpoint(
+        name="list_brands",
+        summary="List the brands of cameras with known addresses.",
+        method="GET",
+        path="/v1/brands",
+        needs=Role.OPERATOR,
+    )
+    async def brands(self, _caller: Caller, _given: Nothing) -> BrandList:
+        """All brands."""
+        return BrandList(
+            items=sorted((e.name for e in known_brands().values() if e.main), key=str.casefold)
+        )
+
+    @endpoint(
+        name="probe_camera",
+        summary="Test an address: get a picture, codecs and advice.",
+        method="POST",
+        path="/v1/probe",
+        needs=Role.OPERATOR,
+    )
+    async def probe(self, caller: Caller, given: ProbeCamera) -> ProbeOut:
+        """Play an address that could be added as a camera."""
+        url = check_camera_url("new", given.full_url())
+        async with self._turn(caller, url):
+            found = await self._prober.probe(url)
+        return found.model_copy(update={"same_as": await self._cameras_with(caller, url)})
+
+    @endpoint(
+        name="find_streams",
+        summary="Find and test the streams of a camera, by its host or its ONVIF address.",
+        method="POST",
+        path="/v1/cameras/probe",
+        needs=Role.OPERATOR,
+    )
+    async def find_streams(self, caller: Caller, given: FindStreams) -> FoundStreamsOut:
+        """Search only at the named host, with the checks for the address of a camera."""
+        address = address_with_login(given.url.strip(), given.user, given.password)
+        url = check_camera_url("new", address if "://" in address else f"rtsp://{address}")
+        async with self._turn(caller, url):
+            found = await self._prober.find(address, given.brand, is_onvif=given.onvif)
+        return found.model_copy(update={"same_as": await self._cameras_with(caller, found.url)})
+
+    @endpoint(
+        name="find_sub_stream",
+        summary="Find a camera's sub stream, check that it shows the same scene, and use it.",
+        method="POST",
+        path="/v1/cameras/{id}/sub-stream",
+        needs=Role.OPERATOR,
+    )
+    async def find_sub_stream(self, caller: Caller, given: FindSubStream) -> SubStreamOut:
+        """Search at the stored address. The server stores the result, as it may have a secret."""
+        camera = await self._fleet.enabled_assignment(caller.tenant, given.id)
+        if camera is None:
+            raise FleetConflict(f"camera {given.id!r} is switched off: switch it on first")
+        if camera.detect_url:
+            raise FleetConflict(f"camera {given.id!r} has a sub stream: remove detect_url first")
+        async with self._turn(caller, camera.url, restricted=camera.restricted):
+            result, url = await self._prober.find_sub_stream(camera)
+        if not url or given.use == "never" or (given.use == "without_advice" and result.advice):
+            return result
+        await self._fleet.update_camera(
+            caller.tenant,
+            given.id,
+            CameraChange(detect_url=url),
+            actor=caller.actor,
+            expected=camera.version,
+            check=address_check(self._networks, caller),
+        )
+        self._networks.note_change(caller.tenant)
+        return result.model_copy(update={"used": True})
+
+    @asynccontextmanager
+    async def _turn(
+        self, caller: Caller, url: str, *, restricted: bool = False
+    ) -> AsyncIterator[None]:
+        """One of the few places for a test, in which the caller's network rule applies.
+
+        With `restricted`, the tenant's rule applies to the installation's owner, too.
+        """
+        if check := address_check(self._networks, caller):
+            await check((url,))
+        if self._probing.locked():
+            raise Problem(503, "busy", "other cameras are being tested; try again in a moment")
+        async with self._probing:
+            with self._networks.limit(caller.tenant, restricted=restricted or not caller.is_owner):
+                yield
+
+    async def _cameras_with(self, caller: Caller, url: str) -> list[str]:
+        shown = redact_camera_url(url).replace(":554/", "/", 1)
+        cameras = await self._fleet.all_cameras(caller.tenant)
+        return [each.id for each in cameras if each.url.replace(":554/", "/", 1) == shown]
+
+    @endpoint(
+        name="get_storage",
+        summary="Get the default retention and the space for footage.",
+        method="GET",
+        path="/v1/storage",
+        needs=Role.OPERATOR,
+    )
+    async def storage(self, caller: Caller, _given: Nothing) -> StorageOut:
+        """Settings and free space."""
+        with suppress(FleetUnavailable):  # then the last known ones
+            self._defaults = await load_defaults(self._fleet.documents, self._storage)
+        return StorageOut(
+            keep=format_duration(self._defaults.rule.keep_us),
+            max_bytes=self._defaults.max_size(self._storage) if caller.is_owner else 0,
+            free_bytes=await asyncio.to_thread(self._free_bytes) if caller.is_owner else 0,
+        )
+
+    def _free_bytes(self) -> int:
+        by_disk = {}
+        for folder in self._folders:
+            with suppress(OSError):  # a missing disk has no space
+                by_disk[folder.stat().st_dev] = shutil.disk_usage(folder).free
+        return sum(by_disk.values())

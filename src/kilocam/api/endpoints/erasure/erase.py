@@ -1,0 +1,100 @@
+"""The endpoints with which administrators preview and order an erasure."""
+
+from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.catalogue import EndpointSet, endpoint
+from kilocam.api.endpoints.erasure.schemas import (
+    EraseEvent,
+    EraseFootage,
+    ErasureOrder,
+    ErasurePreview,
+    ErasureResult,
+    EventToErase,
+    refuse_if_held,
+)
+from kilocam.api.endpoints.erasure.site_erasures import SiteErasures
+from kilocam.api.endpoints.footage.footage import RangeIn
+from kilocam.api.long_calls import LongCalls
+from kilocam.api.regions.event_lookup import EventLookup
+from kilocam.core import now_us
+from kilocam.fleet import InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.operations import NewOperation
+
+
+class ErasureEndpoints(EndpointSet):
+    """None of them is a tool for language models."""
+
+    def __init__(
+        self, long: LongCalls, sites: SiteErasures, cameras: CameraLookup, events: EventLookup
+    ) -> None:
+        self._long, self._sites, self._cameras, self._events = long, sites, cameras, events
+        self._begin = long.starter(self._prepare)
+
+    @endpoint(
+        name="preview_event_erasure",
+        summary="Show what the erasure of an event would delete.",
+        method="GET",
+        path="/v1/events/{id}/erasure",
+        needs=Role.ADMIN,
+        takes=EventToErase,
+    )
+    @endpoint(
+        name="preview_footage_erasure",
+        summary="Show what the erasure of a time would delete.",
+        method="GET",
+        path="/v1/cameras/{id}/erasure",
+        needs=Role.ADMIN,
+        reach=Reach.CAMERA,
+        takes=RangeIn,
+    )
+    async def preview(self, caller: Caller, given: EventToErase | RangeIn) -> ErasurePreview:
+        """It changes nothing."""
+        return await self._sites.preview(caller, await self._find_time(caller, given))
+
+    @endpoint(
+        name="erase_event",
+        summary="Erase the time of an event for good, with all else in it.",
+        method="DELETE",
+        path="/v1/events/{id}",
+        needs=Role.ADMIN,
+        takes=EraseEvent,
+        begin=lambda self: self._begin,
+        audits_itself=True,
+    )
+    @endpoint(
+        name="erase_footage",
+        summary="Erase a time of a camera for good, with its events.",
+        method="DELETE",
+        path="/v1/cameras/{id}/footage",
+        needs=Role.ADMIN,
+        reach=Reach.CAMERA,
+        takes=EraseFootage,
+        begin=lambda self: self._begin,
+        audits_itself=True,
+    )
+    async def erase(self, caller: Caller, given: EraseEvent | EraseFootage) -> ErasureResult:
+        """Answer when all that can be reached now is erased."""
+        record = await self._long.run(caller, given, self._prepare)
+        return ErasureResult.model_validate(record.result)
+
+    async def _prepare(self, caller: Caller, given: EraseEvent | EraseFootage) -> NewOperation:
+        order = await self._find_time(caller, given)
+        refuse_if_held(order.camera, (await self._sites.preview(caller, order)).cases)
+        return order.model_copy(update={"reason": given.reason}).new_operation()
+
+    async def _find_time(self, caller: Caller, given: EventToErase | RangeIn) -> ErasureOrder:
+        if isinstance(given, EventToErase):
+            event = (await self._events.find(caller, given.id)).event
+            return ErasureOrder(
+                camera=event.camera,
+                start_us=event.start_us,
+                end_us=event.end_us + 1,
+                event_id=event.id,
+            )
+        if not await self._sites.site_of(caller.tenant, given.id):
+            await self._cameras.key(caller.tenant, given.id)
+        if given.end <= (start_us := max(0, given.start)):
+            raise InvalidField("to", "the time must end after its start, and after 1970")
+        if (end_us := min(given.end, now_us())) <= start_us:
+            raise InvalidField("from", "this time has not begun: choose one in the past")
+        return ErasureOrder(camera=given.id, start_us=start_us, end_us=end_us)

@@ -1,0 +1,123 @@
+"""Inputs and outputs of erasures."""
+
+from collections.abc import Mapping, Sequence
+from typing import Annotated, Literal
+
+from pydantic import BaseModel, Field, StringConstraints
+
+from kilocam.api.endpoints.footage.footage import RangeIn
+from kilocam.api.endpoints.sites.site_messages import SiteMessage
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.erasures import ERASE_KIND, Erasure
+from kilocam.fleet.access.problem import Problem
+from kilocam.operations import NewOperation
+from kilocam.sites.erasure_deliveries import PassedErasure, RemainingCopy
+
+_MAX_NAMED = 10
+Reason = Annotated[
+    str,
+    StringConstraints(strip_whitespace=True, min_length=1, max_length=500),
+    Field(description="Why it is erased. The audit log keeps this text for 400 days."),
+]
+_Counts = Annotated[
+    Mapping[str, int], Field(description="The events that lie wholly or partly in it, by class.")
+]
+_Unreachable = Annotated[Sequence[RemainingCopy], Field(description="What Kilocam cannot erase.")]
+
+
+class EventToErase(ApiModel):
+    """An event. Its camera's time is erased from its start to its end."""
+
+    id: str
+
+
+class EraseEvent(EventToErase):
+    """An event, and the reason for its erasure."""
+
+    reason: Reason
+
+
+class EraseFootage(RangeIn):
+    """A time of a camera, and the reason for its erasure. It ends now at the latest."""
+
+    reason: Reason
+
+
+class SiteErasure(SiteMessage):
+    """A time that a site has erased."""
+
+    erasure: PassedErasure
+
+
+class HoldingCase(ApiModel):
+    """A case that blocks an erasure."""
+
+    id: str
+    name: str
+
+
+class ErasurePreview(ApiModel):
+    """What an erasure would delete."""
+
+    camera: str
+    start: str
+    end: str
+    footage_seconds: float
+    events: _Counts
+    cases: Annotated[Sequence[HoldingCase], Field(description="Delete these cases first.")]
+    unreachable: _Unreachable
+
+
+class ErasureResult(ApiModel):
+    """What was erased, and where copies may be left."""
+
+    camera: str
+    start: str
+    end: str
+    events: _Counts
+    pending: Annotated[
+        Sequence[RemainingCopy], Field(description="These erase it by themselves when they can.")
+    ]
+    unreachable: _Unreachable
+
+
+class ErasureOrder(BaseModel):
+    """The input of the operation."""
+
+    camera: str
+    start_us: int
+    end_us: int
+    reason: str = ""
+    event_id: str = ""
+    origin: Literal["here", "site", "central", "restore"] = "here"
+    repeats: str = ""
+    """The id of the erasure that a restored database has lost."""
+
+    def erasure(self, tenant: str, id_: str = "") -> Erasure:
+        """With the id of its operation; a preview has none."""
+        return Erasure(
+            id=self.repeats or id_,
+            tenant=tenant,
+            camera=self.camera,
+            start_us=self.start_us,
+            end_us=self.end_us,
+        )
+
+    def new_operation(self) -> NewOperation:
+        """It becomes final with its first step, which checks the cases again."""
+        return NewOperation(ERASE_KIND, self.model_dump(), cameras=[self.camera])
+
+
+def list_cases(names: Mapping[str, str]) -> list[HoldingCase]:
+    """From their names by id."""
+    return [HoldingCase(id=id_, name=name) for id_, name in names.items()]
+
+
+def refuse_if_held(camera: str, cases: Sequence[HoldingCase]) -> None:
+    """Raise 409 with the names of the cases, if there are any."""
+    if cases:
+        names = ", ".join(f"“{each.name}”" for each in cases[:_MAX_NAMED])
+        holders = f"the cases {names} hold" if cases[1:] else f"the case {names} holds"
+        remedy = f"delete {'them' if cases[1:] else 'it'} first, or choose another time"
+        detail = f"{holders} this time of camera {camera!r}: {remedy}"
+        raise Problem(409, "conflict", detail, cases=[each.model_dump() for each in cases])

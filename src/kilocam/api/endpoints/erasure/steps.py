@@ -1,0 +1,296 @@
+"""The kind `erase_footage`. Its first step stores the erasure; each later one can be repeated."""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import partial
+from uuid import UUID
+
+from pydantic import BaseModel
+from pydantic_core import to_json
+
+from kilocam.api.endpoints.erasure.preview import LocalPreview
+from kilocam.api.endpoints.erasure.schemas import (
+    ErasureOrder,
+    ErasureResult,
+    list_cases,
+    refuse_if_held,
+)
+from kilocam.api.endpoints.erasure.site_erasures import SiteErasures, delayed, locate
+from kilocam.api.long_calls import LongCalls
+from kilocam.core import RetryDelay, format_time, now_us
+from kilocam.core.erasure_list import ErasureList
+from kilocam.core.errors import skip_partial_outage
+from kilocam.core.failures import TASK_FAILING, LastingFailure
+from kilocam.core.machine_list import KnownMachine
+from kilocam.core.settings import EdgeSettings
+from kilocam.core.types.erasures import ERASE_KIND, Erasure
+from kilocam.core.units import SECOND_US
+from kilocam.evidence import ClipFiles
+from kilocam.fleet import AuditEntry, DocumentStore
+from kilocam.fleet.audit_log import insert_audit_entry
+from kilocam.fleet.documents import put_document
+from kilocam.operations import (
+    Finished,
+    NewOperation,
+    NextStep,
+    OperationConflict,
+    OperationKind,
+    OperationRun,
+)
+from kilocam.retention.erased_rows.events import (
+    FIRST_EVENT,
+    EventCursor,
+)
+from kilocam.retention.erased_rows.tables import (
+    RowEraser,
+    find_holding_cases,
+    hold_writers,
+)
+from kilocam.retention.erasures import add_erasure, erasure_progress, list_erasures
+from kilocam.sites.erasure_deliveries import (
+    ErasureDelivery,
+    PassedErasure,
+    RemainingCopy,
+    deliver_erasure,
+)
+
+_log = logging.getLogger(__name__)
+_POLL_S = 0.5
+_COMPARE_EVERY_S = 10.0
+_SILENT_US = 30 * SECOND_US
+"""After so long without news of a delivery, the result names its receiver as pending."""
+_FAILURE_VALID_S = 120.0
+_EXPORT_WAITS = "The object store is away: a stored export is deleted there when it returns."
+_CASE_STAYS = "A case keeps its clip of this time: an administrator there has to delete the case."
+_CASE_IS_BACK = "a restore has brought back a case with erased footage of camera {!r}: delete {}"
+_REPEATED = "Repeated after a restore of the database"
+_KILOCAM = {"subject": "kilocam", "name": "Kilocam", "address": ""}
+
+
+class _Progress(BaseModel):
+    """The checkpoint."""
+
+    stage: int = 0
+    after: EventCursor = FIRST_EVENT
+    events: dict[str, int]
+    deliveries: list[str]
+    pending: list[RemainingCopy] = []
+    unreachable: list[RemainingCopy] = []
+
+
+_Stage = Callable[[Erasure, _Progress], Awaitable[float | None]]
+"""Changes the progress. Returns None when it is done, or else the wait before it goes on."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ErasureSteps:
+    """`machines` gives those that have to confirm; `hidden` is this machine's list."""
+
+    long: LongCalls
+    rows: RowEraser
+    documents: DocumentStore
+    local: LocalPreview
+    sites: SiteErasures
+    files: ClipFiles
+    hidden: ErasureList
+    machines: Callable[[], Sequence[KnownMachine]]
+    edge: EdgeSettings
+
+    def __post_init__(self) -> None:
+        self.long.add(OperationKind(ERASE_KIND, self._step))
+
+    async def run(self, tenants: Callable[[], Awaitable[Collection[str]]]) -> None:
+        """Call `repeat_lost` until cancelled: a shard can be restored while Kilocam runs."""
+        retry = RetryDelay(_log, "repeating erasures after a restore", first_s=0.5, longest_s=5)
+        await retry.repeat(partial(self.repeat_lost, tenants), every_s=_COMPARE_EVERY_S)
+
+    async def repeat_lost(self, tenants: Callable[[], Awaitable[Collection[str]]]) -> None:
+        """Order each erasure again that this machine knows, and the database does not."""
+        if not (known := self.hidden.current().erasures):
+            return
+        for tenant in {each.tenant for each in known}.intersection(await tenants()):
+            with skip_partial_outage(), suppress(OperationConflict):  # the rest in the next round
+                async with self.long.store.transaction(tenant) as transaction:
+                    stored = set(await list_erasures(transaction, tenant))
+                for each in (e for e in known if e.tenant == tenant and e not in stored):
+                    await self.long.store.create(tenant, _repetition(each))
+                    self.long.worker.wake()
+
+    async def _step(self, run: OperationRun) -> NextStep | Finished:
+        order = ErasureOrder.model_validate(run.input)
+        erasure = order.erasure(run.tenant, run.id)
+        if run.record.error:
+            failure = LastingFailure(TASK_FAILING, "database", "erasing footage", tenant=run.tenant)
+            failure.report(run.record.error["detail"], valid_s=_FAILURE_VALID_S)
+        if not run.checkpoint:
+            return await self._begin(run, order, erasure)
+        # Rows go twice: until a machine has confirmed, it may have read the footage.
+        stages: Sequence[_Stage] = (
+            self._hide,
+            self._erase_events,
+            self._erase_rows,
+            self._await_machines,
+            self._erase_events,
+            self._erase_rows,
+            self._erase_messages,
+            self._await_receipts,
+        )
+        if order.repeats:  # the exports of a case end after it
+            stages = (*stages, self._await_cases, self._erase_rows)
+        progress = _Progress.model_validate(run.checkpoint)
+        if progress.stage == len(stages):
+            return await self._finish(order, erasure, progress)
+        if (wait_s := await stages[progress.stage](erasure, progress)) is None:
+            progress.stage += 1
+        return NextStep(progress.model_dump(), progress.stage / (len(stages) + 1), wait_s or 0)
+
+    async def _begin(self, run: OperationRun, order: ErasureOrder, erasure: Erasure) -> NextStep:
+        """The check of cases, the erasure and its entry in the audit log are one transaction."""
+        if order.origin == "here":
+            await self.long.caller(run)
+        deliveries = await self._plan_deliveries(run, order)
+        events = await self.rows.count_events(erasure)
+        progress = _Progress(events=events, deliveries=[each.id for each in deliveries])
+        outcome = NextStep(progress.model_dump(), is_final=True)
+        async with run.transaction(outcome) as transaction:
+            await hold_writers(transaction, run.tenant)
+            if order.origin in ("here", "central"):  # else the footage is gone already
+                cases = await find_holding_cases(transaction, erasure)
+                refuse_if_held(order.camera, list_cases(cases))
+            await add_erasure(transaction, erasure)
+            await insert_audit_entry(transaction, _audit_entry(run, order))
+            for each in deliveries:
+                await put_document(transaction, run.tenant, each)
+        return outcome
+
+    async def _plan_deliveries(
+        self, run: OperationRun, order: ErasureOrder
+    ) -> list[ErasureDelivery]:
+        passed = PassedErasure(id=UUID(order.repeats or run.id), **order.model_dump())
+        actor = run.record.actor
+        deliveries = []
+        if order.origin != "site" and (site := await self.sites.site_of(run.tenant, order.camera)):
+            deliveries.append(
+                ErasureDelivery(
+                    erasure=passed,
+                    site=site.name,
+                    reason=order.reason,
+                    actor=actor["subject"],
+                    actor_name=actor["name"],
+                )
+            )
+        if order.origin != "central" and self.edge.centre and self.edge.tenant == run.tenant:
+            deliveries.append(ErasureDelivery(erasure=passed))
+        return deliveries
+
+    async def _hide(self, erasure: Erasure, _: _Progress) -> None:
+        await asyncio.to_thread(self.hidden.add, [erasure])
+
+    async def _erase_events(self, erasure: Erasure, progress: _Progress) -> float | None:
+        after = await self.rows.erase_events(erasure, progress.after)
+        progress.after = after or FIRST_EVENT
+        return None if after is None else 0
+
+    async def _erase_rows(self, erasure: Erasure, progress: _Progress) -> None:
+        await self.rows.erase_by_time(erasure)
+        await self.rows.erase_face_photos(erasure)
+        files = await self.rows.end_exports(erasure)
+        are_removed = [await self.files.remove(erasure.tenant, each) for each in files]
+        if not all(are_removed):
+            progress.pending.append(RemainingCopy(kind="object_store", text=_EXPORT_WAITS))
+
+    async def _await_machines(self, erasure: Erasure, progress: _Progress) -> float | None:
+        machines = await asyncio.to_thread(self.machines)
+        async with self.long.store.transaction(erasure.tenant) as transaction:
+            found = await erasure_progress(transaction, erasure, machines)
+        if found.working:
+            return _POLL_S
+        text = "Machine {} has not finished: {:.500}."
+        progress.pending = [
+            RemainingCopy(kind=e.kind, name=e.machine, text=text.format(e.machine, e.reason))
+            for e in found.pending
+        ]
+        if found.old_versions:
+            progress.unreachable = [RemainingCopy(kind="object_store", text=found.old_versions)]
+        return None
+
+    async def _erase_messages(self, erasure: Erasure, _: _Progress) -> None:
+        await self.rows.erase_messages(erasure)
+
+    async def _await_receipts(self, erasure: Erasure, progress: _Progress) -> float | None:
+        """The role `edge` delivers to the central server."""
+        tenant, documents = erasure.tenant, self.documents
+        send = partial(self.sites.send, tenant)
+        deliveries = [
+            await deliver_erasure(documents, tenant, each, send) if each.site else each
+            for each in await documents.list(tenant, ErasureDelivery, progress.deliveries)
+        ]
+        open_ones = [each for each in deliveries if not each.receipt.is_done]
+        if any(not e.problem and abs(now_us() - e.tried_us) < _SILENT_US for e in open_ones):
+            return _POLL_S
+        progress.pending += [delayed(e.site, e.problem or "it has not answered") for e in open_ones]
+        for each in deliveries:
+            progress.pending += locate(each.receiver, each.receipt.pending)
+            progress.unreachable += locate(each.receiver, each.receipt.unreachable)
+        return None
+
+    async def _await_cases(self, erasure: Erasure, _: _Progress) -> float | None:
+        """Only people delete evidence. A site erases without regard to the cases here."""
+        tenant, camera = erasure.tenant, erasure.camera
+        failure = LastingFailure(
+            TASK_FAILING, "database", f"repeating erasure {erasure.id}", tenant=tenant, after_s=0
+        )
+        cases = await self.local.cases(erasure)
+        if not cases or await self.sites.site_of(tenant, camera):
+            failure.clear()
+            return None
+        names = ", ".join(f"“{each.name}”" for each in cases)
+        failure.report(_CASE_IS_BACK.format(camera, names), valid_s=_FAILURE_VALID_S)
+        return 10 * _POLL_S
+
+    async def _finish(self, order: ErasureOrder, erasure: Erasure, progress: _Progress) -> Finished:
+        unreachable = [*await self.local.unreachable(erasure.tenant), *progress.unreachable]
+        if order.origin in ("site", "restore") and await self.local.cases(erasure):
+            unreachable.append(RemainingCopy(kind="case", text=_CASE_STAYS))
+        result = ErasureResult(
+            camera=order.camera,
+            start=format_time(order.start_us),
+            end=format_time(order.end_us),
+            events=progress.events,
+            pending=progress.pending,
+            unreachable=unreachable,
+        )
+        return Finished(result.model_dump(mode="json"))
+
+
+def _repetition(lost: Erasure) -> NewOperation:
+    """Its key keeps several machines from ordering it twice."""
+    order = ErasureOrder(
+        camera=lost.camera,
+        start_us=lost.start_us,
+        end_us=lost.end_us,
+        reason=_REPEATED,
+        origin="restore",
+        repeats=lost.id,
+    )
+    key = f"erasure/restore/{lost.id}"
+    return replace(order.new_operation(), key=key, actor=_KILOCAM, is_final=True)
+
+
+def _audit_entry(run: OperationRun, order: ErasureOrder) -> AuditEntry:
+    facts = [f"start={format_time(order.start_us)}", f"end={format_time(order.end_us)}"]
+    texts = {"event_id": order.event_id, "reason": order.reason}
+    facts += [f"{name}={to_json(text).decode()}" for name, text in texts.items() if text]
+    actor = run.record.actor
+    return AuditEntry(
+        tenant=run.tenant,
+        actor=actor["subject"],
+        actor_name=actor["name"],
+        address=actor["address"],
+        action="erase_event" if order.event_id else "erase_footage",
+        camera=order.camera,
+        detail=" ".join(facts),
+    )

@@ -1,0 +1,90 @@
+"""The endpoint that applies a rule to earlier events, an hour in each step."""
+
+from typing import Annotated
+
+from pydantic import Field
+
+from kilocam.api.catalogue import EndpointSet, endpoint
+from kilocam.api.endpoints.footage.footage import RangeIn
+from kilocam.api.input_checks import check_time_order
+from kilocam.api.long_calls import LongCalls
+from kilocam.core import format_time
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.units import DAY_US, HOUR_US
+from kilocam.events import RuleHitStore
+from kilocam.fleet import Fleet, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.rules import load_rule_titles
+from kilocam.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
+
+_KIND = "apply_rule"
+_MAX_DAYS = 366
+
+
+class EvaluateRule(RangeIn):
+    """A rule and a range of up to 24 hours; with `Prefer: respond-async`, of up to a year."""
+
+    name: Annotated[str, Field(description="Name of the rule, unique for its camera.")]
+
+
+class EvaluatedOut(ApiModel):
+    """Results of a rule for earlier events."""
+
+    rule: str
+    start: Annotated[str, Field(alias="from")]
+    end: Annotated[str, Field(alias="to")]
+    events: Annotated[int, Field(description="Number of evaluated events.")]
+    hits: Annotated[int, Field(description="Number of results in this range.")]
+
+
+class RuleEvaluation(EndpointSet):
+    """A step replaces the results of its hour, so it can be repeated and needs no undo."""
+
+    def __init__(self, fleet: Fleet, hits: RuleHitStore, long: LongCalls) -> None:
+        self._fleet, self._hits, self._long = fleet, hits, long
+        long.add(OperationKind(_KIND, self._step))
+
+    @endpoint(
+        name="evaluate_rule",
+        summary="Apply a rule to earlier events.",
+        method="POST",
+        path="/v1/cameras/{id}/rules/{name}/evaluate",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+        begin=lambda self: self._long.starter(self._prepare),
+    )
+    async def evaluate(self, caller: Caller, given: EvaluateRule) -> EvaluatedOut:
+        """Wait for the results."""
+        if given.end - given.start > DAY_US:
+            detail = "the range is longer than 24 hours: send the header Prefer: respond-async"
+            raise Problem(422, "invalid", detail)
+        return EvaluatedOut(**(await self._long.run(caller, given, self._prepare)).result)
+
+    async def _prepare(self, caller: Caller, given: EvaluateRule) -> NewOperation:
+        check_time_order(given.start, given.end)
+        rule = await self._fleet.rules.rule(caller.tenant, given.id, given.name)
+        if not 0 < given.end - given.start <= _MAX_DAYS * DAY_US:
+            raise Problem(422, "invalid", f"the range is empty or over {_MAX_DAYS} days: change it")
+        titles = await load_rule_titles(self._fleet.documents, caller.tenant, [rule])
+        title = titles.get(rule.name, rule.name)
+        return NewOperation(_KIND, given.model_dump(), title, [given.id], Role.OPERATOR)
+
+    async def _step(self, run: OperationRun) -> NextStep | Finished:
+        await self._long.caller(run)
+        rule, start_us, end_us = run.input["name"], run.input["start"], run.input["end"]
+        done = run.checkpoint or {"to_us": start_us, "events": 0, "hits": 0}
+        to_us = min(end_us, done["to_us"] + HOUR_US)
+        found = await self._hits.evaluate(
+            run.tenant,
+            run.input["id"],
+            rule,
+            from_us=done["to_us"],
+            to_us=to_us,
+            since_us=run.checkpoint.get("to_us", 0),  # earlier steps took their events as a whole
+        )
+        counts = {"events": done["events"] + found.events, "hits": done["hits"] + found.hits}
+        if to_us < end_us:
+            return NextStep({"to_us": to_us, **counts}, (to_us - start_us) / (end_us - start_us))
+        span = {"from": format_time(start_us), "to": format_time(end_us)}
+        return Finished({"rule": rule, **span, **counts})

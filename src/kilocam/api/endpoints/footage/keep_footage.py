@@ -1,0 +1,204 @@
+"""The kind `keep_footage`: a step for the clip of each camera, and a last one for the case."""
+
+from dataclasses import dataclass, replace
+from uuid import UUID, uuid5
+
+from pydantic import BaseModel
+
+from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.endpoints.footage.stored_files import check_case
+from kilocam.api.long_calls import LongCalls
+from kilocam.core import Span, now_us
+from kilocam.evidence import Case, KeptClip, OperationFiles
+from kilocam.fleet import (
+    FleetNotFound,
+    InvalidField,
+    InvalidFleetRequest,
+    Role,
+    SiteCameras,
+)
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.documents import change_document, put_document
+from kilocam.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
+from kilocam.playback import FootageTimeline, Playback
+from kilocam.retention.erased_rows.tables import was_erased_since
+
+_KIND = "keep_footage"
+_TOLERANCE_US = 500_000
+_ARRIVAL_S = 10
+"""Until footage that another process has received can be read here."""
+
+
+class KeepOrder(BaseModel):
+    """The input of the operation."""
+
+    case: Case
+    """The new case, or the events and notes for an existing one."""
+    is_new: bool
+    start_us: int
+    end_us: int
+    masked: bool
+    fetch_until_us: int
+    """After this time, it no longer waits for a site."""
+    lengths_us: dict[str, tuple[int, int]] = {}
+    """See `_measure`: what each camera had at the request."""
+    at_site: dict[str, int] = {}
+    """From when on footage has to be fetched, by camera."""
+
+
+@dataclass(frozen=True, slots=True)
+class KeepSteps:
+    """Copies the footage of all cameras into a case, or of none."""
+
+    long: LongCalls
+    written: OperationFiles
+    playback: Playback
+    cameras: CameraLookup
+    sites: SiteCameras
+
+    def __post_init__(self) -> None:
+        self.long.add(OperationKind(_KIND, self._step, self._undo))
+
+    async def plan(self, tenant: str, cameras: list[str], order: KeepOrder) -> NewOperation:
+        """Note which footage exists now, because retention does not wait for the operation."""
+        for camera in cameras:
+            found = await self._footage(tenant, camera, order)
+            order.lengths_us[camera] = _measure(found)
+            if found.at_site:
+                order.at_site[camera] = found.at_site[0].start_us
+        given = order.model_dump(mode="json")
+        return NewOperation(_KIND, given, order.case.name, cameras, Role.OPERATOR)
+
+    async def _step(self, run: OperationRun) -> NextStep | Finished:
+        caller, order = await self.long.caller(run), KeepOrder.model_validate(run.input)
+        clips = run.checkpoint.get("clips", [])
+        # Footage that is here does not wait for a site.
+        left = sorted(run.record.cameras, key=lambda each: each in order.at_site)[len(clips) :]
+        if not left:
+            return await _write_case(run, caller, order)
+        problem = await self._fetch(run, order, left[0]) if left[0] in order.at_site else ""
+        if isinstance(problem, NextStep):
+            return problem
+        clip = await self._copy(run, caller, order, left[0], problem)
+        return NextStep({"clips": [*clips, clip.model_dump()]})
+
+    async def _fetch(self, run: OperationRun, order: KeepOrder, camera: str) -> NextStep | str:
+        """A wait for the camera's site, or why its footage stays incomplete; empty if it is not."""
+        try:
+            fetched = await self.sites.request_footage(
+                run.tenant,
+                camera,
+                order.at_site[camera],
+                order.end_us,
+                actor=run.record.actor["subject"],
+                id_=_fetch_id(run, camera),
+            )
+        except (FleetNotFound, InvalidFleetRequest) as error:
+            return str(error)
+        if fetched.problem:
+            return fetched.problem
+        if fetched.ended:
+            left = (await self._footage(run.tenant, camera, order)).at_site
+            if sum(each.end_us - each.start_us for each in left) < _TOLERANCE_US:
+                return ""
+        waits = run.checkpoint.get("waits", 0) + fetched.ended
+        if waits > _ARRIVAL_S or now_us() > order.fetch_until_us:
+            return "it has not arrived in time"
+        return NextStep({**run.checkpoint, "waits": waits}, delay_s=1)
+
+    async def _undo(self, run: OperationRun) -> None:
+        await self.written.undo(run)
+        for camera in run.input["at_site"]:
+            await self.sites.cancel_request(run.tenant, _fetch_id(run, camera))
+
+    async def _footage(self, tenant: str, camera: str, order: KeepOrder) -> FootageTimeline:
+        key = await self.cameras.key(tenant, camera)
+        return await self.playback.footage(key, order.start_us, order.end_us)
+
+    async def _copy(
+        self, run: OperationRun, caller: Caller, order: KeepOrder, camera: str, site_problem: str
+    ) -> KeptClip:
+        if order.masked:
+            viewer = replace(caller.principal, role=Role.VIEWER, operated=frozenset())
+            caller = replace(caller, principal=viewer)
+        key, view = await self.cameras.view(caller, camera)
+        details = self.long.users.cameras(run.tenant).get(camera)
+        name = (details.name if details else "") or camera
+        missing = [f"footage at the site ({site_problem})"] if site_problem else []
+        footage = await self._footage(run.tenant, camera, order)
+        lost = _find_loss(name, order.lengths_us[camera], footage)
+        if not footage.ranges:
+            why = "".join(f"; missing is {each}" for each in (*missing, *lost))
+            raise InvalidField(
+                "from", f"{name} has no footage here at this time{why}: choose another"
+            )
+        # The stated times must be those of the first and the last picture.
+        start_us, end_us = footage.ranges[0].start_us, footage.ranges[-1].end_us
+        length_us, done = max(1, end_us - start_us), len(run.checkpoint.get("clips", ()))
+        stream = await self.playback.clip(key, start_us, end_us, view)
+
+        def progress(_bytes: int) -> float:
+            return (done + min(1, stream.progress.made_s * 1e6 / length_us)) / len(order.lengths_us)
+
+        file = await self.written.write(run, stream.chunks, progress)
+        before = max(order.lengths_us[camera], _measure(footage))
+        lost = _find_loss(name, before, await self._footage(run.tenant, camera, order))
+        return KeptClip(
+            **file.model_dump(),
+            camera=camera,
+            camera_name=name,
+            start_us=start_us,
+            end_us=end_us,
+            recorded=round(_measure(footage)[0] / length_us, 4),
+            masked=bool(view.hidden),
+            left_out="; ".join((*stream.left_out, *missing, *lost)),
+        )
+
+
+async def _write_case(run: OperationRun, caller: Caller, order: KeepOrder) -> Finished:
+    added, clips = order.case, {clip["camera"]: clip for clip in run.checkpoint["clips"]}
+    added = added.replace(clips=[clips[camera] for camera in run.record.cameras])
+
+    def extend(case: Case) -> Case:
+        return (
+            check_case(caller, case)
+            .replace(
+                clips=(*case.clips, *added.clips),
+                events=(*case.events, *added.events),
+                notes=(*case.notes, *added.notes),
+            )
+            .check_size()
+        )
+
+    outcome = Finished({"id": added.id, "link": f"#/saved/{added.id}"})
+    async with run.transaction(outcome) as transaction:
+        span, record = Span(start_us=order.start_us, end_us=order.end_us), run.record
+        if await was_erased_since(transaction, run.tenant, record.cameras, span, record.created_us):
+            detail = "some of this footage was being erased while it was saved: save the rest again"
+            raise Problem(409, "conflict", detail)
+        if order.is_new:
+            await put_document(transaction, run.tenant, added)
+        else:
+            await change_document(transaction, run.tenant, Case, added.id, extend)
+    return outcome
+
+
+def _fetch_id(run: OperationRun, camera: str) -> str:
+    return str(uuid5(UUID(run.id), camera))
+
+
+def _measure(footage: FootageTimeline) -> tuple[int, int]:
+    """The length of all footage, and of that which has more than its key frames."""
+    length_us = sum(each.end_us - each.start_us for each in footage.ranges)
+    return length_us, length_us - sum(e.end_us - e.start_us for e in footage.key_frames_only)
+
+
+def _find_loss(name: str, before: tuple[int, int], now: FootageTimeline) -> list[str]:
+    """A note if there is less footage than before; raises if it is only away."""
+    lost_us = max(old - new for old, new in zip(before, _measure(now), strict=True))
+    if lost_us < _TOLERANCE_US:
+        return []
+    if now.away:
+        raise Problem(503, "unavailable", f"footage of {name} cannot be read now: try again later")
+    return [f"up to {lost_us / 1e6:.1f} s that retention deleted before the clip was complete"]

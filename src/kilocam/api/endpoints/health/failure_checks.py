@@ -1,0 +1,85 @@
+"""The lasting failures that processes report, on this machine and on the others."""
+
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+
+from kilocam.api.endpoints.health.shared_results import SharedResults
+from kilocam.api.endpoints.system.machines import MachineSource
+from kilocam.core import Clock
+from kilocam.core.failures import FailureReport
+from kilocam.core.units import SECOND_US
+from kilocam.machines import MachineError
+from kilocam.notifications.problems.findings import (
+    Audience,
+    HealthFinding,
+)
+
+_FRESH_US = 2 * SECOND_US
+_ByMachine = dict[str, Sequence[FailureReport]]
+
+
+class FailureChecks:
+    """Turns reported failures into findings.
+
+    Args:
+        read_local: those of this machine, which need no queue.
+        own_name: the name of this machine.
+        machines: None on a single machine.
+        clock: for the age of the last result.
+    """
+
+    def __init__(
+        self,
+        read_local: Callable[[], Awaitable[Sequence[FailureReport]]],
+        own_name: str,
+        machines: MachineSource | None,
+        clock: Clock,
+    ) -> None:
+        self._read_local = read_local
+        self._own_name = own_name
+        self._machines = machines
+        self._results = SharedResults[_ByMachine](1, clock)
+
+    async def find(self, tenant: str) -> list[HealthFinding]:
+        """For the callers of a tenant."""
+        return [
+            replace(_finding(each, machine, tenant), area=each.area, is_failure=True)
+            for machine, reports in (await self._results.get("", _FRESH_US, self._read)).items()
+            for each in reports
+            if not each.camera or each.tenant == tenant
+        ]
+
+    async def _read(self) -> _ByMachine:
+        if self._machines is None:
+            return {"": await self._read_local()}
+        found: _ByMachine = {}
+        with suppress(MachineError):  # the area of the machines is unchecked then
+            found = {each.name: each.failures for each in (await self._machines.states()).machines}
+        return found | {self._own_name: await self._read_local()}
+
+
+def _finding(report: FailureReport, machine: str, tenant: str) -> HealthFinding:
+    """A cause may name servers and paths, so further tenants learn only the kind."""
+    if report.camera:
+        return HealthFinding(
+            kind=report.kind,
+            camera=report.camera,
+            detail=report.detail,
+            since_us=report.since_us,
+            detail_audience=Audience.OPERATORS,
+        )
+    audience, other_tenant = Audience.OWNING_ADMINISTRATORS, ""
+    if report.tenant == tenant:
+        audience = Audience.ADMINISTRATORS
+    elif report.tenant:
+        audience, other_tenant = Audience.INSTALLATION, f"tenant {report.tenant}"
+    subject = report.subject.removeprefix(f"tenant {report.tenant}: ")  # names from the log
+    return HealthFinding(
+        kind=report.kind,
+        subject=", ".join(filter(None, (subject, other_tenant, machine))),
+        detail=report.detail,
+        since_us=report.since_us,
+        audience=audience,
+        detail_audience=Audience.OWNING_ADMINISTRATORS,
+    )

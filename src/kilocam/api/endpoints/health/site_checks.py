@@ -1,0 +1,62 @@
+"""The check of the sites that have a tunnel: whether they answer, and what their Health says."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import Annotated
+
+from pydantic import BaseModel, Field
+
+from kilocam.api.endpoints.health.checks import HealthCheck
+from kilocam.api.endpoints.health.overview import HealthIn, HealthOut
+from kilocam.api.sites.links import LinkedSite
+from kilocam.api.sites.regions import Regions
+from kilocam.core import KilocamError
+from kilocam.core.types.api_model import Nothing
+from kilocam.fleet import Principal, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.notifications.problems.findings import (
+    OFF,
+    Audience,
+    HealthFinding,
+)
+
+_ANSWER_S = 5.0
+
+
+class _SiteProblems(BaseModel):
+    kinds: Annotated[set[Annotated[str, Field(pattern="^[a-z_]{1,40}$")]], Field(max_length=50)]
+
+
+def site_check(
+    regions: Regions, own_health: Callable[[Caller, HealthIn], Awaitable[HealthOut]]
+) -> HealthCheck:
+    """The check; `own_health` answers if this server is a site itself."""
+
+    async def own_problems(caller: Caller, _: Nothing) -> _SiteProblems:
+        problems = (await own_health(caller, HealthIn())).problems
+        return _SiteProblems(kinds={each.kind for each in problems if each.area != "cameras"})
+
+    call = regions.share("list_problems", Nothing, _SiteProblems, own_problems, longest_s=_ANSWER_S)
+
+    async def ask(site: LinkedSite) -> HealthFinding | None:
+        principal = Principal(tenant=site.tenant, role=Role.OPERATOR, subject="server/health")
+        finding = partial(HealthFinding, subject=site.name, cameras=site.cameras)
+        try:
+            found = await call.at(Caller(tenant=site.tenant, principal=principal), site, Nothing())
+        except KilocamError:
+            return finding(kind="site_silent")
+        if not found.kinds:
+            return None
+        detail = ", ".join(sorted(found.kinds)).replace("_", " ")
+        return finding(kind="site_problem", detail=detail, audience=Audience.OPERATORS)
+
+    async def find(tenant: str) -> list[HealthFinding]:
+        try:
+            sites = [each for each in await regions.links.sites(tenant) if each.allow != "none"]
+        except KilocamError:  # the check of the database reports it
+            sites = []
+        found = await asyncio.gather(*map(ask, sites))
+        return [*filter(None, found)] if sites else [HealthFinding(kind=OFF)]
+
+    return HealthCheck(area="sites", find=find, is_shown_if_off=False)

@@ -1,0 +1,155 @@
+"""The checks of disks, outputs, machines and models, from the reports that exist of them."""
+
+import asyncio
+import re
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+
+import psutil
+
+from kilocam.api.endpoints.health.checks import STARTING_US, HealthCheck
+from kilocam.api.endpoints.system.machines import MachineSource
+from kilocam.api.endpoints.system.model_catalogue import ModelSource
+from kilocam.api.endpoints.system.models import ModelList
+from kilocam.fleet.reports import ReportReader
+from kilocam.machines import MachineError
+from kilocam.notifications.problems.findings import (
+    OFF,
+    UNCHECKED,
+    Audience,
+    HealthFinding,
+)
+from kilocam.outputs import OutputStatus
+from kilocam.retention.storage_reports import StorageReport
+from kilocam.retention.store_reports import StoreReport
+
+_BUILT_IN_DETECTOR = re.compile(r"\S+ detects objects in place of \S+ it is not installed;[^;]*")
+"""The notice for an owner who has not added the larger detector. That is a choice, not a fault."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SystemChecks:
+    """Each has the audience of the operation that shows its report."""
+
+    storage: ReportReader[StorageReport]
+    copies: ReportReader[StoreReport] | None
+    outputs: Callable[[str], Awaitable[Sequence[OutputStatus]]]
+    """The outputs of a tenant that should run."""
+    machines: MachineSource
+    is_shared: bool
+    own_name: str
+    readiness: Callable[[], Awaitable[Mapping[str, bool]]]
+    model_report: Callable[[], Awaitable[str | None]]
+    model_catalogue: ModelSource
+
+    def checks(self) -> list[HealthCheck]:
+        """All of them."""
+        common, owners = partial(HealthCheck, is_for_tenant=False), Audience.OWNING_ADMINISTRATORS
+        return [
+            common(area="disks", find=self._check_disks, audience=Audience.OPERATORS),
+            HealthCheck(area="outputs", find=self._check_outputs, audience=Audience.ADMINISTRATORS),
+            common(area="machines", find=self._check_machines, audience=owners),
+            common(area="models", find=self._check_models, audience=owners),
+        ]
+
+    async def is_analysis_off(self) -> bool:
+        """Whether the only machine was started without the role `analyst`."""
+        if self.is_shared:
+            return False
+        try:
+            return all("analyst" not in e.roles for e in (await self.machines.states()).machines)
+        except MachineError:
+            return False
+
+    async def measure_cpu(self) -> float:
+        """The load of the busiest machine, from 0 to 1."""
+        with suppress(MachineError):
+            if shares := [
+                e.cpu_share for e in (await self.machines.states()).machines if e.cpu_share
+            ]:
+                return max(shares)
+        return await asyncio.to_thread(psutil.cpu_percent, 0.2) / 100
+
+    async def _check_disks(self, _tenant: str) -> list[HealthFinding]:
+        reports, owners = await self.storage.current(), Audience.OWNING_OPERATORS
+        found = [] if reports else [HealthFinding(kind=UNCHECKED)]
+        for each in reports:
+            finding = partial(HealthFinding, subject=each.machine, detail_audience=owners)
+            if each.warning:
+                found.append(
+                    finding(kind="short_of_space", detail=each.warning, audience=Audience.VIEWERS)
+                )
+            if problem := each.thinning_problem:
+                found.append(finding(kind="not_thinned", detail=problem, audience=owners))
+        return found + [
+            HealthFinding(kind="not_copied", subject=each.id, detail=each.problem, audience=owners)
+            for each in (await self.copies.current() if self.copies else ())
+            if each.problem
+        ]
+
+    async def _check_outputs(self, tenant: str) -> list[HealthFinding]:
+        if not (outputs := await self.outputs(tenant)):
+            return [HealthFinding(kind=OFF)]
+        return [
+            HealthFinding(
+                kind=f"output_{each.state}",
+                subject=each.name,
+                detail=each.last_error if each.state == "failing" else "",
+                usual_for_us=STARTING_US if each.state == "stopped" else 0,
+            )
+            for each in outputs
+            if each.state in ("failing", "stopped")
+        ]
+
+    async def _check_machines(self, _tenant: str) -> list[HealthFinding]:
+        states = await self.machines.states()
+        finding = partial(HealthFinding, detail_audience=Audience.INSTALLATION)
+        found = [
+            finding(kind="machine_problem", subject=e.name, detail="; ".join(e.problems.values()))
+            for e in states.machines
+            if e.state != "away" and e.problems
+        ]
+        away = partial(HealthFinding, kind="machine_away", audience=Audience.OWNING_VIEWERS)
+        found += [
+            away(subject=each.name, since_us=each.away_since_us)
+            for each in states.machines
+            if each.state == "away" and not each.is_drained
+        ]
+        if states.problems:
+            found.append(
+                finding(kind="machine_problem", detail="; ".join(states.problems.values()))
+            )
+        waiting = [name for name, is_ready in (await self.readiness()).items() if not is_ready]
+        if others := [each for each in states.machines if each.name != self.own_name]:
+            waiting = [f"{name}, {self.own_name}" for name in waiting]
+            waiting += [f"{name}, {each.name}" for each in others for name in each.not_ready]
+        return found + [
+            HealthFinding(kind="process_down", subject=name, usual_for_us=STARTING_US)
+            for name in waiting
+        ]
+
+    async def _check_models(self, _tenant: str) -> list[HealthFinding]:
+        machines = await self.model_catalogue.machines()
+        found = [
+            HealthFinding(
+                kind="model_not_added",
+                subject=f"{model.name}, {machine.machine}" if machines[1:] else model.name,
+                detail=model.problem,
+            )
+            for machine in machines
+            for model in machine.models
+            if model.problem
+        ]
+        if await self.is_analysis_off():
+            return [*found, HealthFinding(kind=OFF)]
+        if (text := await self.model_report()) is None:
+            return [*found, HealthFinding(kind=UNCHECKED)]
+        report = ModelList.model_validate_json(text)
+        problems = _BUILT_IN_DETECTOR.sub("", report.problem).strip("; "), report.likeness_problem
+        if detail := "; ".join(filter(None, problems)):
+            # The report repeats why a model that it misses was not added: that is one problem.
+            found = [each for each in found if not each.detail or each.detail not in detail]
+            found.append(HealthFinding(kind="model_problem", detail=detail))
+        return found

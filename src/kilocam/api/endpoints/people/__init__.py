@@ -1,0 +1,1 @@
+"""Endpoints on known people."""

@@ -1,0 +1,1 @@
+"""Endpoints that the player needs beside footage."""

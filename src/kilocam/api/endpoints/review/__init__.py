@@ -1,0 +1,1 @@
+"""Endpoints of Review: incidents, their marks and their pictures."""

@@ -1,0 +1,213 @@
+"""Endpoints that correct the class of an event, or dismiss it."""
+
+from contextlib import suppress
+from typing import Annotated
+from uuid import UUID
+
+from pydantic import Field
+
+from kilocam.accounts import UserDirectory
+from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
+from kilocam.api.endpoints.cameras.cameras import CameraId
+from kilocam.api.endpoints.events.events import Limit
+from kilocam.api.endpoints.review.seen_events import name_actor
+from kilocam.core import CameraKey, format_time
+from kilocam.core.ids import EventSource
+from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.core.types.object_classes import CAMERA_GROUPS, DETECTOR_LABELS, KIND_OF
+from kilocam.events import Event, EventQueries, EventsNotFound
+from kilocam.events.corrections.store import (
+    Correction,
+    CorrectionStore,
+    PlaceSample,
+    find_resting_positions,
+    no_correction,
+)
+from kilocam.events.public_event import Box, box_out
+from kilocam.fleet import InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.playback import Playback, PlaybackError
+
+_PATH = "/v1/cameras/{id}/corrections"
+_RIGHT_CLASSES = sorted(DETECTOR_LABELS)
+_OBJECTS = frozenset({*KIND_OF, *CAMERA_GROUPS})
+_HEADERS = {"Cache-Control": "private, max-age=300", "Vary": "Cookie, Authorization"}
+
+
+class OneCorrection(ApiModel):
+    """An event of a camera."""
+
+    id: CameraId
+    event_id: UUID
+
+
+class CorrectEvent(OneCorrection):
+    """Give either `class` or `dismissed`."""
+
+    right_class: Annotated[
+        str | None,
+        Field(alias="class", max_length=40, description="What the object is, such as `dog`."),
+    ] = None
+    dismissed: Annotated[bool, Field(description="It is nothing that should be an event.")] = False
+
+
+class ListCorrections(ApiModel):
+    """A camera, and a page."""
+
+    id: CameraId
+    limit: Limit = 100
+    cursor: str | None = None
+
+
+class CorrectionOut(ApiModel):
+    """What somebody has said about an event."""
+
+    event_id: str
+    camera: str
+    detected: Annotated[str, Field(description="The class that analysis gave.")]
+    label: Annotated[str | None, Field(alias="class", description="Null: it is dismissed.")]
+    is_remembered: Annotated[
+        bool, Field(description="It also holds for whatever looks the same at this place.")
+    ]
+    start: Annotated[str, Field(description="Start of the event.")]
+    best: Annotated[str, Field(description="Time of its picture.")]
+    box: Box
+    by: Annotated[str, Field(description="Name of the user; empty for a token.")]
+    at: Annotated[str, Field(description="When it was corrected.")]
+
+
+class CorrectionList(ApiModel):
+    """A page of corrections, newest first."""
+
+    items: list[CorrectionOut]
+    next_cursor: str | None
+
+
+class CorrectionEndpoints(EndpointSet):
+    """All need the role operator, because the picture of a correction has no masks."""
+
+    def __init__(
+        self,
+        store: CorrectionStore,
+        events: EventQueries,
+        playback: Playback,
+        cameras: CameraLookup,
+        users: UserDirectory,
+    ) -> None:
+        self._store = store
+        self._events = events
+        self._playback = playback
+        self._cameras = cameras
+        self._users = users
+
+    @endpoint(
+        name="correct_event",
+        summary="Give an event another class, or dismiss it.",
+        method="PUT",
+        path=_PATH + "/{event_id}",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
+    async def correct(self, caller: Caller, given: CorrectEvent) -> CorrectionOut:
+        """Correct an event; a further request replaces the correction."""
+        label, event_id, sample = _right_class(given), str(given.event_id), None
+        key = await self._cameras.key(caller.tenant, given.id)
+        if await self._store.find(key, event_id) is None:
+            sample = await self._sample(key, await self._load_object(key, event_id))
+        made = await self._store.correct(key, event_id, label, actor=caller.actor, sample=sample)
+        return self._out(caller, made)
+
+    @endpoint(
+        name="undo_correction",
+        summary="Make an event again what analysis found.",
+        method="DELETE",
+        path=_PATH + "/{event_id}",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+        status=204,
+    )
+    async def undo(self, caller: Caller, given: OneCorrection) -> Nothing:
+        """Remove a correction."""
+        await self._store.undo(CameraKey(caller.tenant, given.id), str(given.event_id))
+        return Nothing()
+
+    @endpoint(
+        name="list_corrections",
+        summary="List the corrections of a camera, newest first.",
+        method="GET",
+        path=_PATH,
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+    )
+    async def list(self, caller: Caller, given: ListCorrections) -> CorrectionList:
+        """A page of corrections."""
+        key = await self._cameras.key(caller.tenant, given.id)
+        page = await self._store.page(key, given.cursor, given.limit)
+        items = [self._out(caller, each) for each in page.items]
+        return CorrectionList(items=items, next_cursor=page.next_cursor)
+
+    @endpoint(
+        name="get_correction_picture",
+        summary="Get the picture of a corrected object.",
+        method="GET",
+        path=_PATH + "/{event_id}/picture.jpg",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+        media_type="image/jpeg",
+    )
+    async def picture(self, caller: Caller, given: OneCorrection) -> BinaryAnswer:
+        """The stored picture, or else that of the footage."""
+        key, view = await self._cameras.view(caller, given.id)
+        event_id = str(given.event_id)
+        if (jpeg := await self._store.picture(key, event_id)) is None:
+            if (correction := await self._store.find(key, event_id)) is None:
+                raise no_correction(key, event_id)
+            crop, _ = await self._playback.crop(key, correction.best_us, correction.box, view)
+            jpeg = crop.jpeg
+        return BinaryAnswer(content_type="image/jpeg", body=jpeg, headers=dict(_HEADERS))
+
+    async def _load_object(self, key: CameraKey, event_id: str) -> Event:
+        with suppress(EventsNotFound):  # the same answer as for an event of another camera
+            event = await self._events.event(key.tenant, event_id)
+            if event.camera == key.camera:
+                if event.label not in _OBJECTS or event.source is EventSource.EXTERNAL:
+                    raise InvalidField("event_id", "only detected objects can be corrected")
+                return event
+        raise EventsNotFound(f"camera {key.camera!r} has no event {event_id!r}")
+
+    async def _sample(self, key: CameraKey, event: Event) -> PlaceSample | None:
+        """The place of an object that stayed there; None if it moved or has no footage."""
+        if event.source is not EventSource.ANALYSIS:
+            return None
+        positions = await self._events.object_positions(key.tenant, event.id)
+        resting = find_resting_positions(positions, event.box)
+        # The event of a poster can outlast the footage of its best picture.
+        for at_us in (event.best_us, resting[-1].at_us) if resting else ():
+            with suppress(PlaybackError):
+                pattern, jpeg = await self._playback.place(key, at_us, event.box)
+                return PlaceSample(at_us=at_us, pattern=pattern, jpeg=jpeg)
+        return None
+
+    def _out(self, caller: Caller, correction: Correction) -> CorrectionOut:
+        return CorrectionOut(
+            event_id=correction.event_id,
+            camera=correction.camera,
+            detected=correction.detected,
+            label=correction.label,
+            is_remembered=correction.has_pattern,
+            start=format_time(correction.start_us),
+            best=format_time(correction.best_us),
+            box=box_out(correction.box),
+            at=format_time(correction.at_us),
+            by=name_actor(self._users, caller.tenant, correction.actor),
+        )
+
+
+def _right_class(given: CorrectEvent) -> str | None:
+    if given.dismissed == (given.right_class is not None):
+        raise InvalidField("class", "give either the right class, or dismissed: true")
+    label = given.right_class and given.right_class.strip().lower()
+    if label is not None and label not in _RIGHT_CLASSES:
+        raise InvalidField("class", f"give one of {', '.join(_RIGHT_CLASSES)}")
+    return label

@@ -1,0 +1,121 @@
+"""What the digests of some days say about a list of incidents."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import date, tzinfo
+
+from kilocam.api.endpoints.reports.digest import DigestEndpoints
+from kilocam.api.endpoints.review.schemas import BlindTimeOut
+from kilocam.core import Span, format_time, merge_spans, now_us
+from kilocam.core.cache import Cache
+from kilocam.core.types.api_model import Micro
+from kilocam.events.errors import DayNotStored, InvalidEventRequest
+from kilocam.fleet.access.caller import Caller
+from kilocam.reports.digest.daily_digest import Digest
+from kilocam.reports.review.ranges import CameraRange
+
+_MIN_SKIPPED = 0.1
+"""With fewer missed windows, an object is still found in the next one."""
+_FAULT_MARGIN_US = 60_000_000
+"""A fault and its gap do not begin and end at the same moment."""
+_MIN_COSTLY_EVENTS = 20_000
+_COSTLY_CACHE_US = 600_000_000
+_MAX_CACHED = 20
+
+
+@dataclass(frozen=True, slots=True)
+class BlindTime:
+    """A time in which a share of a camera's incidents may be missing."""
+
+    camera: str
+    from_us: Micro
+    to_us: Micro
+    cause: str
+    share: float
+
+
+class ReviewDigests:
+    """Digests for the cameras of a caller. Those of busy days are cached for ten minutes."""
+
+    def __init__(self, digests: DigestEndpoints) -> None:
+        self._digests = digests
+        self._cache = Cache[tuple[object, ...], Digest](_MAX_CACHED)
+
+    async def load(self, caller: Caller, zone: tzinfo, days: Iterable[date]) -> list[Digest]:
+        """The digests of those days that have begun and are stored."""
+        found, version = [], await self._digests.digests.erasure_version(caller.tenant)
+        for day in days:
+            key = caller.tenant, zone, day, caller.narrow(())
+            with suppress(DayNotStored, InvalidEventRequest):
+                if (digest := self._cache.get((key, version))) is None:
+                    digest = await self._digests.load(*key)
+                    if sum(count for _, count in digest.classes) >= _MIN_COSTLY_EVENTS:
+                        self._cache.put((key, version), digest, lifetime_us=_COSTLY_CACHE_US)
+                found.append(digest)
+        return found
+
+
+def find_blind_times(
+    digests: Sequence[Digest],
+    faults: Sequence[tuple[str, CameraRange]],
+    short_gaps: Sequence[tuple[CameraRange, float]],
+    cameras: frozenset[str],
+) -> list[BlindTime]:
+    """Faults, and what analysis lacks for other reasons."""
+    by_camera: dict[str, list[CameraRange]] = {}
+    for _, fault in faults:
+        by_camera.setdefault(fault.camera, []).append(fault)
+
+    def is_explained(each: BlindTime) -> bool:
+        """Whether one fault lasted for as much of its time as is missing."""
+        missing_us = (each.to_us - each.from_us) * (1 if each.cause == "skipped" else each.share)
+        return any(
+            min(fault.to_us, each.to_us) - max(fault.from_us, each.from_us)
+            >= max(missing_us - _FAULT_MARGIN_US, missing_us / 2)
+            for fault in by_camera.get(each.camera, ())
+        )
+
+    others = [*_join_gaps(digests, short_gaps), *_skipped(digests)]
+    others = [each for each in others if each.camera in cameras and not is_explained(each)]
+    return [BlindTime(*time, cause, 1) for cause, time in faults] + others
+
+
+def blind_times_out(times: Iterable[BlindTime]) -> list[BlindTimeOut]:
+    """In the form of the API, the longest first."""
+    return [
+        BlindTimeOut(
+            camera=each.camera,
+            start=format_time(each.from_us),
+            end=format_time(each.to_us),
+            cause=each.cause,
+            share=round(each.share, 2),
+        )
+        for each in sorted(times, key=lambda e: (e.from_us - e.to_us) * e.share)
+    ]
+
+
+def _join_gaps(
+    digests: Sequence[Digest], short_gaps: Sequence[tuple[CameraRange, float]]
+) -> Iterator[BlindTime]:
+    spans = defaultdict[str, list[Span]](list)
+    for each in (account for digest in digests for account in digest.accounts):
+        spans[each.camera] += each.gaps
+    for time, share in short_gaps:
+        if share == 1:
+            spans[time.camera].append(Span(start_us=time.from_us, end_us=time.to_us))
+        elif share >= _MIN_SKIPPED:
+            yield BlindTime(*time, "few_windows", share)
+    for camera, gaps in spans.items():
+        for gap in merge_spans(gaps):
+            yield BlindTime(camera, gap.start_us, gap.end_us, "no_windows", 1)
+
+
+def _skipped(digests: Sequence[Digest]) -> Iterator[BlindTime]:
+    for digest in digests:
+        for each in digest.accounts:
+            share = each.missed_windows / max(1, each.missed_windows + each.looked)
+            if share >= _MIN_SKIPPED:
+                until_us = min(digest.to_us, now_us())
+                yield BlindTime(each.camera, digest.from_us, until_us, "skipped", share)

@@ -1,0 +1,1 @@
+"""Endpoints on state boxes: defining, teaching and reading them."""

@@ -1,0 +1,96 @@
+"""Begins the operation that works out the past states of a box, on request and after teaching."""
+
+from contextlib import suppress
+from dataclasses import replace
+from typing import Annotated
+
+from pydantic import Field
+
+from kilocam.api.catalogue import EndpointSet, endpoint
+from kilocam.api.endpoints.states.schemas import BOX_PATH, OneStateBox, StateBoxRange
+from kilocam.api.long_calls import LongCalls
+from kilocam.core import CameraKey, now_us
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.state_boxes import HISTORY_KIND, StateBox
+from kilocam.core.units import DAY_US
+from kilocam.events.state_boxes.store import StateBoxStore
+from kilocam.fleet import InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
+from kilocam.operations import NewOperation, OperationConflict, OperationRecord, OperationState
+
+_DAYS, _MAX_DAYS = 2, 31
+"""Two days include all of yesterday."""
+_SORTING_S = 20
+"""Examples come several at a time; one operation serves those of this time."""
+
+
+class StatePastOut(ApiModel):
+    """The work on the past states of a box."""
+
+    progress: Annotated[float | None, Field(description="From 0 to 1. Null: nothing runs.")]
+    problem: Annotated[str, Field(description="Why the last attempt failed; mostly empty.")]
+
+
+class StatePastEndpoints(EndpointSet):
+    """The box reports the progress, because operators and sites do not share their operations."""
+
+    def __init__(self, store: StateBoxStore, long: LongCalls) -> None:
+        self._store = store
+        self._long = long
+
+    @endpoint(
+        name="evaluate_state_box",
+        summary="Begin to work out the past states of a box: of the last 2 days, or of up to 31.",
+        method="POST",
+        path=BOX_PATH + "/evaluate",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+        status=202,
+    )
+    async def evaluate(self, caller: Caller, given: StateBoxRange) -> StatePastOut:
+        """Return at once; `get_state_examples` has the progress."""
+        from_us, to_us = given.span_us(default_days=_DAYS, max_days=_MAX_DAYS)
+        if from_us >= (to_us := min(to_us, now_us())):
+            raise InvalidField(
+                "from", "the range is empty or in the future: choose an earlier time"
+            )
+        box = await self._store.box(CameraKey(caller.tenant, given.id), given.box_id)
+        if not box.is_taught:
+            raise Problem(409, "conflict", f"{box.name} is not taught: sort pictures of two states")
+        await self._begin(caller, given, _order(box, from_us, to_us))
+        return await self.status(caller.tenant, box)
+
+    async def follow_examples(self, caller: Caller, given: OneStateBox) -> None:
+        """Work out the last days after a change of the examples, unless that waits already."""
+        box = await self._store.box(CameraKey(caller.tenant, given.id), given.box_id)
+        records = await self._records(caller.tenant, box)
+        if box.is_taught and not any(each.state is OperationState.QUEUED for each in records):
+            to_us = now_us() + _SORTING_S * 1_000_000
+            order = replace(_order(box, to_us - _DAYS * DAY_US, to_us), delay_s=_SORTING_S)
+            with suppress(OperationConflict):  # too many operations; the example is stored
+                await self._begin(replace(caller, key=None), given, order)
+
+    async def status(self, tenant: str, box: StateBox) -> StatePastOut:
+        """Of the operations for a box."""
+        records = await self._records(tenant, box)
+        error = records[0].error if records else None
+        return StatePastOut(
+            progress=min((each.progress for each in records if each.is_open), default=None),
+            problem=error["detail"] if error else "",
+        )
+
+    async def _records(self, tenant: str, box: StateBox) -> list[OperationRecord]:
+        newest = await self._long.store.newest(tenant, kind=HISTORY_KIND)
+        return [each for each in newest if each.title == box.name and box.camera in each.cameras]
+
+    async def _begin(self, caller: Caller, given: OneStateBox, order: NewOperation) -> None:
+        async def prepare(_caller: Caller, _given: OneStateBox) -> NewOperation:
+            return order
+
+        await self._long.starter(prepare)(caller, given)
+
+
+def _order(box: StateBox, from_us: int, to_us: int) -> NewOperation:
+    values = {"camera": box.camera, "box_id": box.id, "from_us": from_us, "to_us": to_us}
+    return NewOperation(HISTORY_KIND, values, box.name, [box.camera], Role.OPERATOR)

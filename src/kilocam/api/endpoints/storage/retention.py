@@ -1,0 +1,321 @@
+"""Endpoints on retention: the rules of cameras and groups, and how many days fit."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Annotated
+
+from pydantic import Field
+from typing_extensions import override
+
+from kilocam.api.catalogue import EndpointSet, endpoint
+from kilocam.api.input_checks import parse_duration_field
+from kilocam.core import SITE_SCHEME, format_duration
+from kilocam.core.settings import StorageSettings
+from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.core.types.retention_rule import FOR_EVER_US, RetentionRule, check_margin
+from kilocam.core.units import DAY_US
+from kilocam.fleet import (
+    CameraChange,
+    CameraDetails,
+    Fleet,
+    FleetConflict,
+    InvalidField,
+    OptionalName,
+    Role,
+)
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.reports import ReportReader
+from kilocam.retention.rule_store import (
+    RULE_FIELDS,
+    CameraRetention,
+    RetentionValues,
+    StoredRetentionRule,
+    load_defaults,
+)
+from kilocam.retention.storage_reports import StorageReport
+from kilocam.retention.store_reports import StoreReport, store_problems, store_summary
+
+_Duration = Annotated[str | None, Field(max_length=30)]
+
+
+class RetentionDurations(ApiModel):
+    """The values of a retention rule, such as 30d. `null`: that of the groups, or the default."""
+
+    keep: Annotated[_Duration, Field(description="How long all footage is stored.")] = None
+    keep_events: Annotated[
+        _Duration, Field(description="How long the footage of events is stored; 0s: no longer.")
+    ] = None
+    keep_key_frames: Annotated[
+        _Duration, Field(description="How long key frames are stored; 0s: no longer.")
+    ] = None
+    before_event: Annotated[_Duration, Field(description="Stays with each event.")] = None
+    after_event: Annotated[_Duration, Field(description="Stays with each event.")] = None
+
+    def changed_values(self) -> dict[str, int | None]:
+        """The checked values that were given, by their names in `RetentionValues`."""
+        return {
+            RULE_FIELDS[name]: _parse(name, getattr(self, name))
+            for name in self.model_fields_set & RULE_FIELDS.keys()
+        }
+
+
+class ChangeRetention(RetentionDurations):
+    """A camera or a group, and the values that change; all others stay."""
+
+    camera: Annotated[str, Field(max_length=100)] = ""
+    group: OptionalName = ""
+
+    @override
+    def changed_values(self) -> dict[str, int | None]:
+        if bool(self.camera) == bool(self.group):
+            raise InvalidField("camera", "a rule is for a camera or for a group: name one of them")
+        return super().changed_values()
+
+
+class RetentionRuleOut(ApiModel):
+    """The retention of a camera or of a group."""
+
+    camera: str
+    group: str
+    own: Annotated[RetentionDurations, Field(description="The values that were set for it.")]
+    rule: Annotated[RetentionDurations, Field(description="The values that apply.")]
+
+
+class RetentionRuleList(ApiModel):
+    """Groups with a rule, and cameras that have one or are in such a group."""
+
+    default: Annotated[RetentionDurations, Field(description="The rule of all other cameras.")]
+    items: list[RetentionRuleOut]
+    next_cursor: None = None
+
+
+class DiskForecastOut(ApiModel):
+    """The space for the footage of all tenants. Further tenants get 0 for all but the days."""
+
+    used_bytes: int
+    capacity_bytes: Annotated[int, Field(description="The size limit, or less on small disks.")]
+    bytes_per_day: int
+    needed_bytes: Annotated[int, Field(description="What the rules need at this rate.")]
+    promised_days: Annotated[float, Field(description="The longest rule of a recorded camera.")]
+    days_that_fit: Annotated[
+        float | None,
+        Field(description="The age that footage can reach; `null` while nothing is recorded."),
+    ]
+    warnings: Annotated[
+        list[str], Field(description="Why footage goes, or will go, earlier than promised.")
+    ]
+    problems: Annotated[list[str], Field(description="Why footage is not thinned.")]
+
+
+class MachineForecastOut(DiskForecastOut):
+    """The disks of one machine."""
+
+    machine: str
+
+
+class RetentionOut(DiskForecastOut):
+    """All machines together; `days_that_fit` is that of the machine that is shortest of space."""
+
+    machines: Annotated[
+        list[MachineForecastOut], Field(description="Only in an installation with several.")
+    ]
+    has_object_store: Annotated[bool, Field(description="Old footage need not fit on the disks.")]
+    object_store: Annotated[str, Field(description="The state of the object store.")]
+    object_store_problems: Annotated[list[str], Field(description="Why copies fail or are late.")]
+
+
+@dataclass(eq=False, repr=False)
+class RetentionEndpoints(EndpointSet):
+    """The endpoints; `store` has what the machines report about their copies."""
+
+    fleet: Fleet
+    storage: StorageSettings
+    reports: ReportReader[StorageReport]
+    store: ReportReader[StoreReport] | None = None
+
+    @endpoint(
+        name="get_retention",
+        summary="Get how many days of footage fit, and warnings; works without the database.",
+        method="GET",
+        path="/v1/retention",
+        needs=Role.OPERATOR,
+    )
+    async def forecast(self, caller: Caller, _given: Nothing) -> RetentionOut:
+        """The reports of the recorders."""
+        return await self.summarise(caller, await self.reports.current())
+
+    async def summarise(self, caller: Caller, reports: Sequence[StorageReport]) -> RetentionOut:
+        """The sum of reports. Machines and the store are no concern of other tenants."""
+        is_owner = caller.is_owner
+        names = sorted({each.machine for each in reports} - {""}) if is_owner else []
+        machines = [
+            MachineForecastOut(
+                machine=name, **dict(_forecast([e for e in reports if e.machine == name]))
+            )
+            for name in names
+        ]
+        total = _forecast(reports, with_names=is_owner)
+        copies = await self.store.current() if self.store and is_owner else []
+        return RetentionOut(
+            **dict(total if is_owner else _without_totals(total)),
+            machines=machines,
+            has_object_store=bool(self.storage.cold) or any(each.has_store for each in reports),
+            object_store=store_summary(copies),
+            object_store_problems=store_problems(copies),
+        )
+
+    @endpoint(
+        name="list_retention_rules",
+        summary="List the retention rules of groups and cameras.",
+        method="GET",
+        path="/v1/retention/rules",
+        needs=Role.OPERATOR,
+    )
+    async def rules(self, caller: Caller, _given: Nothing) -> RetentionRuleList:
+        """The rules of the tenant."""
+        default, stored = await self.default_rule(), await self.stored_rules(caller.tenant)
+        items = [
+            _rule_out(values, values.over(default), group=id_.removeprefix("group/"))
+            for id_, values in sorted(stored.items())
+            if id_.startswith("group/")
+        ]
+        details = await self.fleet.documents.list(caller.tenant, CameraDetails)
+        groups = {each.id: each.groups for each in details}
+        for camera in await self.fleet.all_cameras(caller.tenant):
+            found = CameraRetention.of_camera(
+                camera.id, camera.keep_us, groups.get(camera.id, ()), stored
+            )
+            if found != CameraRetention() and not camera.url.startswith(f"{SITE_SCHEME}:"):
+                items.append(_rule_out(found.own, found.rule(default), camera=camera.id))
+        return RetentionRuleList(default=format_durations(default), items=items)
+
+    @endpoint(
+        name="change_retention_rule",
+        summary="Change the retention of a camera or a group, also for stored footage.",
+        method="PATCH",
+        path="/v1/retention/rules",
+        needs=Role.OPERATOR,
+    )
+    async def change(self, caller: Caller, given: ChangeRetention) -> RetentionRuleOut:
+        """Store the values; the recorders follow within seconds."""
+        changes = given.changed_values()
+        if given.group:
+            return await self._change_group(caller.tenant, given.group, changes)
+        return await self._change_camera(caller, given.camera, changes)
+
+    async def _change_group(
+        self, tenant: str, group: str, changes: dict[str, int | None]
+    ) -> RetentionRuleOut:
+        documents, id_ = self.fleet.documents, f"group/{group}"
+        if not await documents.list(tenant, StoredRetentionRule, [id_]) and not any(
+            group in each.groups for each in await documents.list(tenant, CameraDetails)
+        ):
+            raise InvalidField("group", f"no camera is in the group {group!r}: add cameras first")
+        values = await self._put_values(tenant, id_, changes)
+        return _rule_out(values, values.over(await self.default_rule()), group=group)
+
+    async def _change_camera(
+        self, caller: Caller, id_: str, changes: dict[str, int | None]
+    ) -> RetentionRuleOut:
+        tenant = caller.tenant
+        camera = await self.fleet.camera(tenant, id_)
+        if camera.declared:
+            raise InvalidField("camera", f"camera {id_!r} is in the settings file: change it there")
+        if camera.url.startswith(f"{SITE_SCHEME}:"):
+            raise InvalidField("camera", f"camera {id_!r} is at a site: change it there")
+        keep_us = changes.pop("keep_us", camera.keep_us)
+        # First, so that a shorter `keep` deletes nothing that the other values promise.
+        await self._put_values(tenant, f"camera/{id_}", changes)
+        if keep_us != camera.keep_us:
+            change = CameraChange(keep_us=keep_us)
+            await self.fleet.update_camera(tenant, id_, change, actor=caller.actor, expected=None)
+        details = await self.fleet.documents.get_or(tenant, CameraDetails(id=id_))
+        found = CameraRetention.of_camera(
+            id_, keep_us, details.groups, await self.stored_rules(tenant)
+        )
+        return _rule_out(found.own, found.rule(await self.default_rule()), camera=id_)
+
+    async def _put_values(
+        self, tenant: str, id_: str, changes: dict[str, int | None]
+    ) -> RetentionValues:
+        documents = self.fleet.documents
+        first = StoredRetentionRule(id=id_, values=RetentionValues(**changes))
+        try:
+            await documents.put(tenant, first, replace=False)
+            values = first.values
+        except FleetConflict:
+            changed = await documents.change(
+                tenant,
+                StoredRetentionRule,
+                id_,
+                lambda old: old.replace(values=old.values.model_copy(update=changes)),
+            )
+            values = changed.values
+        if not values.given:
+            await documents.remove(tenant, StoredRetentionRule, id_)
+        return values
+
+    async def stored_rules(self, tenant: str) -> dict[str, RetentionValues]:
+        """The values of a tenant's cameras and groups, by `camera/ID` and `group/NAME`."""
+        rules = await self.fleet.documents.list(tenant, StoredRetentionRule)
+        return {each.id: each.values for each in rules}
+
+    async def default_rule(self) -> RetentionRule:
+        """The rule of cameras without another one."""
+        return (await load_defaults(self.fleet.documents, self.storage)).rule
+
+
+def _parse(name: str, text: str | None) -> int | None:
+    if text is None:
+        return None
+    duration_us = min(parse_duration_field(name, text), FOR_EVER_US)
+    if name == "keep" and duration_us < 1_000_000:
+        raise InvalidField(name, "it would delete all footage at once: write 1s or more")
+    try:
+        return check_margin(duration_us) if name.endswith("_event") else duration_us
+    except ValueError as error:
+        raise InvalidField(name, str(error)) from None
+
+
+def format_durations(values: RetentionValues | RetentionRule) -> RetentionDurations:
+    """The values as the API writes them."""
+    found = {name: getattr(values, stored) for name, stored in RULE_FIELDS.items()}
+    texts = {
+        name: format_duration(us) if us else "0s" for name, us in found.items() if us is not None
+    }
+    return RetentionDurations(**texts)
+
+
+def _rule_out(
+    own: RetentionValues, rule: RetentionRule, *, camera: str = "", group: str = ""
+) -> RetentionRuleOut:
+    return RetentionRuleOut(
+        camera=camera, group=group, own=format_durations(own), rule=format_durations(rule)
+    )
+
+
+def _forecast(reports: Sequence[StorageReport], *, with_names: bool = False) -> DiskForecastOut:
+    def named(report: StorageReport, text: str) -> str:
+        return f"machine {report.machine}: {text}" if with_names and report.machine else text
+
+    measured = [(e.fits_us, e.promised_us) for e in reports if e.fits_us is not None]
+    # The machine with the least room for its own promise.
+    fits_us, promised_us = min(measured, key=lambda each: each[0] - each[1], default=(None, 0))
+    return DiskForecastOut(
+        used_bytes=sum(each.used_bytes for each in reports),
+        capacity_bytes=sum(each.capacity_bytes for each in reports),
+        bytes_per_day=round(sum(each.bytes_per_s for each in reports) * 86_400),
+        needed_bytes=sum(each.needed_bytes for each in reports),
+        promised_days=round(promised_us / DAY_US, 4),
+        days_that_fit=None if fits_us is None else round(fits_us / DAY_US, 4),
+        warnings=[named(each, each.warning) for each in reports if each.warning],
+        problems=[named(each, each.thinning_problem) for each in reports if each.thinning_problem],
+    )
+
+
+def _without_totals(total: DiskForecastOut) -> DiskForecastOut:
+    """For a further tenant: only how old its footage can get."""
+    warning = "the disks are short of space, so footage may go early: tell the operator"
+    return _forecast([]).model_copy(
+        update={"days_that_fit": total.days_that_fit, "warnings": [warning] * bool(total.warnings)}
+    )

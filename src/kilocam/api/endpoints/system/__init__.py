@@ -1,0 +1,1 @@
+"""Machines, servers, models, operations and switches of a tenant."""

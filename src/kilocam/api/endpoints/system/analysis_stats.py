@@ -1,0 +1,246 @@
+"""Statistics of the analysis: analysed and skipped windows, stages, and missed objects."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Annotated
+
+from pydantic import Field
+
+from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
+from kilocam.api.endpoints.ask.reads import read_analysis
+from kilocam.api.endpoints.events.events import permitted_cameras, split_names
+from kilocam.api.endpoints.footage.footage import Moment, SpanOut, span_out
+from kilocam.api.input_checks import REPEATABLE
+from kilocam.api.regions.camera_split import split_cameras
+from kilocam.api.sites.regions import Regions
+from kilocam.ask import AnalysisCoverage
+from kilocam.core import format_time, now_us
+from kilocam.core.types.analysis_results import StageCount
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.units import DAY_US
+from kilocam.events import (
+    AUDIT,
+    GATE,
+    BackfillRequestStore,
+    CameraWindowCounts,
+    EventQueries,
+    estimate_miss_rate,
+    total_stages,
+)
+from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller, Reach
+
+_STAGES = (GATE, "residual", "decode", "difference", "detector", "whole", "tiles", "detail", AUDIT)
+"""In the order in which a window goes through them."""
+
+
+class AnalysisIn(ApiModel):
+    """Time and cameras."""
+
+    camera: Annotated[str, REPEATABLE] = ""
+    start: Annotated[
+        Moment | None,
+        Field(alias="from", description="Start, rounded down to the hour. Default: a day ago."),
+    ] = None
+
+
+class StageOut(ApiModel):
+    """One stage of the analysis; the next one gets what this one passes."""
+
+    name: str
+    seen: Annotated[
+        int, Field(description="Input of the stage: windows for `gate` and `audit`, else pictures.")
+    ]
+    passed: int
+    share: Annotated[float | None, Field(description="`passed` / `seen`.")]
+    cost_ms: Annotated[
+        float | None,
+        Field(
+            description="CPU time for each input. Null: it is counted in the recorder, or "
+            "there is none."
+        ),
+    ]
+
+
+class MissedOut(ApiModel):
+    """Errors of the first stage: a random sample of skipped windows is analysed all the same."""
+
+    audited: Annotated[
+        int, Field(description="Skipped windows that were analysed as a random sample.")
+    ]
+    moving: Annotated[
+        int, Field(description="Windows of the sample in which the detector found a moving object.")
+    ]
+    low: Annotated[
+        float,
+        Field(
+            description="Lower bound of that share among all windows skipped as quiet (95 % "
+            "confidence)."
+        ),
+    ]
+    high: Annotated[float, Field(description="Upper bound; 1 without a sample.")]
+
+
+class CascadeOut(ApiModel):
+    """All stages of the analysis, summed over cameras."""
+
+    stages: list[StageOut]
+    missed: MissedOut
+
+
+class NotSoughtOut(ApiModel):
+    """A class that was not detected; POST /v1/operations detects objects afterwards."""
+
+    label: Annotated[str, Field(alias="class")]
+    start: Annotated[str, Field(alias="from")]
+    end: Annotated[str, Field(alias="to")]
+
+
+class CameraAnalysis(ApiModel):
+    """Windows of a camera: `offered` is `looked` plus all `skipped`, exactly."""
+
+    camera: str
+    offered: int
+    looked: int
+    skipped: Annotated[dict[str, int], Field(description="Skipped windows by reason.")]
+    last_look: str | None
+    cascade: Annotated[
+        CascadeOut | None, Field(description="Only if you name cameras. The bounds are wide.")
+    ]
+    not_sought: Annotated[
+        list[NotSoughtOut],
+        Field(
+            description="Only if you name cameras: classes that were not detected, with the time."
+        ),
+    ]
+    not_heard: Annotated[
+        list[SpanOut],
+        Field(description="Only if you name cameras: audio that is not analysed yet."),
+    ]
+
+
+class AnalysisOut(RegionalAnswer):
+    """Analysed and skipped windows, with reasons."""
+
+    offered: int
+    looked: int
+    skipped: dict[str, int]
+    cascade: Annotated[
+        CascadeOut, Field(description="Sum of all cameras, or of those that you name.")
+    ]
+    cameras: list[CameraAnalysis]
+
+
+@dataclass(frozen=True, slots=True)
+class _Request:
+    cameras: tuple[str, ...]
+    since_us: int
+
+
+class AnalysisEndpoints(EndpointSet):
+    """The endpoint for statistics of the analysis."""
+
+    def __init__(
+        self,
+        events: EventQueries,
+        cameras: CameraLookup,
+        backfills: BackfillRequestStore,
+        regions: Regions | None = None,
+    ) -> None:
+        self._events = events
+        self._backfills = backfills
+        self._cameras = cameras
+        self._regions = regions or Regions()
+        self._call = self._regions.share(
+            "show_analysis", _Request, list[AnalysisCoverage], self._read_here
+        )
+
+    @endpoint(
+        name="show_analysis",
+        summary="Show how much was analysed, skipped or missed.",
+        method="GET",
+        path="/v1/analysis",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        tool=True,
+    )
+    async def analysis(self, caller: Caller, given: AnalysisIn) -> AnalysisOut:
+        """The numbers of windows, in total and by camera."""
+        cameras = await permitted_cameras(self._cameras, caller, split_names(given.camera))
+        since_us = now_us() - DAY_US if given.start is None else given.start
+        split = await split_cameras(self._regions, caller, cameras)
+        answers = await self._call.gather(caller, _Request(cameras, since_us), cameras)
+        analysed = [
+            each
+            for region, of_region in answers.items()
+            for each in of_region
+            if split.region_of(each.windows.camera) == region
+        ]
+        analysed.sort(key=lambda each: each.windows.camera)
+        counts = [each.windows for each in analysed]
+        skipped: dict[str, int] = {}
+        for each in counts:
+            for reason, many in each.skipped.items():
+                skipped[reason] = skipped.get(reason, 0) + many
+        return AnalysisOut(
+            offered=sum(each.offered for each in counts),
+            looked=sum(each.looked for each in counts),
+            skipped=skipped,
+            cascade=_cascade(counts),
+            cameras=[_camera_analysis(each, named=bool(cameras)) for each in analysed],
+        )
+
+    async def _read_here(self, caller: Caller, request: _Request) -> list[AnalysisCoverage]:
+        cameras = caller.narrow(request.cameras)
+        return await read_analysis(
+            self._events, self._backfills, caller.tenant, cameras, request.since_us
+        )
+
+
+def _cascade(counts: Sequence[CameraWindowCounts]) -> CascadeOut:
+    miss_rate = estimate_miss_rate(counts)
+    low, high = miss_rate.bounds
+    by_stage = total_stages(counts)
+    names = [name for name in _STAGES if name in by_stage]
+    return CascadeOut(
+        stages=[_stage(name, by_stage[name]) for name in [*names, *sorted({*by_stage} - {*names})]],
+        missed=MissedOut(
+            audited=miss_rate.audited,
+            moving=miss_rate.moving,
+            low=round(low, 5),
+            high=round(high, 5),
+        ),
+    )
+
+
+def _stage(name: str, count: StageCount) -> StageOut:
+    return StageOut(
+        name=name,
+        seen=count.seen,
+        passed=count.passed,
+        share=round(count.passed / count.seen, 5) if count.seen else None,
+        cost_ms=round(count.cost_us / 1000 / count.seen, 3)
+        if count.seen and count.cost_us
+        else None,
+    )
+
+
+def _camera_analysis(analysis: AnalysisCoverage, *, named: bool) -> CameraAnalysis:
+    counts = analysis.windows
+    last = counts.last_look_us
+    return CameraAnalysis(
+        camera=counts.camera,
+        offered=counts.offered,
+        looked=counts.looked,
+        skipped=dict(counts.skipped),
+        last_look=None if last is None else format_time(last),
+        cascade=_cascade([counts]) if named else None,
+        not_sought=[
+            NotSoughtOut(
+                label=each.label, start=format_time(each.start_us), end=format_time(each.end_us)
+            )
+            for each in analysis.disabled
+        ],
+        not_heard=[span_out(each) for each in analysis.unanalysed_audio],
+    )

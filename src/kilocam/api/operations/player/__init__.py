@@ -1,1 +1,0 @@
-"""Operations that the player needs beside footage."""

@@ -1,1 +1,0 @@
-"""Operations of Review: incidents, their marks and their pictures."""

@@ -1,1 +1,0 @@
-"""Operations on state boxes: defining, teaching and reading them."""

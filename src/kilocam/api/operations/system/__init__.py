@@ -1,1 +1,0 @@
-"""Machines, servers, models, long operations and switches of a tenant."""
