@@ -29,7 +29,7 @@ class BuildHook(BuildHookInterface):  # type: ignore[type-arg]
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         """Build the page unless it is there and newer than its sources, and the modules."""
-        web = Path(self.root, "src/kilocam/web")
+        web = Path(self.root, "src/kilocam/api/web")
         page, index = web / "page", web / "static" / "index.html"
         sources = [f for f in page.rglob("*") if f.is_file() and "node_modules" not in f.parts]
         newest = max(file.stat().st_mtime for file in sources)
@@ -39,7 +39,7 @@ class BuildHook(BuildHookInterface):  # type: ignore[type-arg]
             # some registries do not carry them all. Versions and hashes are the lock's either way.
             _npm(page, "install", "--no-save", "--ignore-scripts", "--no-fund", "--no-audit")
             _npm(page, "run", "build")
-        build_data["artifacts"] = ["src/kilocam/web/static/**"]
+        build_data["artifacts"] = ["src/kilocam/api/web/static/**"]
         # A source distribution has no compiled files, and an editable install uses them in place.
         is_compiled = self.target_name == "wheel" and os.environ.get("KILOCAM_COMPILED") != "off"
         modules = build_modules(Path(self.root)) if is_compiled else []

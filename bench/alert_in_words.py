@@ -23,10 +23,10 @@ from pathlib import Path
 
 import httpx
 import numpy as np
-from bench.harness.consistency_check import open_transaction
-from bench.harness.model_cache import added_models
-from bench.harness.people_scenes import FPS, HEIGHT, WIDTH, quiet
-from bench.harness.report import (
+from testlib.consistency_check import open_transaction
+from testlib.model_cache import added_models
+from testlib.people_scenes import FPS, HEIGHT, WIDTH, quiet
+from testlib.report import (
     Check,
     at_least,
     at_most,
@@ -35,18 +35,18 @@ from bench.harness.report import (
     print_result,
     within,
 )
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
+from testlib.running_kilocam import RunningKilocam, running_kilocam
 
 from kilocam.analysis.detection.default_detector import make_default_detector
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.picture_detection import detect_whole
 from kilocam.analysis.models.manifest import models_directory
-from kilocam.bench.sight.picture_sets import PictureSet, SetPicture, read_set
+from kilocam.cli.bench.sight.picture_sets import PictureSet, SetPicture, read_set
 from kilocam.core import now_us
 from kilocam.core.types.model_states import VISION_MODEL
-from kilocam.database import Row
-from kilocam.media import VideoEncoding, draw_still, encode_media
-from kilocam.simulate import CameraGroup
+from kilocam.core.database import Row
+from kilocam.media.codecs import VideoEncoding, draw_still, encode_media
+from kilocam.cameras.simulate import CameraGroup
 
 _LIMIT_S = 10
 _OTHERS, _FITTING = 10, 5

@@ -24,23 +24,23 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 from bench.chaos import camera_groups
-from bench.harness.analyst_machines import (
+from testlib.analyst_machines import (
     ANALYST,
     WITHOUT_ANALYSTS,
     AnalystMachine,
     analyst_machines,
 )
-from bench.harness.consistency_check import check_consistency
-from bench.harness.measurements import AnalysisRun, recording_kilocam
-from bench.harness.process_tree import ProcessTree, signal_processes
-from bench.harness.report import at_least, parse_options, print_result
+from testlib.consistency_check import check_consistency
+from testlib.measurements import AnalysisRun, recording_kilocam
+from testlib.process_tree import ProcessTree, signal_processes
+from testlib.report import at_least, parse_options, print_result
 
 LEASE_S = 10.0
 """A machine that is frozen for longer loses its partitions."""
 FROZEN_S = (2.0, 40.0)
 OFF_S = (1.0, 10.0)
 BETWEEN_S = (1.0, 8.0)
-_EXPECTED = ("killed by SIGKILL", "sent no heartbeat", "did not start within", "kilocam.ingest")
+_EXPECTED = ("killed by SIGKILL", "sent no heartbeat", "did not start within", "kilocam.cameras.ingest")
 """Warnings caused by the injected faults, or by the cameras that stop at the end."""
 
 

@@ -7,10 +7,10 @@
 
 import json
 
-from bench.harness.report import parse_options
+from testlib.report import parse_options
 
 from kilocam.analysis import cache_directory, models_directory
-from kilocam.bench.analyse import measure_analyse, scenes
+from kilocam.cli.bench.analyse import measure_analyse, scenes
 
 
 def main() -> None:

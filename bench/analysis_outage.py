@@ -21,10 +21,10 @@ from statistics import fmean
 
 from bench.analysis_chaos import read_logs
 from bench.chaos import camera_groups
-from bench.harness.analyst_machines import WITHOUT_ANALYSTS, AnalystMachine, analyst_machines
-from bench.harness.consistency_check import StoredWindow, check_consistency, longest_pauses_s
-from bench.harness.measurements import AnalysisRun, recording_kilocam
-from bench.harness.report import at_most, parse_options, percentile, print_result
+from testlib.analyst_machines import WITHOUT_ANALYSTS, AnalystMachine, analyst_machines
+from testlib.consistency_check import StoredWindow, check_consistency, longest_pauses_s
+from testlib.measurements import AnalysisRun, recording_kilocam
+from testlib.report import at_most, parse_options, percentile, print_result
 
 from kilocam.core import CameraKey
 

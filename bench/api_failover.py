@@ -23,15 +23,15 @@ from dataclasses import dataclass, field
 from itertools import count
 
 import httpx
-from bench.harness.browsers import Browser, open_browser
-from bench.harness.cluster import Cluster, Machine, running_cluster
-from bench.harness.live_view import PLAYING, open_wall
-from bench.harness.load_balancer import load_balancer
-from bench.harness.recorder_harness import wait_until
-from bench.harness.report import Check, at_least, at_most, parse_options, print_result, within
-from bench.harness.running_kilocam import between
+from testlib.browsers import Browser, open_browser
+from testlib.cluster import Cluster, Machine, running_cluster
+from testlib.live_view import PLAYING, open_wall
+from testlib.load_balancer import load_balancer
+from testlib.recorder_harness import wait_until
+from testlib.report import Check, at_least, at_most, parse_options, print_result, within
+from testlib.running_kilocam import between
 
-from kilocam.media import PatternSpec
+from kilocam.media.codecs import PatternSpec
 
 LIVE_BACK_S = 2.0
 _STREAM = PatternSpec(width=320, height=180, fps=15, bitrate_kbps=100, seconds=20)

@@ -22,16 +22,16 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from bench.harness.answer_check import AnswerText, is_affirmative, is_correct
-from bench.harness.ask_footage import ACTION_S, FPS, LEAD_S, LOOP_S, QUIET_S, QuestionFootage
-from bench.harness.measurements import recording_kilocam
-from bench.harness.model_cache import added_models
-from bench.harness.report import Check, at_least, at_most, parse_options, percentile, print_checks
-from bench.harness.running_kilocam import RunningKilocam
+from testlib.answer_check import AnswerText, is_affirmative, is_correct
+from testlib.ask_footage import ACTION_S, FPS, LEAD_S, LOOP_S, QUIET_S, QuestionFootage
+from testlib.measurements import recording_kilocam
+from testlib.model_cache import added_models
+from testlib.report import Check, at_least, at_most, parse_options, percentile, print_checks
+from testlib.running_kilocam import RunningKilocam
 
 from kilocam.core import parse_time
 from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
-from kilocam.simulate import Ledger
+from kilocam.cameras.simulate import Ledger
 
 SHED = '[[camera]]\nid = "shed"\nurl = "rtsp://127.0.0.1:9/nobody"\n'
 MIN_CORRECT, MIN_CORRECT_PLAIN = 0.9, 0.7

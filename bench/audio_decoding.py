@@ -9,11 +9,11 @@ cost of skipping the video packets.
 
 import time
 
-from bench.harness.audio_samples import Codec, encode_sound, tone
-from bench.harness.encoded_audio import T0, Scene, sounding
+from testlib.audio_samples import Codec, encode_sound, tone
+from testlib.encoded_audio import T0, Scene, sounding
 
 from kilocam.analysis.pictures import StoredPieces
-from kilocam.enrichments.audio.audio_reader import AudioReader
+from kilocam.analysis.enrichments.audio.audio_reader import AudioReader
 
 SECONDS, ROUNDS = 30, 5
 CODECS: tuple[tuple[Codec, int], ...] = (

@@ -26,20 +26,20 @@ from itertools import islice
 from typing import cast
 
 import numpy as np
-from bench.harness import camera_health_footage as footage
-from bench.harness.audit_accuracy import SimulatedCamera
-from bench.harness.camera_health_footage import DAY, FAULTS, HOUR, Period
-from bench.harness.report import Check, at_most, parse_options, print_checks, within
+from testlib import camera_health_footage as footage
+from testlib.audit_accuracy import SimulatedCamera
+from testlib.camera_health_footage import DAY, FAULTS, HOUR, Period
+from testlib.report import Check, at_most, parse_options, print_checks, within
 
 from kilocam.analysis.detection.detector import SsdliteDetector
 from kilocam.analysis.detection.pipeline import AnalysisTask, DetectionState, WindowAnalyser
 from kilocam.analysis.detection.pixel_blocks import sample_blocks
 from kilocam.analysis.health.picture_check import PictureCheck
 from kilocam.analysis.picture_reader import PictureReader
-from kilocam.bench.looped_windows import LoopedWindows
+from kilocam.cli.bench.looped_windows import LoopedWindows
 from kilocam.core import CameraKey, Detection
 from kilocam.core.types.reported_events import FaultVerdict
-from kilocam.media import PictureArray, VideoEncoding, encode_media
+from kilocam.media.codecs import PictureArray, VideoEncoding, encode_media
 
 S = 1_000_000
 FPS, WINDOW_S, STEP_S = 5, 2, 6

@@ -16,15 +16,15 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from bench.harness.cluster import own_network
-from bench.harness.recorder_harness import EVER, camera_id, recorder, simulated_cameras
-from bench.harness.report import at_most, parse_options, percentile, print_result, within
+from testlib.cluster import own_network
+from testlib.recorder_harness import EVER, camera_id, recorder, simulated_cameras
+from testlib.report import at_most, parse_options, percentile, print_result, within
 
 from kilocam.core import CameraKey, GapCause, now_us
-from kilocam.ingest.reconnect import HANDSHAKES_PER_SECOND
-from kilocam.media import PatternSpec
-from kilocam.record import Archive
-from kilocam.simulate import CameraGroup
+from kilocam.cameras.ingest.reconnect import HANDSHAKES_PER_SECOND
+from kilocam.media.codecs import PatternSpec
+from kilocam.recording.log import Archive
+from kilocam.cameras.simulate import CameraGroup
 
 _SAMPLE_S = 0.1
 

@@ -33,8 +33,8 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 
 import psutil
-from bench.harness.consistency_check import StoredWindow, check_consistency, longest_pauses_s
-from bench.harness.measurements import (
+from testlib.consistency_check import StoredWindow, check_consistency, longest_pauses_s
+from testlib.measurements import (
     AnalysisRun,
     EventListener,
     ReportedEvent,
@@ -42,7 +42,7 @@ from bench.harness.measurements import (
     recording_kilocam,
     stage_cost_s,
 )
-from bench.harness.people_scenes import (
+from testlib.people_scenes import (
     END_S,
     CameraMix,
     CatchUpWindows,
@@ -50,11 +50,11 @@ from bench.harness.people_scenes import (
     match_appearances,
     percentiles,
 )
-from bench.harness.report import at_most, parse_options, print_result, within
-from bench.harness.running_kilocam import RunningKilocam
+from testlib.report import at_most, parse_options, print_result, within
+from testlib.running_kilocam import RunningKilocam
 from bench.machine_speed import key_frame_ms
 
-from kilocam.bench.cpu_usage import UsageMeter, busy_percent
+from kilocam.cli.bench.cpu_usage import UsageMeter, busy_percent
 from kilocam.core.units import MINUTE_US
 
 PAUSE_S = 10.0

@@ -25,24 +25,24 @@ from typing import Any
 
 import asyncpg
 import av
-from bench.harness.card_camera import payloads_of
-from bench.harness.cluster import own_network
-from bench.harness.process_tree import ProcessTree
-from bench.harness.recorder_harness import wait_until
-from bench.harness.report import Check, at_least, at_most, parse_options, print_result, within
+from testlib.card_camera import payloads_of
+from testlib.cluster import own_network
+from testlib.process_tree import ProcessTree
+from testlib.recorder_harness import wait_until
+from testlib.report import Check, at_least, at_most, parse_options, print_result, within
 
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
 from kilocam.core.types.late_footage import LATE_EPOCH
-from kilocam.installation.installation import Installation
-from kilocam.media import PatternSpec
-from kilocam.record import Archive
-from kilocam.rtsp import Credentials
-from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
-from kilocam.simulate.camera import SimulatorCamera
-from kilocam.simulate.onvif import SimulatedDevice
-from kilocam.simulate.onvif.recording_services import add_cards, card_of
+from kilocam.run.installation.installation import Installation
+from kilocam.media.codecs import PatternSpec
+from kilocam.recording.log import Archive
+from kilocam.media.rtsp import Credentials
+from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
+from kilocam.cameras.simulate.camera import SimulatorCamera
+from kilocam.cameras.simulate.onvif import SimulatedDevice
+from kilocam.cameras.simulate.onvif.recording_services import add_cards, card_of
 
 S = 1_000_000
 HOST = "127.0.0.2"

@@ -14,15 +14,15 @@ import sys
 import time
 from dataclasses import dataclass, field
 
-from bench.harness.consistency_check import check_consistency
-from bench.harness.measurements import AnalysisRun, recording_kilocam
-from bench.harness.report import parse_options, print_result
-from bench.harness.running_kilocam import ENGINES, RunningKilocam
+from testlib.consistency_check import check_consistency
+from testlib.measurements import AnalysisRun, recording_kilocam
+from testlib.report import parse_options, print_result
+from testlib.running_kilocam import ENGINES, RunningKilocam
 
 from kilocam.analysis import cache_directory
-from kilocam.media import StillSpec, still_media
-from kilocam.simulate import CameraGroup
-from kilocam.simulate.demo_cameras import DemoFootage, open_outdoor
+from kilocam.media.codecs import StillSpec, still_media
+from kilocam.cameras.simulate import CameraGroup
+from kilocam.cameras.simulate.demo_cameras import DemoFootage, open_outdoor
 
 ROLES = ("api-0", "control-0", "analyst-0")
 

@@ -16,7 +16,7 @@ import statistics
 import sys
 from collections.abc import Mapping, Sequence
 
-from bench.harness.compiled_workloads import (
+from testlib.compiled_workloads import (
     ALL_ON,
     CONTROL,
     SIZES,
@@ -24,7 +24,7 @@ from bench.harness.compiled_workloads import (
     Rounds,
     unusable_modules,
 )
-from bench.harness.report import parse_options
+from testlib.report import parse_options
 
 MODULES = {
     "recorder": ("packet_loop", "piece_stamps", "piece_records"),

@@ -23,20 +23,20 @@ from dataclasses import dataclass, field
 
 import asyncpg
 import nats
-from bench.harness.cluster import running_cluster
-from bench.harness.consistency_check import check_consistency
-from bench.harness.nats import NatsCluster
-from bench.harness.patroni_cluster import INSTALL, PatroniCluster, missing_programs
-from bench.harness.ports import free_port
-from bench.harness.recorder_harness import wait_until
-from bench.harness.report import at_least, at_most, parse_options, print_result
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
+from testlib.cluster import running_cluster
+from testlib.consistency_check import check_consistency
+from testlib.nats import NatsCluster
+from testlib.patroni_cluster import INSTALL, PatroniCluster, missing_programs
+from testlib.ports import free_port
+from testlib.recorder_harness import wait_until
+from testlib.report import at_least, at_most, parse_options, print_result
+from testlib.running_kilocam import RunningKilocam, running_kilocam
 
 from kilocam.analysis import cache_directory
-from kilocam.bus import EVENTS_STREAM
-from kilocam.database.primary import connect_to_primary
-from kilocam.simulate import CameraGroup
-from kilocam.simulate.demo_cameras import DemoFootage, open_outdoor
+from kilocam.core.bus import EVENTS_STREAM
+from kilocam.core.database.primary import connect_to_primary
+from kilocam.cameras.simulate import CameraGroup
+from kilocam.cameras.simulate.demo_cameras import DemoFootage, open_outdoor
 
 _WAIT_S = 120
 

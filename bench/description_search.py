@@ -25,26 +25,26 @@ from typing import ClassVar
 from uuid import UUID
 
 import numpy as np
-from bench.harness.large_models import large_models_directory
-from bench.harness.report import Check, at_most, load_average, parse_options, print_checks
+from testlib.large_models import large_models_directory
+from testlib.report import Check, at_most, load_average, parse_options, print_checks
 from typing_extensions import override
 
 from kilocam.analysis import Contribution, WindowResult
-from kilocam.bench.search.database import BenchDatabase, open_bench_database
-from kilocam.bench.search.load import load_events, read_state
-from kilocam.bench.search.synthetic_events import NOW_US, SyntheticFleet, SyntheticTenant
+from kilocam.cli.bench.search.database import BenchDatabase, open_bench_database
+from kilocam.cli.bench.search.load import load_events, read_state
+from kilocam.cli.bench.search.synthetic_events import NOW_US, SyntheticFleet, SyntheticTenant
 from kilocam.core import SystemClock
 from kilocam.core.types.analysis_results import ObjectEmbedding
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.events import EventFilter, EventQueries, HybridSearch, warm_up_search
 from kilocam.events.search.similarity import MAX_RANGE_US
-from kilocam.roles.api.embedding_workers import EmbeddingWorkers, embedding_workers
-from kilocam.visual_search.embeddings.description_scores import NEUTRAL_TEXTS, Description
-from kilocam.visual_search.embeddings.description_search import EXTRA_CANDIDATES, DescriptionSearch
-from kilocam.visual_search.embeddings.nearest_vectors import PAGE, NearestVectors
-from kilocam.visual_search.embeddings.on_demand import OnDemandEmbeddings
-from kilocam.visual_search.embeddings.stored_vectors import read_vectors
+from kilocam.run.roles.api.embedding_workers import EmbeddingWorkers, embedding_workers
+from kilocam.events.visual_search.embeddings.description_scores import NEUTRAL_TEXTS, Description
+from kilocam.events.visual_search.embeddings.description_search import EXTRA_CANDIDATES, DescriptionSearch
+from kilocam.events.visual_search.embeddings.nearest_vectors import PAGE, NearestVectors
+from kilocam.events.visual_search.embeddings.on_demand import OnDemandEmbeddings
+from kilocam.events.visual_search.embeddings.stored_vectors import read_vectors
 
 _LIMIT_MS = 300
 _MEMORY_BYTES = 1 << 30

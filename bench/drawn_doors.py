@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.bench.sight.picture_sets import LABEL_FILE, read_set
+from kilocam.cli.bench.sight.picture_sets import LABEL_FILE, read_set
 
 WIDTH, HEIGHT = 200, 150
 KINDS = ("gate", "barrier", "garage", "door")

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 
 import numpy as np
 import onnx
-from bench.harness.report import parse_options
+from testlib.report import parse_options
 from bench.quantisation import SHOWN
 from numpy.typing import NDArray
 
@@ -37,14 +37,14 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.analysis.picture_reader import StoredPicture
 from kilocam.analysis.pictures import Picture
-from kilocam.bench.quality.labelled_clips import clip_pictures
-from kilocam.bench.quality.labels import Labels, read_labels
-from kilocam.bench.quality.run import LABELS
+from kilocam.cli.bench.quality.labelled_clips import clip_pictures
+from kilocam.cli.bench.quality.labels import Labels, read_labels
+from kilocam.cli.bench.quality.run import LABELS
 from kilocam.core import CameraKey
 from kilocam.core.types.geometry import Box
-from kilocam.enrichments.embeddings.image_model import ObjectEmbedder, UploadedImageEmbedder, crop
-from kilocam.enrichments.embeddings.types import ImageEmbeddingTask, ObjectEmbeddingTask
-from kilocam.model_catalogue.conversion.embedding_model import (
+from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder, UploadedImageEmbedder, crop
+from kilocam.analysis.enrichments.embeddings.types import ImageEmbeddingTask, ObjectEmbeddingTask
+from kilocam.analysis.model_catalogue.conversion.embedding_model import (
     DIMENSIONS,
     SCALES,
     SIDE,

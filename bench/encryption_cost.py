@@ -13,23 +13,23 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from bench.harness.recorder_harness import (
+from testlib.recorder_harness import (
     RecorderProcess,
     SimulatedCameras,
     compare_with_ledger,
     recorder,
     simulated_cameras,
 )
-from bench.harness.report import at_least, at_most, parse_options, print_result
+from testlib.report import at_least, at_most, parse_options, print_result
 
-from kilocam.bench.cpu_usage import UsageMeter
+from kilocam.cli.bench.cpu_usage import UsageMeter
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
-from kilocam.installation.archives import open_local_archive
-from kilocam.installation.installation import Installation
-from kilocam.media import PatternSpec
-from kilocam.record import log_files
-from kilocam.simulate import CameraGroup
+from kilocam.run.installation.archives import open_local_archive
+from kilocam.run.installation.installation import Installation
+from kilocam.media.codecs import PatternSpec
+from kilocam.recording.log import log_files
+from kilocam.cameras.simulate import CameraGroup
 
 SETTLE_S = 3.0
 MAX_ADDED_PERCENT = 50

@@ -19,15 +19,15 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from bench.harness.cluster import running_cluster
-from bench.harness.event_probes import databases
-from bench.harness.marked_footage import MarkedFootage, packets_in, read_files, read_objects
-from bench.harness.process_tree import process_family, signal_processes
-from bench.harness.recorder_harness import wait_until
-from bench.harness.report import Check, at_least, at_most, parse_options, print_checks
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
-from bench.harness.s3 import S3Server
-from bench.harness.sample_windows import T0, VERSION, make_contribution, make_result
+from testlib.cluster import running_cluster
+from testlib.event_probes import databases
+from testlib.marked_footage import MarkedFootage, packets_in, read_files, read_objects
+from testlib.process_tree import process_family, signal_processes
+from testlib.recorder_harness import wait_until
+from testlib.report import Check, at_least, at_most, parse_options, print_checks
+from testlib.running_kilocam import RunningKilocam, running_kilocam
+from testlib.s3 import S3Server
+from testlib.sample_windows import T0, VERSION, make_contribution, make_result
 
 from kilocam.cli.api_client import ApiClient, call_patiently
 from kilocam.core import CameraKey, GapCause, format_time, now_us
@@ -37,11 +37,11 @@ from kilocam.core.types.erasures import Erasure
 from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.events import WindowWriter
 from kilocam.events.store.enrichments import EnrichmentStore
-from kilocam.installation.archives import open_local_archive
-from kilocam.installation.installation import Installation
-from kilocam.object_store import Bucket, StoredFootage, StoreVerifier
-from kilocam.record import Archive, Damage, log_files, verify_files
-from kilocam.retention.erasure_copy import ErasureStatusFile
+from kilocam.run.installation.archives import open_local_archive
+from kilocam.run.installation.installation import Installation
+from kilocam.recording.object_store import Bucket, StoredFootage, StoreVerifier
+from kilocam.recording.log import Archive, Damage, log_files, verify_files
+from kilocam.events.retention.erasure_copy import ErasureStatusFile
 
 S = 1_000_000
 _ROLES = "recorder,control,api"

@@ -8,8 +8,8 @@ import statistics
 import sys
 import time
 
-from bench.harness.postgres import Installation, running_postgres
-from bench.harness.report import at_most, parse_options, print_result
+from testlib.postgres import Installation, running_postgres
+from testlib.report import at_most, parse_options, print_result
 
 _IN_A_ROW = 20
 _MAX_RATIO = 1.05

@@ -18,16 +18,16 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from bench.harness.measurements import recording_kilocam
-from bench.harness.model_cache import added_models
-from bench.harness.report import Check, at_least, at_most, parse_options, percentile, print_checks
-from bench.harness.running_kilocam import RunningKilocam
+from testlib.measurements import recording_kilocam
+from testlib.model_cache import added_models
+from testlib.report import Check, at_least, at_most, parse_options, percentile, print_checks
+from testlib.running_kilocam import RunningKilocam
 
 from kilocam.analysis.models.manifest import STRONG_MODEL
-from kilocam.bench.visits.labels import read_film_set
-from kilocam.bench.visits.programme import Pace, cut_film, plan_takes
+from kilocam.cli.bench.visits.labels import read_film_set
+from kilocam.cli.bench.visits.programme import Pace, cut_film, plan_takes
 from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
-from kilocam.simulate import CameraGroup
+from kilocam.cameras.simulate import CameraGroup
 
 QUESTIONS = Path(__file__).parent / "labels" / "film_questions.toml"
 MODELS = DESCRIPTION_MODEL, STRONG_MODEL, VISION_MODEL

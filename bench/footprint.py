@@ -15,13 +15,13 @@ from contextlib import suppress
 from statistics import median
 
 import psutil
-from bench.harness.measurements import named_processes, recording_kilocam
-from bench.harness.report import Check, at_least, at_most, parse_options, print_result
-from bench.harness.running_kilocam import RunningKilocam
+from testlib.measurements import named_processes, recording_kilocam
+from testlib.report import Check, at_least, at_most, parse_options, print_result
+from testlib.running_kilocam import RunningKilocam
 
 from kilocam.analysis import cache_directory
 from kilocam.core.settings.machine import MachineSettings
-from kilocam.simulate.demo_cameras import DemoFootage, demo_fleet
+from kilocam.cameras.simulate.demo_cameras import DemoFootage, demo_fleet
 
 CAMERAS = 4
 LIMIT_MIB = 900

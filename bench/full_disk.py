@@ -18,15 +18,15 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from bench.chaos import camera_groups
-from bench.harness.consistency_check import check_consistency
-from bench.harness.measurements import AnalysisRun
-from bench.harness.recorder_harness import wait_until
-from bench.harness.report import at_most, parse_options, print_result
-from bench.harness.running_kilocam import ENGINES, RunningKilocam, running_kilocam
-from bench.harness.small_disk import filled, small_disk
+from testlib.consistency_check import check_consistency
+from testlib.measurements import AnalysisRun
+from testlib.recorder_harness import wait_until
+from testlib.report import at_most, parse_options, print_result
+from testlib.running_kilocam import ENGINES, RunningKilocam, running_kilocam
+from testlib.small_disk import filled, small_disk
 
 from kilocam.core import format_time, now_us
-from kilocam.simulate import CameraGroup
+from kilocam.cameras.simulate import CameraGroup
 
 CURRENT_S = 60.0
 """Maximum time from the moment when space is free."""

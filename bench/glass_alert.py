@@ -13,18 +13,18 @@ import tempfile
 from pathlib import Path
 
 import numpy as np
-from bench.harness.made_sounds import FPS, RATE, write_g711_film
-from bench.harness.measurements import recording_kilocam
-from bench.harness.page_user import PASSWORD, SIZES, Person, launch_chromium
-from bench.harness.people_scenes import quiet
-from bench.harness.recorder_harness import wait_until
-from bench.harness.report import Check, at_least, at_most, load_average, parse_options, print_result
-from bench.harness.running_kilocam import RunningKilocam
+from testlib.made_sounds import FPS, RATE, write_g711_film
+from testlib.measurements import recording_kilocam
+from testlib.page_user import PASSWORD, SIZES, Person, launch_chromium
+from testlib.people_scenes import quiet
+from testlib.recorder_harness import wait_until
+from testlib.report import Check, at_least, at_most, load_average, parse_options, print_result
+from testlib.running_kilocam import RunningKilocam
 
 from kilocam.core import now_us, parse_time
-from kilocam.media import decode_audio_file, draw_still
-from kilocam.model_catalogue.trial import known_speech
-from kilocam.simulate import CameraGroup
+from kilocam.media.codecs import decode_audio_file, draw_still
+from kilocam.analysis.model_catalogue.trial import known_speech
+from kilocam.cameras.simulate import CameraGroup
 
 _LIMIT_S = 5
 _LOOP_S, _BREAK_S = 14, 4

@@ -20,7 +20,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import psutil
-from bench.harness.recorder_harness import (
+from testlib.recorder_harness import (
     RecorderProcess,
     SimulatedCameras,
     process,
@@ -28,11 +28,11 @@ from bench.harness.recorder_harness import (
     simulated_cameras,
     stored_sessions,
 )
-from bench.harness.report import at_most, parse_options, print_result
+from testlib.report import at_most, parse_options, print_result
 
-from kilocam.bench.cpu_usage import UsageMeter, pss_mb
-from kilocam.media import StillSpec
-from kilocam.simulate import CameraGroup
+from kilocam.cli.bench.cpu_usage import UsageMeter, pss_mb
+from kilocam.media.codecs import StillSpec
+from kilocam.cameras.simulate import CameraGroup
 
 MISSING_S = 5.0
 FAULTS = {"crashed": signal.SIGSEGV, "frozen": signal.SIGSTOP}

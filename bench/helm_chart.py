@@ -20,14 +20,14 @@ import urllib.request
 from contextlib import ExitStack, suppress
 from typing import Any
 
-from bench.harness.cluster import Cluster, running_cluster
-from bench.harness.helm_chart import Manifest, prepare_pod, render, rendered_secrets, workloads
-from bench.harness.monitoring_files import ALERTS, dashboard_queries
-from bench.harness.ports import free_port
-from bench.harness.process_tree import process_family, signal_processes
-from bench.harness.recorder_harness import process, wait_until
-from bench.harness.report import Check, at_most, parse_options, print_checks
-from bench.harness.s3 import S3Server
+from testlib.cluster import Cluster, running_cluster
+from testlib.helm_chart import Manifest, prepare_pod, render, rendered_secrets, workloads
+from testlib.monitoring_files import ALERTS, dashboard_queries
+from testlib.ports import free_port
+from testlib.process_tree import process_family, signal_processes
+from testlib.recorder_harness import process, wait_until
+from testlib.report import Check, at_most, parse_options, print_checks
+from testlib.s3 import S3Server
 
 from kilocam.core import now_us
 

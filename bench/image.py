@@ -19,13 +19,13 @@ import urllib.request
 from pathlib import Path
 
 import psutil
-from bench.harness.dockerfile import Image, build
-from bench.harness.people_scenes import street
-from bench.harness.recorder_harness import simulated_cameras, wait_until
-from bench.harness.report import Check, at_least, parse_options, print_result
+from testlib.dockerfile import Image, build
+from testlib.people_scenes import street
+from testlib.recorder_harness import simulated_cameras, wait_until
+from testlib.report import Check, at_least, parse_options, print_result
 
 from kilocam.analysis.models.manifest import REQUIRED_MODELS
-from kilocam.simulate import CameraGroup
+from kilocam.cameras.simulate import CameraGroup
 
 ROOT = Path(__file__).resolve().parent.parent
 USER_ID = 10001

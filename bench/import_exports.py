@@ -12,10 +12,10 @@ import sys
 from pathlib import Path
 
 import httpx
-from bench.harness.report import Check, parse_options, print_checks
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
-from bench.harness.video_files import FPS, UNCHANGED, decode_video, differences, samples_in
-from bench.harness.video_import import import_video
+from testlib.report import Check, parse_options, print_checks
+from testlib.running_kilocam import RunningKilocam, running_kilocam
+from testlib.video_files import FPS, UNCHANGED, decode_video, differences, samples_in
+from testlib.video_import import import_video
 
 START = "2024-05-21T13:05:09Z"
 

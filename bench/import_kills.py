@@ -18,22 +18,22 @@ from pathlib import Path
 from typing import Any
 
 import httpx
-from bench.harness.process_tree import process_family, signal_processes
-from bench.harness.recorder_harness import EVER, wait_until
-from bench.harness.report import Check, at_least, at_most, parse_options, print_checks
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
-from bench.harness.video_import import import_video
+from testlib.process_tree import process_family, signal_processes
+from testlib.recorder_harness import EVER, wait_until
+from testlib.report import Check, at_least, at_most, parse_options, print_checks
+from testlib.running_kilocam import RunningKilocam, running_kilocam
+from testlib.video_import import import_video
 
 from kilocam.analysis import cache_directory
 from kilocam.core import CameraKey
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.installation.archives import open_local_archive
-from kilocam.installation.installation import Installation
-from kilocam.record import Damage, verify_files
-from kilocam.record.file_names import log_files
-from kilocam.record.late_writer import unfinished_files
-from kilocam.simulate.demo_cameras import DemoFootage
+from kilocam.run.installation.archives import open_local_archive
+from kilocam.run.installation.installation import Installation
+from kilocam.recording.log import Damage, verify_files
+from kilocam.recording.log.file_names import log_files
+from kilocam.recording.log.late_writer import unfinished_files
+from kilocam.cameras.simulate.demo_cameras import DemoFootage
 
 START = "2021-03-04T23:30:00Z"
 _DAYS = "from=2021-03-04T00:00:00Z&to=2021-03-06T00:00:00Z"

@@ -22,14 +22,14 @@ from pathlib import Path
 from statistics import mean
 
 import psutil
-from bench.harness.report import Check, at_least, at_most, load_average, parse_options, print_result
+from testlib.report import Check, at_least, at_most, load_average, parse_options, print_result
 
-from kilocam.bench.cpu_usage import pss_mb
-from kilocam.bench.visits.imported import import_films, write_film
-from kilocam.bench.visits.labels import read_film_set
-from kilocam.bench.visits.programme import CutFilm, cut_film
-from kilocam.bench.visits.run import running_server
-from kilocam.bench.visits.scoring import PlayedFilm
+from kilocam.cli.bench.cpu_usage import pss_mb
+from kilocam.cli.bench.visits.imported import import_films, write_film
+from kilocam.cli.bench.visits.labels import read_film_set
+from kilocam.cli.bench.visits.programme import CutFilm, cut_film
+from kilocam.cli.bench.visits.run import running_server
+from kilocam.cli.bench.visits.scoring import PlayedFilm
 
 _MEMORY_TOLERANCE = 1.05
 """A peak is a sample, and a longer run has more of them."""

@@ -25,20 +25,20 @@ from itertools import accumulate
 from pathlib import Path
 
 import psutil
-from bench.harness.recorder_harness import wait_until
-from bench.harness.released_code import compiled_release
-from bench.harness.report import at_least, at_most, not_behind, parse_options, print_result
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
-from bench.harness.stand_in_detector import (
+from testlib.recorder_harness import wait_until
+from testlib.released_code import compiled_release
+from testlib.report import at_least, at_most, not_behind, parse_options, print_result
+from testlib.running_kilocam import RunningKilocam, running_kilocam
+from testlib.stand_in_detector import (
     RELEASE_SETTINGS,
     SETTINGS,
     StandInWork,
     stand_in_work,
     stand_in_workers,
 )
-from bench.harness.tiny_cameras import tiny_cameras
+from testlib.tiny_cameras import tiny_cameras
 
-from kilocam.bench.cpu_usage import UsageMeter, busy_percent
+from kilocam.cli.bench.cpu_usage import UsageMeter, busy_percent
 
 _MACHINE = '[machine]\ncores = 32\nmemory = "64GiB"\n'
 

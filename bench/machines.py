@@ -17,15 +17,15 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 import numpy as np
-from bench.harness.cluster import Cameras, Cluster, Machine, running_cluster
-from bench.harness.machine_footage import FootageResult, compare_footage
-from bench.harness.machine_manual import follow_manual
-from bench.harness.machine_trouble import cause_trouble
-from bench.harness.recorder_harness import wait_until
-from bench.harness.report import Check, at_least, at_most, parse_options, print_result
+from testlib.cluster import Cameras, Cluster, Machine, running_cluster
+from testlib.machine_footage import FootageResult, compare_footage
+from testlib.machine_manual import follow_manual
+from testlib.machine_trouble import cause_trouble
+from testlib.recorder_harness import wait_until
+from testlib.report import Check, at_least, at_most, parse_options, print_result
 
 from kilocam.core import now_us
-from kilocam.installation.archives import open_archive, open_local_archive
+from kilocam.run.installation.archives import open_archive, open_local_archive
 
 _MOST_MOVED = 0.25 * 1.1
 

@@ -21,8 +21,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import httpx
-from bench.harness.recorder_harness import wait_until
-from bench.harness.report import (
+from testlib.recorder_harness import wait_until
+from testlib.report import (
     at_most,
     load_average,
     parse_options,
@@ -30,19 +30,19 @@ from bench.harness.report import (
     print_result,
     within,
 )
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
-from bench.harness.sample_windows import T0, VERSION, S, make_contribution, make_result, window_at
-from bench.harness.tiny_cameras import tiny_cameras
+from testlib.running_kilocam import RunningKilocam, running_kilocam
+from testlib.sample_windows import T0, VERSION, S, make_contribution, make_result, window_at
+from testlib.tiny_cameras import tiny_cameras
 
-from kilocam.accounts import user_id
+from kilocam.fleet.accounts import user_id
 from kilocam.analysis import TimedBox
 from kilocam.core import CameraKey, now_us
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.database import TenantDatabase
+from kilocam.core.database import TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import load_camera_rules
-from kilocam.installation.installation import Installation
+from kilocam.run.installation.installation import Installation
 
 _PLACES = (0.1, 0.35, 0.65)
 """Of the visitor, in each window."""

@@ -19,19 +19,19 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import httpx
-from bench.harness.page_user import (
+from testlib.page_user import (
     CHROMIUM_ARGUMENTS,
     SIZES,
     KilocamProcess,
     Person,
 )
-from bench.harness.postgres import open_directory
-from bench.harness.report import load_average, parse_options, print_checks, within
-from bench.harness.requirements import find_chromium
+from testlib.postgres import open_directory
+from testlib.report import load_average, parse_options, print_checks, within
+from testlib.requirements import find_chromium
 from playwright.sync_api import sync_playwright
 
 from kilocam.client import Client
-from kilocam.onvif.detection_joiner import JOIN_US
+from kilocam.cameras.onvif.detection_joiner import JOIN_US
 
 LOGIN = {"User of the camera": "admin", "Password of the camera": "p@ss/word"}
 _KINDS = ("person", "vehicle", "line", "input", "motion")

@@ -27,17 +27,17 @@ from typing import Any
 import asyncpg
 import httpx
 import psutil
-from bench.harness.cluster import Cluster, Machine, running_cluster
-from bench.harness.footage import FootageSpec, store_footage
-from bench.harness.postgres import Installation, running_postgres
-from bench.harness.process_tree import process_family, signal_processes
-from bench.harness.recorder_harness import wait_until
-from bench.harness.report import Check, at_least, at_most, parse_options, print_checks, within
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
+from testlib.cluster import Cluster, Machine, running_cluster
+from testlib.footage import FootageSpec, store_footage
+from testlib.postgres import Installation, running_postgres
+from testlib.process_tree import process_family, signal_processes
+from testlib.recorder_harness import wait_until
+from testlib.report import Check, at_least, at_most, parse_options, print_checks, within
+from testlib.running_kilocam import RunningKilocam, running_kilocam
 from websockets.sync.client import connect
 
 from kilocam.core import CameraKey, format_time, now_us
-from kilocam.operations import Finished, OperationKind, OperationStore, OperationWorker
+from kilocam.core.operations import Finished, OperationKind, OperationStore, OperationWorker
 
 CAMERAS = ["gate", "yard"]
 SECONDS = 1800

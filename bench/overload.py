@@ -11,12 +11,12 @@ import sys
 import time
 from dataclasses import dataclass, field
 
-from bench.harness.consistency_check import analyses_per_camera, check_consistency
-from bench.harness.measurements import AnalysisRun, overloaded, recording_kilocam
-from bench.harness.people_scenes import street
-from bench.harness.report import at_least, at_most, parse_options, print_result
+from testlib.consistency_check import analyses_per_camera, check_consistency
+from testlib.measurements import AnalysisRun, overloaded, recording_kilocam
+from testlib.people_scenes import street
+from testlib.report import at_least, at_most, parse_options, print_result
 
-from kilocam.simulate import CameraGroup
+from kilocam.cameras.simulate import CameraGroup
 
 FAIR = 2.0
 _MEAN_ANALYSES = 4

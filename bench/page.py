@@ -13,13 +13,13 @@ import time
 from typing import Any
 
 import psutil
-from bench.harness.browsers import open_browser
-from bench.harness.live_view import PLAYING, wait_for
-from bench.harness.measurements import recording_kilocam
-from bench.harness.page_user import CHROMIUM_ARGUMENTS, REFUSED
-from bench.harness.report import Check, at_least, at_most, parse_options, print_checks, within
-from bench.harness.requirements import find_chromium
-from bench.harness.running_kilocam import RunningKilocam
+from testlib.browsers import open_browser
+from testlib.live_view import PLAYING, wait_for
+from testlib.measurements import recording_kilocam
+from testlib.page_user import CHROMIUM_ARGUMENTS, REFUSED
+from testlib.report import Check, at_least, at_most, parse_options, print_checks, within
+from testlib.requirements import find_chromium
+from testlib.running_kilocam import RunningKilocam
 from playwright.sync_api import Browser, sync_playwright
 
 from kilocam.client import Client

@@ -15,26 +15,26 @@ from fractions import Fraction
 from itertools import chain, cycle, islice
 from pathlib import Path
 
-from bench.harness.model_cache import added_models
-from bench.harness.pasted_parcels import (
+from testlib.model_cache import added_models
+from testlib.pasted_parcels import (
     cut_parcels,
     draw_parcel_areas,
     empty_pictures,
     place_parcel,
 )
-from bench.harness.report import Check, at_least, parse_options, print_result
+from testlib.report import Check, at_least, parse_options, print_result
 from PIL import Image
 
-from kilocam.bench.lost_packets import camera_id
-from kilocam.bench.visits.labels import LabelledFilm, read_film_set
-from kilocam.bench.visits.programme import CutFilm, Pace, cut_clip
-from kilocam.bench.visits.run import RunSteps, play_films
+from kilocam.cli.bench.lost_packets import camera_id
+from kilocam.cli.bench.visits.labels import LabelledFilm, read_film_set
+from kilocam.cli.bench.visits.programme import CutFilm, Pace, cut_clip
+from kilocam.cli.bench.visits.run import RunSteps, play_films
 from kilocam.client.schemas import EventOut
 from kilocam.core import parse_time
 from kilocam.core.types.event_attributes import DELIVERED, PACKAGE, TAKEN
 from kilocam.core.types.geometry import Box, iou
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.media import VideoEncoding, encode_media
+from kilocam.media.codecs import VideoEncoding, encode_media
 
 PACE = Pace(lead_s=30, tail_s=30, at_once=5)
 LOOP_S, STAY_S, TOLERANCE_S, MIN_OVERLAP = 8, 40, 15, 0.3

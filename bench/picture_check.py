@@ -21,22 +21,22 @@ from pathlib import Path
 
 import numpy as np
 import psutil
-from bench.harness.large_models import large_models_directory
-from bench.harness.report import at_least, at_most, load_average, parse_options, print_result
+from testlib.large_models import large_models_directory
+from testlib.report import at_least, at_most, load_average, parse_options, print_result
 
 from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
-from kilocam.bench.sight.picture_sets import SetPicture, read_set
+from kilocam.cli.bench.sight.picture_sets import SetPicture, read_set
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
-from kilocam.enrichments.embeddings.text_model import TextEmbedder
-from kilocam.enrichments.embeddings.types import TextEmbeddingTask
-from kilocam.media import crop_object, encode_jpeg
-from kilocam.model_catalogue.trial import known_picture
-from kilocam.roles.api.vision_worker import LocalVisionModel
-from kilocam.visual_search.embeddings.description_scores import Description
-from kilocam.visual_search.picture_checks.questions import PictureConditions
-from kilocam.visual_search.picture_checks.ranking import PictureScore
+from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder
+from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
+from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
+from kilocam.media.codecs import crop_object, encode_jpeg
+from kilocam.analysis.model_catalogue.trial import known_picture
+from kilocam.run.roles.api.vision_worker import LocalVisionModel
+from kilocam.events.visual_search.embeddings.description_scores import Description
+from kilocam.events.visual_search.picture_checks.questions import PictureConditions
+from kilocam.events.visual_search.picture_checks.ranking import PictureScore
 
 WITHOUT = {"hat": "a hat", "tie": "a tie", "umbrella": "an umbrella", "phone": "a phone"}
 """By tag: what "a person without" is asked with."""

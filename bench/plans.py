@@ -23,8 +23,8 @@ from pathlib import Path
 from typing import Any
 from zoneinfo import ZoneInfo
 
-from bench.harness.language_model import measured_model
-from bench.harness.report import Check, at_least, at_most, print_checks
+from testlib.language_model import measured_model
+from testlib.report import Check, at_least, at_most, print_checks
 
 from kilocam.ask import CameraState, Question, RewordingModel
 from kilocam.ask.answers.event_finder import EventFinder

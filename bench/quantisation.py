@@ -20,7 +20,7 @@ from itertools import cycle
 import numpy as np
 import onnx
 import onnxruntime
-from bench.harness.report import parse_options
+from testlib.report import parse_options
 
 from kilocam.analysis import (
     DETECTOR_MODEL,
@@ -31,16 +31,16 @@ from kilocam.analysis import (
 )
 from kilocam.analysis.canary.verdict import DetectorAgreement, compare_detections
 from kilocam.analysis.detection.detector import Pixels, SsdliteDetector
-from kilocam.bench.quality.detector_accuracy import (
+from kilocam.cli.bench.quality.detector_accuracy import (
     detect_labelled_pictures,
     detector_section,
     tracker_section,
 )
-from kilocam.bench.quality.labelled_clips import clip_pictures
-from kilocam.bench.quality.labels import read_labels
-from kilocam.bench.quality.result_table import table
-from kilocam.bench.quality.run import FILMS, LABELS
-from kilocam.model_catalogue.conversion.quantisation import RANGES, activations, simplify_model
+from kilocam.cli.bench.quality.labelled_clips import clip_pictures
+from kilocam.cli.bench.quality.labels import read_labels
+from kilocam.cli.bench.quality.result_table import table
+from kilocam.cli.bench.quality.run import FILMS, LABELS
+from kilocam.analysis.model_catalogue.conversion.quantisation import RANGES, activations, simplify_model
 
 SHOWN = {
     "vtest.avi": range(129, 530, 8),

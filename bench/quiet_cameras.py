@@ -14,17 +14,17 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from random import Random
 
-from bench.harness import real_films
-from bench.harness.audit_accuracy import SimulatedCamera
-from bench.harness.real_films import FPS, H264, H265, SUB, VISIT_S, Light
-from bench.harness.report import at_most, parse_options, percentile, print_result
+from testlib import real_films
+from testlib.audit_accuracy import SimulatedCamera
+from testlib.real_films import FPS, H264, H265, SUB, VISIT_S, Light
+from testlib.report import at_most, parse_options, percentile, print_result
 
 from kilocam.analysis import SchedulerOptions, models_directory
 from kilocam.analysis.detection.default_detector import make_default_detector
 from kilocam.analysis.detection.plugins import Detector
-from kilocam.bench.looped_windows import LoopedWindows
+from kilocam.cli.bench.looped_windows import LoopedWindows
 from kilocam.core.types.analysis_effort import Effort
-from kilocam.media import VideoEncoding
+from kilocam.media.codecs import VideoEncoding
 
 CAMERAS = {
     "h264": (H264, real_films.DAY),

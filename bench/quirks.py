@@ -16,7 +16,7 @@ import tomllib
 from pathlib import Path
 from typing import NamedTuple
 
-from bench.harness.report import Check, parse_options, print_checks
+from testlib.report import Check, parse_options, print_checks
 
 ROOT = Path(__file__).resolve().parent.parent
 _TESTS_FAILED = 1

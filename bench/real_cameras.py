@@ -24,8 +24,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from itertools import cycle, islice
 
-from bench.harness import real_films
-from bench.harness.measurements import (
+from testlib import real_films
+from testlib.measurements import (
     EventListener,
     ReportedEvent,
     process_cost_s,
@@ -33,9 +33,9 @@ from bench.harness.measurements import (
     recording_fleet,
     stage_cost_s,
 )
-from bench.harness.real_films import H264, H265, LOOP_S, SUB, VISIT_S
-from bench.harness.released_code import LAST_RELEASE, compiled_release
-from bench.harness.report import (
+from testlib.real_films import H264, H265, LOOP_S, SUB, VISIT_S
+from testlib.released_code import LAST_RELEASE, compiled_release
+from testlib.report import (
     Check,
     at_most,
     load_average,
@@ -44,10 +44,10 @@ from bench.harness.report import (
     percentile,
     print_result,
 )
-from bench.harness.running_kilocam import RunningKilocam
+from testlib.running_kilocam import RunningKilocam
 
-from kilocam.bench.cpu_usage import UsageMeter
-from kilocam.media import MediaFile, VideoEncoding
+from kilocam.cli.bench.cpu_usage import UsageMeter
+from kilocam.media.codecs import MediaFile, VideoEncoding
 
 _EARLY_US = 300_000
 _AFTER_S = 8

@@ -21,23 +21,23 @@ from itertools import cycle, islice
 from pathlib import Path
 
 import numpy as np
-from bench.harness.model_cache import added_models
-from bench.harness.pasted_parcels import draw_parcel_areas, empty_pictures
-from bench.harness.report import Check, at_least, at_most, parse_options, print_result
+from testlib.model_cache import added_models
+from testlib.pasted_parcels import draw_parcel_areas, empty_pictures
+from testlib.report import Check, at_least, at_most, parse_options, print_result
 
 from kilocam.analysis.models.manifest import STRONG_MODEL
 from kilocam.analysis.pictures import box_slices
-from kilocam.bench.lost_packets import camera_id
-from kilocam.bench.visits.labels import LabelledFilm, read_film_set
-from kilocam.bench.visits.programme import Pace, cut_film
-from kilocam.bench.visits.run import FilmRun, RunSteps, play_films
+from kilocam.cli.bench.lost_packets import camera_id
+from kilocam.cli.bench.visits.labels import LabelledFilm, read_film_set
+from kilocam.cli.bench.visits.programme import Pace, cut_film
+from kilocam.cli.bench.visits.run import FilmRun, RunSteps, play_films
 from kilocam.client import AsyncClient
 from kilocam.core import format_time, parse_time
 from kilocam.core.types.event_attributes import PACKAGE, STATE
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.media import MediaFile, PictureArray, VideoEncoding, encode_media
-from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
+from kilocam.media.codecs import MediaFile, PictureArray, VideoEncoding, encode_media
+from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 
 USUAL, OTHER = "open", "closed"
 _LESSON_S, _FPS = 8, 2

@@ -19,7 +19,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from bench.harness.recorder_harness import (
+from testlib.recorder_harness import (
     RecorderProcess,
     camera_id,
     connection_of,
@@ -29,12 +29,12 @@ from bench.harness.recorder_harness import (
     stored_packets,
     stored_sessions,
 )
-from bench.harness.report import at_most, parse_options, print_result
+from testlib.report import at_most, parse_options, print_result
 
 from kilocam.core import Gap, GapCause, Piece
-from kilocam.media import PatternSpec
-from kilocam.record import Archive, FileOk, log_files, verify_files
-from kilocam.simulate import CameraGroup, Ledger
+from kilocam.media.codecs import PatternSpec
+from kilocam.recording.log import Archive, FileOk, log_files, verify_files
+from kilocam.cameras.simulate import CameraGroup, Ledger
 
 FROZEN_S = 15.0
 """Maximum length of a gap; it depends on the speed of the machine."""

@@ -21,10 +21,10 @@ from functools import partial
 from pathlib import Path
 from statistics import median
 
-from bench.harness import real_films
-from bench.harness.recorder_harness import process, recorder, simulated_cameras, wait_until
-from bench.harness.released_code import compiled_release
-from bench.harness.report import (
+from testlib import real_films
+from testlib.recorder_harness import process, recorder, simulated_cameras, wait_until
+from testlib.released_code import compiled_release
+from testlib.report import (
     Check,
     at_least,
     load_average,
@@ -33,8 +33,8 @@ from bench.harness.report import (
     print_result,
 )
 
-from kilocam.bench.cpu_usage import UsageMeter
-from kilocam.simulate import CameraGroup
+from kilocam.cli.bench.cpu_usage import UsageMeter
+from kilocam.cameras.simulate import CameraGroup
 
 _SETTLING_S = 15
 """Kilocam reads a new camera more often at first."""

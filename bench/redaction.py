@@ -19,13 +19,13 @@ from av.video.frame import VideoFrame
 from numpy.typing import NDArray
 
 from kilocam.analysis import RedactionDetector, cache_directory, models_directory
-from kilocam.bench.quality.labelled_clips import clip_pictures
-from kilocam.bench.quality.labels import LabelledPicture, Labels, read_labels
-from kilocam.bench.quality.run import FILMS, LABELS
-from kilocam.bench.quality.small_objects import place_in_large_picture
+from kilocam.cli.bench.quality.labelled_clips import clip_pictures
+from kilocam.cli.bench.quality.labels import LabelledPicture, Labels, read_labels
+from kilocam.cli.bench.quality.run import FILMS, LABELS
+from kilocam.cli.bench.quality.small_objects import place_in_large_picture
 from kilocam.core.types.geometry import Box
-from kilocam.media import DecodedPicture
-from kilocam.media.video_redaction import VideoRedactor
+from kilocam.media.codecs import DecodedPicture
+from kilocam.media.codecs.video_redaction import VideoRedactor
 
 SEGMENT_S = 4
 VISIBLE = 0.25

@@ -25,12 +25,12 @@ from typing import Any
 from urllib.parse import urljoin
 
 import httpx
-from bench.harness.event_probes import databases
-from bench.harness.process_tree import process_family
-from bench.harness.recorder_harness import wait_until
-from bench.harness.report import Check, at_least, at_most, parse_options, print_checks, within
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
-from bench.harness.site_network import RemoteSite, centre_with_sites
+from testlib.event_probes import databases
+from testlib.process_tree import process_family
+from testlib.recorder_harness import wait_until
+from testlib.report import Check, at_least, at_most, parse_options, print_checks, within
+from testlib.running_kilocam import RunningKilocam, running_kilocam
+from testlib.site_network import RemoteSite, centre_with_sites
 
 from kilocam.core import format_time, now_us
 from kilocam.core.data_dir import DataDir
@@ -38,12 +38,12 @@ from kilocam.core.ids import make_timed_id
 from kilocam.core.settings import load_settings
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.units import HOUR_US, MINUTE_US, SECOND_US
-from kilocam.database.dump_export import export_dump
+from kilocam.core.database.dump_export import export_dump
 from kilocam.events import SiteEvent, SiteEventStore
 from kilocam.events.partitions import create_partitions
-from kilocam.installation.installation import Installation
-from kilocam.media import PatternSpec
-from kilocam.simulate import CameraGroup
+from kilocam.run.installation.installation import Installation
+from kilocam.media.codecs import PatternSpec
+from kilocam.cameras.simulate import CameraGroup
 
 WORD = "zorblatt"
 CAMERAS = ["cam0", "north-cam0", "north-cam1", "south-cam0", "south-cam1"]

@@ -27,9 +27,9 @@ from pathlib import Path
 
 import httpx
 import uvloop
-from bench.harness.ports import free_ports
-from bench.harness.recorder_harness import process, simulated_cameras, wait_until
-from bench.harness.report import (
+from testlib.ports import free_ports
+from testlib.recorder_harness import process, simulated_cameras, wait_until
+from testlib.report import (
     Check,
     at_least,
     at_most,
@@ -38,7 +38,7 @@ from bench.harness.report import (
     print_result,
     within,
 )
-from bench.harness.restream_clients import (
+from testlib.restream_clients import (
     HEIGHT,
     WIDTH,
     PlainClient,
@@ -48,12 +48,12 @@ from bench.harness.restream_clients import (
     hash_pictures,
     plain_client,
 )
-from bench.harness.running_kilocam import RunningKilocam, between
+from testlib.running_kilocam import RunningKilocam, between
 
-from kilocam.bench.cpu_usage import UsageMeter
+from kilocam.cli.bench.cpu_usage import UsageMeter
 from kilocam.core.background import in_background
-from kilocam.media import PatternSpec
-from kilocam.simulate import CameraGroup
+from kilocam.media.codecs import PatternSpec
+from kilocam.cameras.simulate import CameraGroup
 
 _CODECS = ("h264", "h265")
 """Of `cam0` and `cam1`."""

@@ -24,21 +24,21 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 import psutil
-from bench.harness import real_films
-from bench.harness.footage import FootageSpec, store_footage
-from bench.harness.many_events import EventSeed, seed_installation
-from bench.harness.measurements import recording_kilocam
-from bench.harness.page_user import launch_chromium
-from bench.harness.people_scenes import street
-from bench.harness.process_tree import process_family
-from bench.harness.report import Check, at_most, parse_options, percentile, print_checks, within
-from bench.harness.running_kilocam import RunningKilocam
-from bench.harness.tiny_cameras import tiny_cameras
+from testlib import real_films
+from testlib.footage import FootageSpec, store_footage
+from testlib.many_events import EventSeed, seed_installation
+from testlib.measurements import recording_kilocam
+from testlib.page_user import launch_chromium
+from testlib.people_scenes import street
+from testlib.process_tree import process_family
+from testlib.report import Check, at_most, parse_options, percentile, print_checks, within
+from testlib.running_kilocam import RunningKilocam
+from testlib.tiny_cameras import tiny_cameras
 from playwright.sync_api import Browser, BrowserContext
 
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.units import DAY_US
-from kilocam.simulate import CameraGroup
+from kilocam.cameras.simulate import CameraGroup
 
 _STORED_S, _LOADS, _HOVERS, _BUSY_CAMERAS = 600, 5, 60, 40
 _HAS_EVENTS = "document.querySelector('[data-testid=timeline]')?.dataset.events > 0"

@@ -11,14 +11,14 @@ import time
 from contextlib import AbstractContextManager
 from typing import Any
 
-from bench.harness.recorder_harness import wait_until
-from bench.harness.report import Check, at_least, at_most, parse_options, print_checks
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
+from testlib.recorder_harness import wait_until
+from testlib.report import Check, at_least, at_most, parse_options, print_checks
+from testlib.running_kilocam import RunningKilocam, running_kilocam
 
 from kilocam.analysis import cache_directory
-from kilocam.reports.review.types import LEFT_OUT
-from kilocam.simulate import CameraGroup
-from kilocam.simulate.demo_cameras import DemoFootage, open_outdoor
+from kilocam.events.reports.review.types import LEFT_OUT
+from kilocam.cameras.simulate import CameraGroup
+from kilocam.cameras.simulate.demo_cameras import DemoFootage, open_outdoor
 
 MAX_CARDS = 10
 _SETTLE_S = 5

@@ -15,9 +15,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from bench.harness.postgres import Installation, running_postgres
-from bench.harness.report import parse_options, percentile
-from bench.harness.sample_windows import (
+from testlib.postgres import Installation, running_postgres
+from testlib.report import parse_options, percentile
+from testlib.sample_windows import (
     NOW_US,
     T0,
     VERSION,
@@ -30,9 +30,9 @@ from bench.harness.sample_windows import (
 from kilocam.analysis import Contribution, TimedBox, WindowResult
 from kilocam.core import CameraKey
 from kilocam.core.types.camera_rules import Rule, parse_rule
-from kilocam.database import TenantDatabase, Transaction
+from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.events import RuleHitStore, WindowWriter, create_partitions
-from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 HALL = {"kind": "zone", "polygon": [[0.25, 0.5], [0.75, 0.5], [0.75, 1], [0.25, 1]]}
 SINGLE_OBJECT_RULES: Mapping[str, Mapping[str, Any]] = {

@@ -18,11 +18,11 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench.harness.line_plot import Line, draw_plot
-from bench.harness.report import at_most, parse_options, print_result
+from testlib.line_plot import Line, draw_plot
+from testlib.report import at_most, parse_options, print_result
 
-from kilocam.bench.record import run_cameras, run_ffmpegs
-from kilocam.bench.recorder_process import recorder
+from kilocam.cli.bench.record import run_cameras, run_ffmpegs
+from kilocam.cli.bench.recorder_process import recorder
 from kilocam.core import ConfigError
 
 MAX_DEVIATION = 0.2

@@ -21,15 +21,15 @@ from contextlib import closing
 from pathlib import Path
 
 import av
-from bench.harness.cluster import Machine, running_cluster
-from bench.harness.footage import FootageSpec, store_footage
-from bench.harness.recorder_harness import wait_until
-from bench.harness.report import load_average, parse_options, percentile, print_result, within
-from bench.harness.s3 import S3Server
+from testlib.cluster import Machine, running_cluster
+from testlib.footage import FootageSpec, store_footage
+from testlib.recorder_harness import wait_until
+from testlib.report import load_average, parse_options, percentile, print_result, within
+from testlib.s3 import S3Server
 
 from kilocam.core import CameraKey, format_time, now_us, parse_time
-from kilocam.record import list_names, log_files
-from kilocam.record.copy_marks import is_copied
+from kilocam.recording.log import list_names, log_files
+from kilocam.recording.log.copy_marks import is_copied
 
 LIMITS_MS = {"disk": 150, "machine": 500, "store": 500}
 S = 1_000_000

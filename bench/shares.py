@@ -18,7 +18,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from bench.harness.lease_holders import (
+from testlib.lease_holders import (
     GROUP,
     PARTS,
     WHOLE,
@@ -27,17 +27,17 @@ from bench.harness.lease_holders import (
     is_even,
     lease_holders,
 )
-from bench.harness.nats import Server
-from bench.harness.report import Check, at_most, parse_options, print_checks
+from testlib.nats import Server
+from testlib.report import Check, at_most, parse_options, print_checks
 
-from kilocam.bus import BusTarget
-from kilocam.bus.partition_division import DIVIDE_ABOVE
+from kilocam.core.bus import BusTarget
+from kilocam.core.bus.partition_division import DIVIDE_ABOVE
 
 SETTLING_S = 90
 EARLIER_COUNT = 5
 EARLIER_HOLDERS = """
 import asyncio, json, sys
-from kilocam.bus import Bus, BusTarget, LeaseReturnRequested
+from kilocam.core.bus import Bus, BusTarget, LeaseReturnRequested
 
 async def hold(target, ttl_s, group, everyone):
     bus = Bus(BusTarget(**target, ours=True), [], name="earlier")

@@ -20,8 +20,8 @@ from typing import Any
 
 import av
 import httpx
-from bench.harness.cluster import Machine, running_cluster
-from bench.harness.report import (
+from testlib.cluster import Machine, running_cluster
+from testlib.report import (
     Check,
     at_least,
     at_most,
@@ -30,17 +30,17 @@ from bench.harness.report import (
     print_result,
     within,
 )
-from bench.harness.running_kilocam import between
-from bench.harness.site_network import RemoteSite, SiteNetwork, site_network
+from testlib.running_kilocam import between
+from testlib.site_network import RemoteSite, SiteNetwork, site_network
 from websockets.asyncio.client import connect
 from websockets.exceptions import WebSocketException
 
-from kilocam.api.sites.identity import CentralCaller
+from kilocam.sites.calls.identity import CentralCaller
 from kilocam.core import format_time, now_us
 from kilocam.fleet import Role
-from kilocam.media import PatternSpec
-from kilocam.media.pattern_generator import read_frame_number
-from kilocam.simulate import CameraGroup
+from kilocam.media.codecs import PatternSpec
+from kilocam.media.codecs.pattern_generator import read_frame_number
+from kilocam.cameras.simulate import CameraGroup
 
 STREAM = PatternSpec(bitrate_kbps=1000, strict_cbr=True, seconds=20)
 RATE_KBPS, SLOW_KBPS = 1000, 512

@@ -17,16 +17,16 @@ import urllib.request
 from collections.abc import Iterator, Sequence
 from contextlib import AsyncExitStack
 
-from bench.harness.cluster import Machine, running_cluster
-from bench.harness.recorder_harness import camera_id, simulated_cameras
-from bench.harness.report import parse_options
-from bench.harness.running_kilocam import between, running_kilocam
+from testlib.cluster import Machine, running_cluster
+from testlib.recorder_harness import camera_id, simulated_cameras
+from testlib.report import parse_options
+from testlib.running_kilocam import between, running_kilocam
 from websockets.asyncio.client import ClientConnection, connect
 
-from kilocam.bench.cpu_usage import UsageMeter
+from kilocam.cli.bench.cpu_usage import UsageMeter
 from kilocam.cli.planning import costs
-from kilocam.media import StillSpec
-from kilocam.simulate import CameraGroup
+from kilocam.media.codecs import StillSpec
+from kilocam.cameras.simulate import CameraGroup
 
 STREAMS = {kbps: StillSpec(sigma=12, bitrate_kbps=kbps, seconds=10) for kbps in (256, 4000)}
 SHARING = 8

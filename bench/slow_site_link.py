@@ -3,7 +3,7 @@
     python -m bench.slow_site_link --cameras 4 --outage 300 --poor 180
 
 The test runs a central server and a site on this machine, with a relay between them
-(`bench/harness/tcp_relay.py`). The site may send 256 kbit/s. First the link is down for `--outage`
+(`testlib/tcp_relay.py`). The site may send 256 kbit/s. First the link is down for `--outage`
 seconds. Then it has no limit, while the site's data rate is measured. Finally it carries 128 kbit/s
 for `--poor` seconds, and stalls for 5 s or disconnects in turn. With `--kill 20`, 20 random
 processes of both installations are killed after that.
@@ -22,15 +22,15 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import av
-from bench.harness.people_scenes import CameraMix
-from bench.harness.recorder_harness import wait_until
-from bench.harness.report import at_least, at_most, parse_options, print_result
-from bench.harness.running_kilocam import POLL_S, RunningKilocam, running_kilocam
-from bench.harness.tcp_relay import TcpRelay, tcp_relay
+from testlib.people_scenes import CameraMix
+from testlib.recorder_harness import wait_until
+from testlib.report import at_least, at_most, parse_options, print_result
+from testlib.running_kilocam import POLL_S, RunningKilocam, running_kilocam
+from testlib.tcp_relay import TcpRelay, tcp_relay
 
 from kilocam.core import CameraKey, format_time, parse_time
-from kilocam.record import Archive
-from kilocam.simulate import CameraGroup
+from kilocam.recording.log import Archive
+from kilocam.cameras.simulate import CameraGroup
 
 RATE = 256
 """Data rate limit in kbit/s."""

@@ -19,13 +19,13 @@ from contextlib import ExitStack, closing
 from functools import partial
 from pathlib import Path
 
-from bench.harness.report import Check, at_least, at_most, load_average, parse_options, print_checks
-from bench.harness.s3 import S3Server
+from testlib.report import Check, at_least, at_most, load_average, parse_options, print_checks
+from testlib.s3 import S3Server
 
-from kilocam.bench.cpu_usage import ProcessUsage, UsageMeter
-from kilocam.bench.record import run_cameras
-from kilocam.bench.recorder_process import RecorderProcess, recorder, wait_until
-from kilocam.record import list_names
+from kilocam.cli.bench.cpu_usage import ProcessUsage, UsageMeter
+from kilocam.cli.bench.record import run_cameras
+from kilocam.cli.bench.recorder_process import RecorderProcess, recorder, wait_until
+from kilocam.recording.log import list_names
 
 _PLAIN, _SEALED, _TAILS = "without a store", "with a store", "with a store and tails every 10 s"
 _FILE_S = 900.0

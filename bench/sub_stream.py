@@ -20,13 +20,13 @@ from pathlib import Path
 
 import httpx
 import psutil
-from bench.harness.recorder_harness import SimulatedCameras, simulated_cameras, wait_until
-from bench.harness.report import Check, at_least, at_most, load_average, parse_options, print_result
-from bench.harness.running_kilocam import RunningKilocam, between
+from testlib.recorder_harness import SimulatedCameras, simulated_cameras, wait_until
+from testlib.report import Check, at_least, at_most, load_average, parse_options, print_result
+from testlib.running_kilocam import RunningKilocam, between
 
 from kilocam.analysis import cache_directory
-from kilocam.bench.cpu_usage import UsageMeter
-from kilocam.media import (
+from kilocam.cli.bench.cpu_usage import UsageMeter
+from kilocam.media.codecs import (
     MediaFile,
     StillSpec,
     VideoEncoding,
@@ -34,8 +34,8 @@ from kilocam.media import (
     encode_media,
     still_media,
 )
-from kilocam.simulate import CameraGroup
-from kilocam.simulate.demo_cameras import DemoFootage
+from kilocam.cameras.simulate import CameraGroup
+from kilocam.cameras.simulate.demo_cameras import DemoFootage
 
 FPS, LOOP_S, SETTLE_S = 15, 20, 25
 MAIN, SUB_KBPS = (1920, 1080, 4000), 400
@@ -105,7 +105,7 @@ def measure(it: RunningKilocam, count: int, seconds: float, analysed: str) -> di
     time.sleep(SETTLE_S)  # thresholds and backgrounds are learnt
     analyst = next(it.pid(name) for name in it.children() if name.startswith("analyst"))
     workers = psutil.Process(analyst).children()
-    detectors = [p.pid for p in workers if "kilocam.roles.analyst.worker" in p.cmdline()]
+    detectors = [p.pid for p in workers if "kilocam.run.roles.analyst.worker" in p.cmdline()]
     meters = {
         "recorder": UsageMeter([it.pid("recorder-0")]),
         "detection": UsageMeter(detectors),

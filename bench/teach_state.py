@@ -14,18 +14,18 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from bench.harness.footage import FootageSpec, store_footage
-from bench.harness.measurements import recording_kilocam
-from bench.harness.model_cache import added_models
-from bench.harness.page_user import PASSWORD, PATIENCE_MS, SIZES, Person, launch_chromium
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import RunningKilocam
-from bench.harness.state_scenes import FPS, Bay, drawn_bay, film_of, photographed_bay
+from testlib.footage import FootageSpec, store_footage
+from testlib.measurements import recording_kilocam
+from testlib.model_cache import added_models
+from testlib.page_user import PASSWORD, PATIENCE_MS, SIZES, Person, launch_chromium
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import RunningKilocam
+from testlib.state_scenes import FPS, Bay, drawn_bay, film_of, photographed_bay
 from playwright.sync_api import Browser, expect
 
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.simulate import CameraGroup
+from kilocam.cameras.simulate import CameraGroup
 
 CAMERA = CameraKey("default", "car-park")
 _SCENE_S = 20

@@ -7,10 +7,10 @@ import asyncio
 import sys
 import time
 
-from bench.harness.event_probes import EventProbe, databases, following, repeating, tenant_command
-from bench.harness.report import Check, at_most, parse_options, print_checks, within
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
-from bench.harness.tenant_rows import checksums, seed_windows
+from testlib.event_probes import EventProbe, databases, following, repeating, tenant_command
+from testlib.report import Check, at_most, parse_options, print_checks, within
+from testlib.running_kilocam import RunningKilocam, running_kilocam
+from testlib.tenant_rows import checksums, seed_windows
 
 from kilocam.core import now_us
 from kilocam.core.units import DAY_US

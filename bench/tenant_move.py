@@ -18,7 +18,7 @@ from contextlib import ExitStack, contextmanager
 from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from bench.harness.event_probes import (
+from testlib.event_probes import (
     EventProbe,
     count_missing,
     databases,
@@ -26,18 +26,18 @@ from bench.harness.event_probes import (
     repeating,
     tenant_command,
 )
-from bench.harness.many_events import EventSeed, seed_events
-from bench.harness.postgres import PostgresServer, open_directory
-from bench.harness.recorder_harness import wait_until
-from bench.harness.report import Check, at_least, at_most, parse_options, print_checks, within
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
-from bench.harness.tenant_rows import advance_change_numbers, checksums, seed_windows
-from bench.harness.tiny_cameras import tiny_cameras
+from testlib.many_events import EventSeed, seed_events
+from testlib.postgres import PostgresServer, open_directory
+from testlib.recorder_harness import wait_until
+from testlib.report import Check, at_least, at_most, parse_options, print_checks, within
+from testlib.running_kilocam import RunningKilocam, running_kilocam
+from testlib.tenant_rows import advance_change_numbers, checksums, seed_windows
+from testlib.tiny_cameras import tiny_cameras
 from bench.slow_site_link import list_events
 
 from kilocam.core import now_us
 from kilocam.core.units import DAY_US, HOUR_US
-from kilocam.database import ADMIN, ControlDatabase, SchemaLocation, TenantDatabase
+from kilocam.core.database import ADMIN, ControlDatabase, SchemaLocation, TenantDatabase
 from kilocam.events.partitions import PARTITIONED_TABLES, day_of
 from kilocam.fleet.tenant_moves import TenantMoves
 

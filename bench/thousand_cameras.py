@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench.harness.recorder_harness import (
+from testlib.recorder_harness import (
     RecorderProcess,
     compare_with_ledger,
     recorder,
@@ -22,11 +22,11 @@ from bench.harness.recorder_harness import (
     stored_sessions,
     wait_until,
 )
-from bench.harness.report import at_most, parse_options, print_result
+from testlib.report import at_most, parse_options, print_result
 
-from kilocam.media import PatternSpec
-from kilocam.rtsp import ServerQuirk
-from kilocam.simulate import CameraGroup, FaultInterval, Faults
+from kilocam.media.codecs import PatternSpec
+from kilocam.media.rtsp import ServerQuirk
+from kilocam.cameras.simulate import CameraGroup, FaultInterval, Faults
 
 PLAIN = PatternSpec(seconds=60)
 HEAVY = PatternSpec(width=1920, height=1080, seconds=6, bitrate_kbps=16_000, strict_cbr=True)

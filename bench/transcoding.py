@@ -20,9 +20,9 @@ from statistics import median
 import av
 from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
-from bench.harness.report import parse_options
+from testlib.report import parse_options
 
-from kilocam.media import (
+from kilocam.media.codecs import (
     UNALTERED_VIEW,
     DewarpedArea,
     H264Transcoder,

@@ -25,23 +25,23 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from bench.harness.clock import FakeClock
-from bench.harness.event_times import FakeEventTimes
-from bench.harness.footage import T0
-from bench.harness.report import Check, at_least, at_most, parse_options, percentile, print_checks
-from bench.harness.s3 import S3Server
-from bench.harness.two_weeks_model import DAY_US, DAYS, FILE_US, MINUTE_US, Fleet
+from testlib.clock import FakeClock
+from testlib.event_times import FakeEventTimes
+from testlib.footage import T0
+from testlib.report import Check, at_least, at_most, parse_options, percentile, print_checks
+from testlib.s3 import S3Server
+from testlib.two_weeks_model import DAY_US, DAYS, FILE_US, MINUTE_US, Fleet
 
-from kilocam.bench.recorder_process import wait_until
+from kilocam.cli.bench.recorder_process import wait_until
 from kilocam.core import CameraKey, GapCause
-from kilocam.evidence.clip_stores import BucketClips
-from kilocam.media import read_frame_number
-from kilocam.object_store import Bucket, StoredFootage, StoreMachine, StoreService, Thinning
-from kilocam.playback import FootageCache, FootageRange, NoFootage, export, snapshot
-from kilocam.record import Archive, LogOptions, LogWriter, Thinner, list_names, log_files
-from kilocam.record.format import RecordKind
-from kilocam.record.maintain.rewrite import rewrite_file
-from kilocam.rtsp.frame_cutter import RtpFrameCutter
+from kilocam.recording.evidence.clip_stores import BucketClips
+from kilocam.media.codecs import read_frame_number
+from kilocam.recording.object_store import Bucket, StoredFootage, StoreMachine, StoreService, Thinning
+from kilocam.recording.playback import FootageCache, FootageRange, NoFootage, export, snapshot
+from kilocam.recording.log import Archive, LogOptions, LogWriter, Thinner, list_names, log_files
+from kilocam.recording.log.format import RecordKind
+from kilocam.recording.log.maintain.rewrite import rewrite_file
+from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 
 _KILLED_US, _BACK_US = T0 + 13 * DAY_US // 2, T0 + 15 * DAY_US // 2
 _DISK_DAYS = 1.5

@@ -21,7 +21,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import av
-from bench.harness.recorder_harness import (
+from testlib.recorder_harness import (
     RecorderProcess,
     camera_id,
     packets,
@@ -32,9 +32,9 @@ from bench.harness.recorder_harness import (
 )
 
 from kilocam.core import CameraSession, Piece
-from kilocam.media import PatternSpec
-from kilocam.rtsp import AccessUnit, AccessUnitReader
-from kilocam.simulate import CameraGroup, Faults, Ledger, SimulatedTransports
+from kilocam.media.codecs import PatternSpec
+from kilocam.media.rtsp import AccessUnit, AccessUnitReader
+from kilocam.cameras.simulate import CameraGroup, Faults, Ledger, SimulatedTransports
 
 SHARES = (0.0, 0.001, 0.01, 0.05)
 PATTERN = PatternSpec(bitrate_kbps=1000, key_interval_s=1, seconds=4, sound=True)

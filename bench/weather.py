@@ -26,16 +26,16 @@ from dataclasses import asdict, dataclass
 from fractions import Fraction
 
 import numpy as np
-from bench.harness.audit_accuracy import SimulatedCamera
-from bench.harness.report import parse_options
+from testlib.audit_accuracy import SimulatedCamera
+from testlib.report import parse_options
 
 from kilocam.analysis import DETECTOR_MODEL, cache_directory, load_model, models_directory
 from kilocam.analysis.detection.detector import THRESHOLD, SsdliteDetector
-from kilocam.bench.looped_windows import LoopedWindows
-from kilocam.bench.quality.labels import read_labels
-from kilocam.bench.quality.run import LABELS
-from kilocam.bench.quality.scenes import EVERYWHERE, PLACES, ScenePart, film_of, moves, noisy
-from kilocam.media import PictureArray, VideoEncoding, encode_media
+from kilocam.cli.bench.looped_windows import LoopedWindows
+from kilocam.cli.bench.quality.labels import read_labels
+from kilocam.cli.bench.quality.run import LABELS
+from kilocam.cli.bench.quality.scenes import EVERYWHERE, PLACES, ScenePart, film_of, moves, noisy
+from kilocam.media.codecs import PictureArray, VideoEncoding, encode_media
 
 FPS, WINDOW = 10, 20
 """Pictures per second, and pictures per window of 2 s."""

@@ -15,11 +15,11 @@ from itertools import count
 from multiprocessing.connection import Connection
 
 from aiortc import RTCConfiguration, RTCPeerConnection, RTCSessionDescription
-from bench.harness.report import parse_options
+from testlib.report import parse_options
 
-from kilocam.bitstream import join_avcc
-from kilocam.media import MediaTrack, PatternSpec, Sample, h264_format, pattern_media
-from kilocam.media.webrtc import Peer
+from kilocam.media.bitstream import join_avcc
+from kilocam.media.codecs import MediaTrack, PatternSpec, Sample, h264_format, pattern_media
+from kilocam.media.codecs.webrtc import Peer
 
 FPS, GOP, KEY = 15, 30, 10
 PROBE_S = 0.005

@@ -15,19 +15,19 @@ import sys
 from collections.abc import Sequence
 from dataclasses import replace
 
-from bench.harness.day_of_windows import AnyWindow, random_windows, write_windows
-from bench.harness.postgres import Installation, PostgresServer, running_postgres
-from bench.harness.report import Check, at_most, parse_options, print_checks
-from bench.harness.sample_windows import NOW_US, VERSION
+from testlib.day_of_windows import AnyWindow, random_windows, write_windows
+from testlib.postgres import Installation, PostgresServer, running_postgres
+from testlib.report import Check, at_most, parse_options, print_checks
+from testlib.sample_windows import NOW_US, VERSION
 
 from kilocam.analysis import WindowResult, event_id
 from kilocam.core import CameraKey
 from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.core.types.geometry import Box
 from kilocam.core.units import DAY_US
-from kilocam.database import ControlDatabase
+from kilocam.core.database import ControlDatabase
 from kilocam.events import PartitionMaintenance, WindowWriter
-from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 _LIMIT_BYTES = 1_000_000
 _BUSY_SHARES = (0.03, 0.3, 1.0)

@@ -9,11 +9,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from bench.harness.requirements import cache_of_tests, search_path
+from testlib.requirements import cache_of_tests, search_path
 from hypothesis import HealthCheck, settings
 
 if TYPE_CHECKING:
-    from bench.harness.s3 import S3Server
+    from testlib.s3 import S3Server
 
 pytest_plugins = ["tests.cpu_shares", "tests.cpu_times", "tests.missing_requirements"]
 
@@ -30,9 +30,9 @@ SHARED_WORKER = {
     # One worker for all of them would still run when the others have ended.
     **{f"tests/acceptance/page/test_{letter}": "page, second half" for letter in "rstuvw"},
     "tests/acceptance/page/": "page",
-    "tests/integration/object_store/": "store",
-    "tests/integration/evidence/test_clip_": "store",
-    "tests/integration/playback/test_encrypted_footage.py": "store",
+    "tests/integration/recording/object_store/": "store",
+    "tests/integration/recording/evidence/test_clip_": "store",
+    "tests/integration/recording/playback/test_encrypted_footage.py": "store",
 }
 """Files that run in one worker, by the start of their paths: they share a slow server."""
 LONGEST = (
@@ -111,7 +111,7 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> object:
 @pytest.fixture(scope="session")
 def s3_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator["S3Server"]:
     """One object store for all tests of a worker; each test uses a prefix of its own."""
-    from bench.harness.s3 import S3Server
+    from testlib.s3 import S3Server
 
     with closing(S3Server(tmp_path_factory.mktemp("s3"))) as server:
         server.start()

@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from bench.harness.process_tree import process_family
+from testlib.process_tree import process_family
 
 _TICKS_PER_S = os.sysconf("SC_CLK_TCK")
 

@@ -10,7 +10,7 @@ from collections.abc import Generator, Iterator
 from pathlib import Path
 
 import pytest
-from bench.harness.requirements import (
+from testlib.requirements import (
     REQUIREMENTS,
     MissingRequirementError,
     cache_of_tests,
@@ -28,7 +28,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "needs(*names): entries of bench/harness/requirements.py")
+    config.addinivalue_line("markers", "needs(*names): entries of testlib/requirements.py")
 
 
 @pytest.hookimpl(tryfirst=True)

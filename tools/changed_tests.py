@@ -19,7 +19,7 @@ _WIRING = re.compile(
 _WHOLE_PRODUCT = ("tests/acceptance/", "tests/chaos/", "tests/released/")
 _SLOW = ("tests/integration/", *_WHOLE_PRODUCT)
 _AFFECTS_ALL = re.compile(r"pyproject\.toml|hatch_build\.py|test|requirements/.*|.*/migrations/.*")
-_PAGE = "src/kilocam/web/page/"
+_PAGE = "src/kilocam/api/web/page/"
 _IMPORT = re.compile(
     r"^ *(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))|\"((?:kilocam|bench)(?:\.\w+)+)\"",
     re.MULTILINE,
@@ -91,7 +91,7 @@ class Dependencies:
         )
         found |= {each for each in self._spread(starts, bool) if not each.startswith(_SLOW)}
         folders = [file.removesuffix("conftest.py") for file in found if "/conftest.py" in file]
-        if any(file.startswith("src/kilocam/roles/") or _WIRING.fullmatch(file) for file in starts):
+        if any(file.startswith("src/kilocam/run/roles/") or _WIRING.fullmatch(file) for file in starts):
             folders += _WHOLE_PRODUCT
         found.update(file for file in self._texts if file.startswith(tuple(folders)))
         return set(filter(_is_test, found))

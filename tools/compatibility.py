@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from kilocam.camera_setup.brands import CameraBrand, known_brands
+from kilocam.cameras.setup.brands import CameraBrand, known_brands
 
 
 def sorted_brands() -> list[CameraBrand]:

@@ -18,7 +18,7 @@ from kilocam.core.types.footage import GapCause
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST
 from kilocam.events.search.vocabulary import COLOURS
-from kilocam.ingest.camera_status import CameraState
+from kilocam.cameras.ingest.camera_status import CameraState
 
 SOURCE = Path(kilocam.__file__).parent
 _TEXT_ARGUMENTS = {"translate": slice(1), "translatable": slice(1), "translate_count": slice(1, 3)}

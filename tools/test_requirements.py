@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from bench.harness.requirements import (
+from testlib.requirements import (
     FULL_MODELS,
     LARGE_MODELS,
     REQUIREMENTS,
@@ -121,7 +121,7 @@ def install_models(*, is_full: bool) -> None:
         has_copy = folder and Path(folder, file).is_file()
         if has_copy and not (cache / "models" / f"{model}.json").exists():
             _run(kilocam, "models", "add", model, "--from", folder, "--cache", cache)
-    # Most tests must not see the large models (bench/harness/large_models.py).
+    # Most tests must not see the large models (testlib/large_models.py).
     subprocess.run([kilocam, "setup", "--cache", cache], stdout=sys.stderr, check=False)
     for model in LARGE_MODELS + FULL_MODELS * is_full:
         _run(kilocam, "models", "add", model, "--cache", cache / "large")

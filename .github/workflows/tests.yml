@@ -36,7 +36,7 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.cache/kilocam-tests
-          key: models-${{ hashFiles('src/kilocam/model_catalogue/entries.py') }}
+          key: models-${{ hashFiles('src/kilocam/analysis/model_catalogue/entries.py') }}
       - name: Install programs
         # The runner has Chrome, and conda in a folder of its own.
         run: |

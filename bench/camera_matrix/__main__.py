@@ -17,13 +17,13 @@ from pathlib import Path
 
 from bench.camera_matrix.films import FPS, Film, compare_pictures, compare_sound, make_films
 from bench.camera_matrix.servers import SERVERS, TRANSPORTS, Programs, Source
-from bench.harness.cluster import own_network
-from bench.harness.recorder_harness import camera_id, recorder, stored_sessions
-from bench.harness.report import parse_options
+from testlib.cluster import own_network
+from testlib.recorder_harness import camera_id, recorder, stored_sessions
+from testlib.report import parse_options
 
 from kilocam.core import CameraKey, KilocamError
-from kilocam.playback import FootageCache, FootageRange, export
-from kilocam.record import Archive
+from kilocam.recording.playback import FootageCache, FootageRange, export
+from kilocam.recording.log import Archive
 
 _CLONE_NEWNS = 0x20000
 _AUTHORITIES = "/etc/ssl/certs/ca-certificates.crt"

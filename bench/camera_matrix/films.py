@@ -11,7 +11,7 @@ from typing import NamedTuple
 import av
 
 from kilocam.core import CameraSession, Piece
-from kilocam.rtsp import AccessUnitReader
+from kilocam.media.rtsp import AccessUnitReader
 
 FPS = 10
 _SECONDS = 60

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from bench.camera_matrix.films import Film
-from bench.harness.recorder_harness import wait_until
+from testlib.recorder_harness import wait_until
 
 TRANSPORTS = {
     "TCP": "tcp", "UDP": "udp", "TLS": "tcp", "HTTP tunnel": "http", "WebSocket": "websocket",

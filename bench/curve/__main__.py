@@ -32,11 +32,11 @@ from bench.curve.fleets import FLEETS, quiet_streams
 from bench.curve.kilocam_run import measure_kilocam
 from bench.curve.plot import draw_curve
 from bench.curve.points import DESIGNS, Point, capacity, lines_of
-from bench.harness.released_code import LAST_RELEASE, compiled_release
-from bench.harness.report import Check, at_least, at_most, parse_options, print_checks
+from testlib.released_code import LAST_RELEASE, compiled_release
+from testlib.report import Check, at_least, at_most, parse_options, print_checks
 
-from kilocam.bench.visits.labels import read_film_set
-from kilocam.bench.visits.programme import Pace, Programme, cut_film
+from kilocam.cli.bench.visits.labels import read_film_set
+from kilocam.cli.bench.visits.programme import Pace, Programme, cut_film
 
 RUNS = (
     "kilocam 1.3M 0 600 1000; 0.3.0 1.3M 600; ffmpeg 1.3M 0 12; kilocam 1.3M+speech 100 300; "

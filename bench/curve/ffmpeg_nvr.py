@@ -32,7 +32,7 @@ from kilocam.analysis import models_directory
 from kilocam.analysis.detection.default_detector import make_default_detector
 from kilocam.analysis.detection.plugins import Detector, has_fixed_size
 from kilocam.analysis.detection.tracking.object_tracker import Tracker
-from kilocam.bench.lost_packets import camera_id
+from kilocam.cli.bench.lost_packets import camera_id
 from kilocam.core import CameraKey, format_time
 
 WIDTH, HEIGHT, FPS = 640, 360, 5

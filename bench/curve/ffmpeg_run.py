@@ -13,15 +13,15 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from bench.curve.points import Point
-from bench.harness.recorder_harness import process
-from bench.harness.requirements import CHECKOUT
+from testlib.recorder_harness import process
+from testlib.requirements import CHECKOUT
 
-from kilocam.bench.cpu_usage import UsageMeter
-from kilocam.bench.visits.event_log import EventLog
-from kilocam.bench.visits.programme import Programme
-from kilocam.bench.visits.run import FilmRun
-from kilocam.media import MediaFile
-from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
+from kilocam.cli.bench.cpu_usage import UsageMeter
+from kilocam.cli.bench.visits.event_log import EventLog
+from kilocam.cli.bench.visits.programme import Programme
+from kilocam.cli.bench.visits.run import FilmRun
+from kilocam.media.codecs import MediaFile
+from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 
 
 def measure_ffmpeg(point: Point, programme: Programme, streams: Sequence[MediaFile]) -> None:

@@ -5,15 +5,15 @@ from dataclasses import replace
 from itertools import cycle, islice
 from pathlib import Path
 
-from bench.harness.real_films import DAY, FPS, H264, SUB, spliced
+from testlib.real_films import DAY, FPS, H264, SUB, spliced
 
 from kilocam.analysis import cache_directory
-from kilocam.bench.quality.scenes import noisy
-from kilocam.bench.visits.labels import read_film_set
-from kilocam.bench.visits.programme import cut_film
+from kilocam.cli.bench.quality.scenes import noisy
+from kilocam.cli.bench.visits.labels import read_film_set
+from kilocam.cli.bench.visits.programme import cut_film
 from kilocam.core import ConfigError
-from kilocam.media import MediaFile, VideoEncoding, decode_pictures, encode_media
-from kilocam.simulate.demo_cameras import DemoFootage, open_talk
+from kilocam.media.codecs import MediaFile, VideoEncoding, decode_pictures, encode_media
+from kilocam.cameras.simulate.demo_cameras import DemoFootage, open_talk
 
 FLEETS = {
     "1.3M": "1.3 Mbit/s",

@@ -8,12 +8,12 @@ from statistics import mean
 
 from bench.curve.fleets import quiet_cameras
 from bench.curve.points import Point
-from bench.harness.measurements import process_cost_s, read_metrics, recording_fleet, stage_cost_s
-from bench.harness.running_kilocam import RunningKilocam
+from testlib.measurements import process_cost_s, read_metrics, recording_fleet, stage_cost_s
+from testlib.running_kilocam import RunningKilocam
 
-from kilocam.bench.visits.programme import Programme
-from kilocam.bench.visits.run import BenchServer, FilmRun, RunSteps, play_programme
-from kilocam.media import MediaFile
+from kilocam.cli.bench.visits.programme import Programme
+from kilocam.cli.bench.visits.run import BenchServer, FilmRun, RunSteps, play_programme
+from kilocam.media.codecs import MediaFile
 
 GATHER_S = 0.25
 """The quiet cameras send several frames at once, so that the simulator takes less of the cores."""

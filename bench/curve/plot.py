@@ -6,7 +6,7 @@ from itertools import cycle
 
 from bench.curve.fleets import FLEETS
 from bench.curve.points import DESIGNS, KEPT_SHARE, MAX_DELAY_S, Point, lines_of
-from bench.harness.line_plot import svg_document, svg_text
+from testlib.line_plot import svg_document, svg_text
 
 _LEFT, _RIGHT, _TOP, _PANEL, _GAP = 60, 690, 130, 130, 45
 _COLOURS = ("#0072b2", "#777777", "#d55e00", "#56b4e9", "#009e73", "#cc79a7", "#e69f00")

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from itertools import takewhile
 
-from kilocam.bench.visits.run import FilmRun
+from kilocam.cli.bench.visits.run import FilmRun
 
 DESIGNS = {
     "kilocam": "Kilocam",

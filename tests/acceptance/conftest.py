@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from functools import partialmethod
 
 import pytest
-from bench.harness.page_user import LEAN_ARGUMENTS, launch_chromium
+from testlib.page_user import LEAN_ARGUMENTS, launch_chromium
 from playwright.sync_api import APIRequestContext, Browser
 
 

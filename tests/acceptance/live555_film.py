@@ -13,7 +13,7 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from bench.harness.requirements import require
+from testlib.requirements import require
 
 from kilocam.analysis.models.manifest import cache_directory
 

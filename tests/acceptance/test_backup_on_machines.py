@@ -13,8 +13,8 @@ from pathlib import Path
 
 import asyncpg
 import pytest
-from bench.harness.cluster import Cluster, Machine, running_cluster
-from bench.harness.recorder_harness import wait_until
+from testlib.cluster import Cluster, Machine, running_cluster
+from testlib.recorder_harness import wait_until
 from tests.released.make_data import EVENTS, SECONDS, add_walkers, fill
 from tests.released.server import Server
 from tests.released.stored import TENANTS, describe, describe_access

@@ -9,16 +9,16 @@ import asyncpg
 import httpx
 import numpy as np
 import pytest
-from bench.harness.drawn_car import SCENE_SIZE, draw_car, draw_passing, draw_road
-from bench.harness.postgres import SECRETS, running_postgres
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import between, running_kilocam
+from testlib.drawn_car import SCENE_SIZE, draw_car, draw_passing, draw_road
+from testlib.postgres import SECRETS, running_postgres
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import between, running_kilocam
 
 from kilocam.analysis import cache_directory
 from kilocam.core import now_us, parse_time
-from kilocam.database import ADMIN
-from kilocam.media import PatternSpec, VideoEncoding, encode_media
-from kilocam.simulate import CameraGroup
+from kilocam.core.database import ADMIN
+from kilocam.media.codecs import PatternSpec, VideoEncoding, encode_media
+from kilocam.cameras.simulate import CameraGroup
 
 FPS, PASS_S, EVERY_S = 5, 4, 14
 COVERED = """

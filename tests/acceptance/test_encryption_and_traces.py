@@ -6,12 +6,12 @@ import urllib.error
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import PASSWORD, RunningKilocam, running_kilocam
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import PASSWORD, RunningKilocam, running_kilocam
 from tests.fakes.trace_collector import TraceCollector, trace_collector
 
 from kilocam.core import CameraKey, now_us
-from kilocam.record import Archive, FootageLocked
+from kilocam.recording.log import Archive, FootageLocked
 
 pytestmark = pytest.mark.full
 

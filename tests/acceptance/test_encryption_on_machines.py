@@ -6,13 +6,13 @@ import urllib.request
 from contextlib import suppress
 
 import pytest
-from bench.harness.cluster import Machine, running_cluster
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import between
+from testlib.cluster import Machine, running_cluster
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import between
 
 from kilocam.core import CameraKey, now_us
 from kilocam.fleet import KeyFolder
-from kilocam.record import Archive
+from kilocam.recording.log import Archive
 
 pytestmark = pytest.mark.full
 ENCRYPT = "[storage]\nencrypt = true\n"

@@ -7,14 +7,14 @@ from typing import Any
 
 import pytest
 from bench import enrichments
-from bench.harness.measurements import recording_kilocam
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import RunningKilocam
+from testlib.measurements import recording_kilocam
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import RunningKilocam
 from tests.acceptance.test_imported_enrichments import check_default_models
 from tests.fakes.eventful_film import eventful_film
 
 from kilocam.core import now_us
-from kilocam.simulate import CameraGroup
+from kilocam.cameras.simulate import CameraGroup
 
 Started = tuple[RunningKilocam, str, int]
 

@@ -10,15 +10,15 @@ from pathlib import Path
 import httpx
 import pytest
 from bench.erasure import retention_pids, rows_with
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import RunningKilocam, running_kilocam
-from bench.harness.video_import import import_video
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import RunningKilocam, running_kilocam
+from testlib.video_import import import_video
 from tests.acceptance.test_imported_enrichments import START, connect, ok
 from tests.fakes.eventful_film import PLATE, SIGN, WORDS, eventful_film
 
 from kilocam.core import CameraKey
-from kilocam.record import Archive, list_names
-from kilocam.simulate import CameraGroup
+from kilocam.recording.log import Archive, list_names
+from kilocam.cameras.simulate import CameraGroup
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 TEXTS = SIGN, PLATE, WORDS

@@ -3,11 +3,11 @@
 import httpx
 import pytest
 from bench import import_kills
-from bench.harness.cluster import running_cluster
-from bench.harness.load_balancer import load_balancer
-from bench.harness.process_tree import with_own_cpu_share
-from bench.harness.recorder_harness import wait_until
-from bench.harness.video_import import import_video
+from testlib.cluster import running_cluster
+from testlib.load_balancer import load_balancer
+from testlib.process_tree import with_own_cpu_share
+from testlib.recorder_harness import wait_until
+from testlib.video_import import import_video
 
 pytestmark = [pytest.mark.full, pytest.mark.needs("ffmpeg", "models", "campus-film")]
 ENCRYPT = "[storage]\nencrypt = true\n"

@@ -8,15 +8,15 @@ from typing import Any
 import httpx
 import pytest
 from bench.enrichments import search
-from bench.harness.measurements import recording_kilocam
-from bench.harness.model_cache import added_models
-from bench.harness.running_kilocam import RunningKilocam
-from bench.harness.state_scenes import drawn_bay
-from bench.harness.video_import import import_video
+from testlib.measurements import recording_kilocam
+from testlib.model_cache import added_models
+from testlib.running_kilocam import RunningKilocam
+from testlib.state_scenes import drawn_bay
+from testlib.video_import import import_video
 from PIL import Image
 from tests.fakes.drawn_porch import FLOOR, porch
 from tests.fakes.eventful_film import ALARM, FPS, PLATE, SIGN, WORDS, eventful_film, write_film
-from tests.integration.enrichments.test_faces import frames, jpeg
+from tests.integration.analysis.enrichments.test_faces import frames, jpeg
 
 MODELS = "siglip2-base", "detr-resnet-50", "faces"
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900), pytest.mark.needs("yamnet", *MODELS)]

@@ -11,11 +11,11 @@ from urllib.parse import urlsplit
 
 import psutil
 import pytest
-from bench.harness.consistency_check import check_consistency
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import POLL_S, RunningKilocam, running_kilocam
-from bench.harness.stand_in_detector import SETTINGS, stand_in_work, stand_in_workers
-from bench.harness.tiny_cameras import tiny_cameras
+from testlib.consistency_check import check_consistency
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import POLL_S, RunningKilocam, running_kilocam
+from testlib.stand_in_detector import SETTINGS, stand_in_work, stand_in_workers
+from testlib.tiny_cameras import tiny_cameras
 
 APIS, ANALYSTS = ("api-0", "api-1"), ("analyst-0", "analyst-1")
 _MAX_CONNECTIONS = 200

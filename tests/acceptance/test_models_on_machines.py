@@ -3,8 +3,8 @@
 import shutil
 
 import pytest
-from bench.harness.cluster import Machine, running_cluster
-from bench.harness.recorder_harness import wait_until
+from testlib.cluster import Machine, running_cluster
+from testlib.recorder_harness import wait_until
 from tests.fakes.file_server import FileServer
 
 from kilocam.analysis.models.manifest import (

@@ -10,17 +10,17 @@ from pathlib import Path
 
 import duckdb
 import pytest
-from bench.harness.postgres import open_directory
-from bench.harness.process_tree import ProcessTree, process_family
-from bench.harness.recorder_harness import wait_until
-from bench.harness.sample_windows import VERSION, make_contribution, make_result
+from testlib.postgres import open_directory
+from testlib.process_tree import ProcessTree, process_family
+from testlib.recorder_harness import wait_until
+from testlib.sample_windows import VERSION, make_contribution, make_result
 
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
-from kilocam.database import TenantDatabase
+from kilocam.core.database import TenantDatabase
 from kilocam.events import WindowWriter
-from kilocam.installation.installation import Installation
-from kilocam.outputs import OutputStatusReader
+from kilocam.run.installation.installation import Installation
+from kilocam.alerts.outputs import OutputStatusReader
 
 SECRET = "nobody-may-see-this"
 CONFIG = """

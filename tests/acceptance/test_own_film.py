@@ -8,8 +8,8 @@ import tempfile
 from pathlib import Path
 
 import pytest
-from bench.harness.page_user import KilocamProcess, Person
-from bench.harness.recorder_harness import wait_until
+from testlib.page_user import KilocamProcess, Person
+from testlib.recorder_harness import wait_until
 
 from kilocam.analysis.models.manifest import cache_directory
 

@@ -7,10 +7,10 @@ import subprocess
 import sys
 
 import pytest
-from tests.integration.ingest.test_bad_cameras import VIDEO, Handler, answers, good, plays, server
-from tests.unit.ingest.rtp_frames import P
+from tests.integration.cameras.ingest.test_bad_cameras import VIDEO, Handler, answers, good, plays, server
+from tests.unit.cameras.ingest.rtp_frames import P
 
-from kilocam.rtsp import Credentials
+from kilocam.media.rtsp import Credentials
 
 
 async def probed(url: str, *options: str) -> tuple[int, str, str]:

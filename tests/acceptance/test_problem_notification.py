@@ -7,10 +7,10 @@ from contextlib import ExitStack
 
 import httpx
 import pytest
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import running_kilocam
-from bench.harness.s3 import S3Server
-from bench.harness.s3_proxy import s3_proxy
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import running_kilocam
+from testlib.s3 import S3Server
+from testlib.s3_proxy import s3_proxy
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.stored_site import objects
 

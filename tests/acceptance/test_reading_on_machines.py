@@ -7,8 +7,8 @@ import urllib.error
 import urllib.request
 
 import pytest
-from bench.harness.cluster import Machine, running_cluster
-from bench.harness.recorder_harness import camera_id, wait_until
+from testlib.cluster import Machine, running_cluster
+from testlib.recorder_harness import camera_id, wait_until
 from playwright.sync_api import Browser, expect
 from websockets.sync.client import connect
 

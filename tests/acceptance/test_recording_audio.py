@@ -11,8 +11,8 @@ from pathlib import Path
 import av
 import numpy as np
 import pytest
-from bench.harness.audio_samples import Codec, film_with_sound, onset, pitch
-from bench.harness.recorder_harness import (
+from testlib.audio_samples import Codec, film_with_sound, onset, pitch
+from testlib.recorder_harness import (
     EVER,
     compare_with_ledger,
     recorder,
@@ -23,13 +23,13 @@ from tests.fakes.media_samples import check_decodes, probe_packets
 
 from kilocam.analysis.types import has_supported_audio
 from kilocam.core import CameraKey
-from kilocam.enrichments.audio.audio_reader import AudioReader, AudioSegment
-from kilocam.media import AudioDecoder, OpusFormat, aac_format
-from kilocam.playback import FootageCache, FootageRange, clip, export, init_name, make_init
-from kilocam.playback.live_fragments import LiveInit, ViewerFormat, packager_for
-from kilocam.playback.live_muxer import LiveMuxer
-from kilocam.record import Archive
-from kilocam.simulate import CameraGroup, Ledger
+from kilocam.analysis.enrichments.audio.audio_reader import AudioReader, AudioSegment
+from kilocam.media.codecs import AudioDecoder, OpusFormat, aac_format
+from kilocam.recording.playback import FootageCache, FootageRange, clip, export, init_name, make_init
+from kilocam.recording.playback.live_fragments import LiveInit, ViewerFormat, packager_for
+from kilocam.recording.playback.live_muxer import LiveMuxer
+from kilocam.recording.log import Archive
+from kilocam.cameras.simulate import CameraGroup, Ledger
 
 CODECS: list[tuple[Codec, int, str]] = [
     ("pcmu", 8_000, "mov"),

@@ -2,12 +2,12 @@
 
 from pathlib import Path
 
-from bench.harness.recorder_harness import EVER, recorder, simulated_cameras, wait_until
+from testlib.recorder_harness import EVER, recorder, simulated_cameras, wait_until
 
 from kilocam.core import CameraKey
-from kilocam.media import PatternSpec
-from kilocam.record import Archive
-from kilocam.simulate import CameraGroup
+from kilocam.media.codecs import PatternSpec
+from kilocam.recording.log import Archive
+from kilocam.cameras.simulate import CameraGroup
 
 
 def test_recording_continues_with_one_of_two_storage_paths(tmp_path: Path) -> None:

@@ -1,7 +1,7 @@
 """What stands in the way of recording gets one line: what, which, how to mend it; nothing breaks.
 
 Cameras that do not work are in test_probe_errors.py, and what they do to others in
-tests/integration/ingest/test_bad_cameras.py.
+tests/integration/cameras/ingest/test_bad_cameras.py.
 """
 
 import asyncio
@@ -19,8 +19,8 @@ from pathlib import Path
 from random import Random
 
 import pytest
-from bench.harness.postgres import open_directory
-from bench.harness.recorder_harness import (
+from testlib.postgres import open_directory
+from testlib.recorder_harness import (
     EVER,
     RecorderProcess,
     recorder,
@@ -28,16 +28,16 @@ from bench.harness.recorder_harness import (
     stop,
     wait_until,
 )
-from tests.integration.ingest.test_bad_cameras import plays, server
-from tests.unit.ingest.rtp_frames import P, RtpSender
+from tests.integration.cameras.ingest.test_bad_cameras import plays, server
+from tests.unit.cameras.ingest.rtp_frames import P, RtpSender
 
 from kilocam.core import CameraKey, GapCause, SystemClock, now_us
-from kilocam.ingest import CameraSpec, ConnectionManager, TcpDialler
-from kilocam.media import PatternSpec
-from kilocam.record import Archive, FileOk, LogPosition, LogWriter, log_files, replay, verify_files
-from kilocam.record.file_names import FileName
-from kilocam.rtsp import SdpMedia
-from kilocam.simulate import CameraGroup
+from kilocam.cameras.ingest import CameraSpec, ConnectionManager, TcpDialler
+from kilocam.media.codecs import PatternSpec
+from kilocam.recording.log import Archive, FileOk, LogPosition, LogWriter, log_files, replay, verify_files
+from kilocam.recording.log.file_names import FileName
+from kilocam.media.rtsp import SdpMedia
+from kilocam.cameras.simulate import CameraGroup
 
 
 def refused(

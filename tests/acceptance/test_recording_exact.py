@@ -11,7 +11,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pytest
-from bench.harness.recorder_harness import (
+from testlib.recorder_harness import (
     EVER,
     RecorderProcess,
     camera_id,
@@ -19,13 +19,13 @@ from bench.harness.recorder_harness import (
     recorder,
     wait_until,
 )
-from bench.harness.requirements import require
+from testlib.requirements import require
 from tests.acceptance.live555_film import live555_film
 
-from kilocam.bitstream import H264NalKind, h264_nal_kind
+from kilocam.media.bitstream import H264NalKind, h264_nal_kind
 from kilocam.core import CameraKey, format_time
-from kilocam.media import FileTrack, MediaFile, open_media
-from kilocam.record import PieceRef
+from kilocam.media.codecs import FileTrack, MediaFile, open_media
+from kilocam.recording.log import PieceRef
 
 SECONDS = 8
 # A sound that changes all the time, so that no two frames of it are the same; late by what the

@@ -4,12 +4,12 @@ from contextlib import suppress
 
 import httpx
 import pytest
-from bench.harness.recorder_harness import wait_until
+from testlib.recorder_harness import wait_until
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.running_region import running_region
 from tests.fakes.whole_api import ok
 
-from kilocam.accounts import user_id
+from kilocam.fleet.accounts import user_id
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 

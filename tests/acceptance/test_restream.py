@@ -9,16 +9,16 @@ from fractions import Fraction
 from itertools import takewhile
 
 import pytest
-from bench.harness.cluster import running_cluster
-from bench.harness.ports import free_port
-from bench.harness.recorder_harness import process, wait_until
-from bench.harness.restream_clients import ffmpeg
-from bench.harness.running_kilocam import running_kilocam
+from testlib.cluster import running_cluster
+from testlib.ports import free_port
+from testlib.recorder_harness import process, wait_until
+from testlib.restream_clients import ffmpeg
+from testlib.running_kilocam import running_kilocam
 from tests.fakes.snapshot_camera import SnapshotCamera
 
 from kilocam.client import Client
-from kilocam.media import PatternSpec
-from kilocam.simulate import CameraGroup
+from kilocam.media.codecs import PatternSpec
+from kilocam.cameras.simulate import CameraGroup
 
 pytestmark = pytest.mark.full
 

@@ -10,23 +10,23 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
-from bench.harness.cluster import running_cluster
-from bench.harness.footage import GATE, FootageSpec, store_footage
-from bench.harness.page_user import REFUSED, KilocamProcess
-from bench.harness.postgres import open_directory
-from bench.harness.recorder_harness import wait_until as wait_for
-from bench.harness.sample_windows import T0, VERSION, S, make_contribution, make_result
+from testlib.cluster import running_cluster
+from testlib.footage import GATE, FootageSpec, store_footage
+from testlib.page_user import REFUSED, KilocamProcess
+from testlib.postgres import open_directory
+from testlib.recorder_harness import wait_until as wait_for
+from testlib.sample_windows import T0, VERSION, S, make_contribution, make_result
 from playwright.sync_api import Browser, Page, expect
 
 from kilocam.client import Client
 from kilocam.core import format_time
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
-from kilocam.database import TenantDatabase
+from kilocam.core.database import TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import load_camera_rules
-from kilocam.installation.installation import Installation
-from kilocam.retention.storage_reports import StorageReport
+from kilocam.run.installation.installation import Installation
+from kilocam.events.retention.storage_reports import StorageReport
 
 pytestmark = pytest.mark.full
 
@@ -58,7 +58,7 @@ def retention_processes(data: Path) -> list[Path]:
     found = []
     for process in Path("/proc").glob("[0-9]*"):
         try:
-            if b"kilocam.roles.retention" in (process / "cmdline").read_bytes():
+            if b"kilocam.run.roles.retention" in (process / "cmdline").read_bytes():
                 parent = (process / "stat").read_text().rpartition(")")[2].split()[1]
                 files = [str(each.readlink()) for each in Path(f"/proc/{parent}/fd").iterdir()]
                 found += [process] * any(str(data) in each for each in files)

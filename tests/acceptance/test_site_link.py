@@ -4,11 +4,11 @@ import time
 
 import pytest
 from bench import slow_site_link
-from bench.harness.people_scenes import street
-from bench.harness.recorder_harness import wait_until
+from testlib.people_scenes import street
+from testlib.recorder_harness import wait_until
 from bench.slow_site_link import LinkedSite, Result, list_events
 
-from kilocam.simulate import CameraGroup
+from kilocam.cameras.simulate import CameraGroup
 
 pytestmark = pytest.mark.timeout(900)
 

@@ -4,13 +4,13 @@ import time
 
 import httpx
 import pytest
-from bench.harness.people_scenes import street
-from bench.harness.recorder_harness import wait_until
-from bench.harness.released_code import released_python
-from bench.harness.running_kilocam import between, running_kilocam
+from testlib.people_scenes import street
+from testlib.recorder_harness import wait_until
+from testlib.released_code import released_python
+from testlib.running_kilocam import between, running_kilocam
 from bench.slow_site_link import Result, compare_events, fetch_footage, list_events
 
-from kilocam.simulate import CameraGroup
+from kilocam.cameras.simulate import CameraGroup
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 RELEASE = "f04e43cf"

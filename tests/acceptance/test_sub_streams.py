@@ -7,8 +7,8 @@ from pathlib import Path
 
 import httpx
 import pytest
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import between
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import between
 from bench.sub_stream import started
 from playwright.sync_api import Browser, expect
 

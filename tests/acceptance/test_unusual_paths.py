@@ -13,14 +13,14 @@ from http.cookiejar import CookieJar
 from pathlib import Path
 
 import pytest
-from bench.harness.page_user import KilocamProcess
-from bench.harness.postgres import open_directory
-from bench.harness.recorder_harness import wait_until
+from testlib.page_user import KilocamProcess
+from testlib.postgres import open_directory
+from testlib.recorder_harness import wait_until
 
 from kilocam.core.data_dir import DataDir
-from kilocam.engines.postgres import EmbeddedPostgres
-from kilocam.footage_server import FootageClient
-from kilocam.simulate import PASSWORD_VARIABLE
+from kilocam.run.engines.postgres import EmbeddedPostgres
+from kilocam.recording.footage_server import FootageClient
+from kilocam.cameras.simulate import PASSWORD_VARIABLE
 
 SECRET = "a-password-of-nobody"
 FILM = "ffmpeg -v error -f lavfi -i testsrc2=size=640x360:rate=15 -t 2 -preset veryfast -bf 0"

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from kilocam.rtsp import NEED_DATA, Handshake, Playing, frame
-from kilocam.rtsp.messages import Request, parse_message
+from kilocam.media.rtsp import NEED_DATA, Handshake, Playing, frame
+from kilocam.media.rtsp.messages import Request, parse_message
 
 CAMERAS = sorted(path.parent for path in Path(__file__).parent.glob("*/dialogue.toml"))
 EARLY = frame(0, b"\x80\x60" + bytes(10))

@@ -10,12 +10,12 @@ from itertools import count
 from pathlib import Path
 
 import pytest
-from bench.harness.footage import FootageSpec, loop_of
+from testlib.footage import FootageSpec, loop_of
 from tests.cameras.test_dialogues import CAMERAS
 
-from kilocam.ingest import TcpDialler, connect_camera
-from kilocam.media import GStreamerPipelines
-from kilocam.rtsp import frame, packetize_h264
+from kilocam.cameras.ingest import TcpDialler, connect_camera
+from kilocam.media.codecs import GStreamerPipelines
+from kilocam.media.rtsp import frame, packetize_h264
 
 FPS = 10
 

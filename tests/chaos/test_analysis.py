@@ -6,17 +6,17 @@ from typing import Any
 import pytest
 from bench import analysis_chaos, analysis_outage
 from bench.chaos import camera_groups
-from bench.harness.analyst_machines import (
+from testlib.analyst_machines import (
     ANALYST,
     WITHOUT_ANALYSTS,
     AnalystMachine,
     analyst_machines,
 )
-from bench.harness.consistency_check import check_consistency, stored_windows
-from bench.harness.measurements import recording_kilocam
-from bench.harness.process_tree import signal_processes
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import RunningKilocam
+from testlib.consistency_check import check_consistency, stored_windows
+from testlib.measurements import recording_kilocam
+from testlib.process_tree import signal_processes
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import RunningKilocam
 
 from kilocam.core import CameraKey, now_us
 

@@ -5,8 +5,8 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import KEY_FRAMES_ONLY, NO_OCR, running_kilocam
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import KEY_FRAMES_ONLY, NO_OCR, running_kilocam
 
 
 def _occupy(data: Path) -> None:

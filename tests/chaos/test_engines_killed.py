@@ -4,8 +4,8 @@ import urllib.error
 from contextlib import ExitStack
 
 import pytest
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import ENGINES, KEY_FRAMES_ONLY, RunningKilocam, running_kilocam
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import ENGINES, KEY_FRAMES_ONLY, RunningKilocam, running_kilocam
 
 STRANGER = "kct._system.0123456789.nobody-has-made-this-token-before-so-it-is-unknown"
 

@@ -2,12 +2,12 @@
 
 import pytest
 from bench.full_disk import kilocam_on_small_disk
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import POLL_S
-from bench.harness.small_disk import filled
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import POLL_S
+from testlib.small_disk import filled
 
-from kilocam.media import PatternSpec
-from kilocam.simulate import CameraGroup
+from kilocam.media.codecs import PatternSpec
+from kilocam.cameras.simulate import CameraGroup
 
 
 @pytest.mark.timeout(300)

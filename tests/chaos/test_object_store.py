@@ -6,13 +6,13 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import RunningKilocam, between, running_kilocam
-from bench.harness.s3 import S3Server
-from bench.harness.s3_proxy import s3_proxy
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import RunningKilocam, between, running_kilocam
+from testlib.s3 import S3Server
+from testlib.s3_proxy import s3_proxy
 from tests.fakes.stored_site import objects
 
-from kilocam.record import list_names
+from kilocam.recording.log import list_names
 
 pytestmark = pytest.mark.full
 

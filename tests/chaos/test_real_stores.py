@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from bench.harness.s3_programs import PROGRAMS
+from testlib.s3_programs import PROGRAMS
 
 
 @pytest.mark.full

@@ -9,7 +9,7 @@ import time
 import urllib.request
 
 import pytest
-from bench.harness.running_kilocam import running_kilocam
+from testlib.running_kilocam import running_kilocam
 
 pytestmark = pytest.mark.full
 SETTINGS = '[security]\ntenant_networks = { acme = ["127.0.0.0/8"] }\n'

@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from bench.harness.recorder_harness import RecorderProcess, stop, wait_until
+from testlib.recorder_harness import RecorderProcess, stop, wait_until
 
 
 def _full_pipe() -> tuple[int, int]:

@@ -11,11 +11,11 @@ from itertools import cycle
 
 import pytest
 import pytest_asyncio
-from bench.harness.postgres import two_servers
+from testlib.postgres import two_servers
 from tests.fakes.moving_tenant import moving_tenant
 
-from kilocam.database import SYSTEM
-from kilocam.installation.installation import MIGRATION_PACKAGES
+from kilocam.core.database import SYSTEM
+from kilocam.run.installation.installation import MIGRATION_PACKAGES
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.full, pytest.mark.timeout(600)]
 COPYING, PAUSED, DECIDED = "insert into window_state_20200102", "'500ms'", "update directory"

@@ -3,10 +3,10 @@
 from collections.abc import Awaitable, Callable, Sequence
 
 import asyncpg
-from bench.harness.postgres import _COPY_PRIVILEGES, Installation, PostgresServer
+from testlib.postgres import _COPY_PRIVILEGES, Installation, PostgresServer
 from tests.fakes.encoded_footage import T0
 
-from kilocam.database import ADMIN, MigrationPackage
+from kilocam.core.database import ADMIN, MigrationPackage
 from kilocam.events import create_partitions
 
 

@@ -9,15 +9,15 @@ from kilocam.analysis import PieceSource
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.core import Clock, SystemClock
 from kilocam.core.settings import Settings
-from kilocam.database import TenantDatabase
-from kilocam.enrichments.declaration import Enrichment, EnrichmentService
-from kilocam.enrichments.runner import EnrichmentRunner
+from kilocam.core.database import TenantDatabase
+from kilocam.analysis.enrichments.declaration import Enrichment, EnrichmentService
+from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.events import DisabledClassLog
 from kilocam.fleet import Keyring
-from kilocam.roles.analyst.corrections import CorrectionCache
-from kilocam.roles.analyst.enrichment_switches import EnrichmentSwitches
-from kilocam.roles.analyst.enrichments import EnrichmentParts, enrichment_runner
-from kilocam.roles.analyst.main import LiveResultStorage
+from kilocam.run.roles.analyst.corrections import CorrectionCache
+from kilocam.run.roles.analyst.enrichment_switches import EnrichmentSwitches
+from kilocam.run.roles.analyst.enrichments import EnrichmentParts, enrichment_runner
+from kilocam.run.roles.analyst.main import LiveResultStorage
 
 
 def runner_of(service: EnrichmentService, share: float = 1.0, **declared: Any) -> EnrichmentRunner:

@@ -3,7 +3,7 @@
 from contextlib import asynccontextmanager
 from dataclasses import replace
 
-from bench.harness.sample_windows import (
+from testlib.sample_windows import (
     GATE,
     T0,
     VERSION,

@@ -6,7 +6,7 @@ import threading
 from collections.abc import Sequence
 from pathlib import Path
 
-from kilocam.record.disk import Disk
+from kilocam.recording.log.disk import Disk
 
 
 class FaultyDisk(Disk):

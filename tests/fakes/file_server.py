@@ -8,7 +8,7 @@ from email.message import Message
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Self
 
-from kilocam.model_catalogue.download.http_download import RemoteFile
+from kilocam.analysis.model_catalogue.download.http_download import RemoteFile
 
 CLOSED_PORT = "http://127.0.0.1:9"
 

@@ -4,7 +4,7 @@ from itertools import count
 from pathlib import Path
 
 from kilocam.fleet import FootageKeys, Keyring
-from kilocam.record import RecordCipher
+from kilocam.recording.log import RecordCipher
 
 
 def footage_keys(folder: Path, keyring: Keyring | None = None) -> FootageKeys:

@@ -3,10 +3,10 @@
 from dataclasses import replace
 from uuid import uuid4
 
-from bench.harness.sample_windows import VERSION, S, make_contribution, make_result
+from testlib.sample_windows import VERSION, S, make_contribution, make_result
 
 from kilocam.core import Span, Window, make_timed_id, parse_time
-from kilocam.database import SYSTEM
+from kilocam.core.database import SYSTEM
 from kilocam.events import WindowWriter
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.partitions import PARTITION_REQUEST_TOPIC, create_requested_partitions, day_of

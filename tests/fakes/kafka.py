@@ -12,7 +12,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from bench.harness.process_tree import signal_processes
+from testlib.process_tree import signal_processes
 from confluent_kafka import Consumer, KafkaError, Message, Producer
 
 _CLUSTER = "import sys; from tests.fakes.kafka import serve; serve()"

@@ -6,12 +6,12 @@ import av
 import numpy as np
 import pytest
 
-from kilocam.bitstream import H264NalKind, build_avc_config, h264_nal_kind, join_avcc, split_annex_b
+from kilocam.media.bitstream import H264NalKind, build_avc_config, h264_nal_kind, join_avcc, split_annex_b
 from kilocam.core.compiled import load_compiled
-from kilocam.media import H264Format, Sample
+from kilocam.media.codecs import H264Format, Sample
 
 needs_compiled_luma = pytest.mark.skipif(
-    load_compiled("kilocam.media.luma._luma").module is None, reason="not compiled"
+    load_compiled("kilocam.media.codecs.luma._luma").module is None, reason="not compiled"
 )
 
 

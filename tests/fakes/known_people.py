@@ -9,7 +9,7 @@ from kilocam.core.types.faces import FaceSample
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import DocumentStore
 from kilocam.fleet.people.types import FaceSettings, KnownPerson
-from kilocam.roles.api.face_worker import FaceWorker
+from kilocam.run.roles.api.face_worker import FaceWorker
 
 SAMPLE = FaceSample(vector=(0.25,) * 128, jpeg=b"\xff\xd8\xff a face", model="test")
 

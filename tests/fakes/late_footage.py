@@ -3,12 +3,12 @@
 from collections.abc import Iterable
 from pathlib import Path
 
-from bench.harness.clock import FakeClock
+from testlib.clock import FakeClock
 from tests.fakes.pieces import GATE, START_US, piece, session
 
 from kilocam.core import CameraSession, Gap, GapCause, Piece, PieceFlag
 from kilocam.core.types.late_footage import LATE_EPOCH
-from kilocam.record import Archive, LateFootageWriter, LogOptions, LogWriter
+from kilocam.recording.log import Archive, LateFootageWriter, LogOptions, LogWriter
 
 PICTURE_US = 100_000
 GOP = 10

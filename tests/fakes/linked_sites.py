@@ -19,8 +19,8 @@ from tests.fakes.whole_api import WholeApi, ok, whole_api
 from uvicorn.protocols.http.h11_impl import H11Protocol
 from uvicorn.server import ServerState
 
-from kilocam.api.sites.links import LinkedSite
-from kilocam.api.sites.tunnel_socket import serve_tunnel_socket
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.api.routes.tunnel_socket import serve_tunnel_socket
 from kilocam.core import SystemClock
 from kilocam.fleet import Role
 from kilocam.sites.bandwidth import BandwidthLimiter

@@ -1,6 +1,6 @@
 """A view of machines that a test fills by hand."""
 
-from kilocam.machines import (
+from kilocam.fleet.machines import (
     CAMERA_LISTS,
     CameraList,
     ListedCamera,
@@ -10,7 +10,7 @@ from kilocam.machines import (
     RecordedCameras,
     make_plan,
 )
-from kilocam.machines.view import LeaseStamp
+from kilocam.fleet.machines.view import LeaseStamp
 
 KEYS = "our-keys"
 

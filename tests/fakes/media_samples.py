@@ -5,8 +5,8 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-from kilocam.bitstream import build_avc_config, join_avcc, parse_audio_config
-from kilocam.media import (
+from kilocam.media.bitstream import build_avc_config, join_avcc, parse_audio_config
+from kilocam.media.codecs import (
     AacFormat,
     FileTrack,
     H264Format,

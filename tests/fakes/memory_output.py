@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import Self
 
-from kilocam.outputs import (
+from kilocam.alerts.outputs import (
     BEGINNING,
     CursorConflict,
     OutgoingBatch,

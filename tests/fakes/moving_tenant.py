@@ -9,13 +9,13 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from functools import partial
 
-from bench.harness.postgres import PATIENT, SECRETS, Installation
-from bench.harness.sample_windows import VERSION, make_contribution, make_result
-from bench.harness.tenant_rows import checksums, seed_windows
+from testlib.postgres import PATIENT, SECRETS, Installation
+from testlib.sample_windows import VERSION, make_contribution, make_result
+from testlib.tenant_rows import checksums, seed_windows
 
 from kilocam.core import CameraKey
 from kilocam.core.units import parse_time
-from kilocam.database import (
+from kilocam.core.database import (
     SYSTEM,
     ControlDatabase,
     DatabaseUnavailable,
@@ -23,10 +23,10 @@ from kilocam.database import (
     TenantDatabase,
     Transaction,
 )
-from kilocam.database.moves.tenant_move import TenantMove
+from kilocam.core.database.moves.tenant_move import TenantMove
 from kilocam.events import WindowWriter
 from kilocam.fleet.tenant_moves import TenantMoves
-from kilocam.operations import OperationRecord, OperationStore, OperationWorker
+from kilocam.core.operations import OperationRecord, OperationStore, OperationWorker
 
 _ODD_ROWS = r"""
   insert into document values ('acme', 'a', 'null', 'null'), ('acme', 'a', '"(é,\', '{"a": "\n"}');

@@ -2,8 +2,8 @@
 
 from collections.abc import Container
 
-from kilocam.rtsp import AccessUnit
-from kilocam.rtsp.depacketize import Depacketizer
+from kilocam.media.rtsp import AccessUnit
+from kilocam.media.rtsp.depacketize import Depacketizer
 
 Packets = list[tuple[bytes, int, bool]]
 """Payload, timestamp, marker."""

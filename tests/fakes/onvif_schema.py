@@ -6,8 +6,8 @@ from pathlib import Path
 
 from lxml import etree
 
-from kilocam.simulate.onvif import SimulatedDevice
-from kilocam.simulate.onvif.messages import PREFIXES
+from kilocam.cameras.simulate.onvif import SimulatedDevice
+from kilocam.cameras.simulate.onvif.messages import PREFIXES
 
 XS = "{http://www.w3.org/2001/XMLSchema}"
 FILES = {

@@ -5,8 +5,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from kilocam.core import CameraKey, Gap, GapCause, Span
-from kilocam.record import Archive, CameraEntries, IndexEntry, SourceEntries
-from kilocam.record.read.local_files import LocalFiles
+from kilocam.recording.log import Archive, CameraEntries, IndexEntry, SourceEntries
+from kilocam.recording.log.read.local_files import LocalFiles
 
 
 class OtherMachine:

@@ -6,7 +6,7 @@ from unittest.mock import patch
 
 import pytest
 
-from kilocam.ingest.compiled_loop import LoopChoice, choose_loop
+from kilocam.cameras.ingest.compiled_loop import LoopChoice, choose_loop
 
 needs_compiled_loop = pytest.mark.skipif(
     choose_loop().scan_piece is None, reason=f"the scanner is {choose_loop().name}"
@@ -16,7 +16,7 @@ needs_compiled_loop = pytest.mark.skipif(
 @contextmanager
 def python_loop() -> Iterator[None]:
     """Scanners that are created in this block use the loop in Python."""
-    with patch("kilocam.ingest.packet_scanner.choose_loop", lambda: LoopChoice(None, "Python")):
+    with patch("kilocam.cameras.ingest.packet_scanner.choose_loop", lambda: LoopChoice(None, "Python")):
         yield
 
 

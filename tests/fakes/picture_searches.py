@@ -4,11 +4,11 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.core import SystemClock
 from kilocam.core.types.analysis_results import EmbeddingOutcome
-from kilocam.database import TenantDatabase
+from kilocam.core.database import TenantDatabase
 from kilocam.events import (
     EncodeImage,
     Event,
@@ -18,10 +18,10 @@ from kilocam.events import (
     SimilarityIndex,
 )
 from kilocam.fleet.documents import DocumentStore
-from kilocam.visual_search.embeddings.description_search import DescriptionSearch
-from kilocam.visual_search.embeddings.nearest_vectors import NearestVectors
-from kilocam.visual_search.embeddings.on_demand import OnDemandEmbeddings
-from kilocam.visual_search.embeddings.same_object import SameObjectSearch
+from kilocam.events.visual_search.embeddings.description_search import DescriptionSearch
+from kilocam.events.visual_search.embeddings.nearest_vectors import NearestVectors
+from kilocam.events.visual_search.embeddings.on_demand import OnDemandEmbeddings
+from kilocam.events.visual_search.embeddings.same_object import SameObjectSearch
 
 
 @dataclass

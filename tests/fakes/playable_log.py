@@ -3,10 +3,10 @@
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench.harness.footage import GATE, T0, FootageSpec, Truth, store_footage
+from testlib.footage import GATE, T0, FootageSpec, Truth, store_footage
 
-from kilocam.playback import FootageCache, FootageRange
-from kilocam.record import Archive
+from kilocam.recording.playback import FootageCache, FootageRange
+from kilocam.recording.log import Archive
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -9,7 +9,7 @@ import numpy as np
 import uvicorn
 
 from kilocam.core.network.stream_server import StreamServer
-from kilocam.rtsp import (
+from kilocam.media.rtsp import (
     Credentials,
     Description,
     PlayRequested,
@@ -18,9 +18,9 @@ from kilocam.rtsp import (
     TornDown,
     build_sdp,
 )
-from kilocam.simulate.onvif import DeviceProfile, SimulatedDevice
-from kilocam.simulate.onvif.ptz import add_ptz
-from kilocam.simulate.speaker import FEATURE, SimulatedSpeaker
+from kilocam.cameras.simulate.onvif import DeviceProfile, SimulatedDevice
+from kilocam.cameras.simulate.onvif.ptz import add_ptz
+from kilocam.cameras.simulate.speaker import FEATURE, SimulatedSpeaker
 
 VIDEO = SdpMedia(media="video", payload_type=96, codec="h264", clock_rate=90000, control="video")
 STREAM = Description(sdp=build_sdp([VIDEO]), controls=("video",))

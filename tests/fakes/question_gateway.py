@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Any
 
 import httpx
-from bench.harness.clock import FakeClock
-from bench.harness.footage import FootageSpec, Outage, store_footage
-from bench.harness.postgres import Installation, PostgresServer
-from bench.harness.sample_windows import (
+from testlib.clock import FakeClock
+from testlib.footage import FootageSpec, Outage, store_footage
+from testlib.postgres import Installation, PostgresServer
+from testlib.sample_windows import (
     GATE,
     T0,
     VERSION,
@@ -29,14 +29,14 @@ from tests.fakes.image_files import no_picture
 from tests.fakes.long_calls import long_calls
 from tests.fakes.picture_searches import PictureSearches
 
-from kilocam.accounts import UserDirectory
-from kilocam.accounts.sessions import SessionManager
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import Contribution, SkipReason, TimedBox
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.ask.ask import AskEndpoints
 from kilocam.api.endpoints.ask.reads import AnswerSources
 from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
@@ -48,15 +48,15 @@ from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.api.endpoints.search.by_words import SearchEndpoints
 from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
 from kilocam.api.endpoints.system.operation_states import OperationStateEndpoints
-from kilocam.api.picture_checks import PictureChecks
+from kilocam.events.visibility.picture_checks import PictureChecks
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.api.rate_limit import RateLimit
-from kilocam.api.regions.object_paths import PathLookup
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.sites.regions.object_paths import PathLookup
 from kilocam.api.rest import mount_endpoints
-from kilocam.api.sites.regions import Regions
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.ask import AskService
 from kilocam.core import CameraKey, GapCause
-from kilocam.database import TenantDatabase
+from kilocam.core.database import TenantDatabase
 from kilocam.events import (
     BackfillRequestStore,
     ChangeFeed,
@@ -66,14 +66,14 @@ from kilocam.events import (
     WindowWriter,
 )
 from kilocam.fleet import CameraInput, Fleet, Keyring, KeyUse, Principal, Role, load_camera_rules
-from kilocam.ingest.tenant_networks import TenantNetworks
-from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.playback import MediaUrlKeys, Playback
-from kilocam.record import Archive
-from kilocam.reports.digest.daily_digest import DigestService
-from kilocam.reports.story.facts import PathStore
-from kilocam.roles.api.vision_worker import LocalVisionModel
-from kilocam.visual_search.picture_checks.service import PictureCheckService
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.recording.playback import MediaUrlKeys, Playback
+from kilocam.recording.log import Archive
+from kilocam.events.reports.digest.daily_digest import DigestService
+from kilocam.events.reports.story.facts import PathStore
+from kilocam.run.roles.api.vision_worker import LocalVisionModel
+from kilocam.events.visual_search.picture_checks.service import PictureCheckService
 
 YARD = CameraKey("default", "yard")
 VAULT = CameraKey("other", "vault")

@@ -4,7 +4,7 @@ import struct
 
 from tests.fakes.pieces import track
 
-from kilocam.rtsp import frame
+from kilocam.media.rtsp import frame
 
 VIDEO = track()
 KEY_FRAME, OTHER_FRAME = b"\x65\x88\x84\x21", b"\x41\x9a\x24\x6c"

@@ -9,10 +9,10 @@ from pathlib import Path
 from typing import TypeVar
 
 import av
-from bench.harness.requirements import cache_of_tests
+from testlib.requirements import cache_of_tests
 from blake3 import blake3
 
-from kilocam import media
+from kilocam.media import codecs as media
 
 T = TypeVar("T")
 

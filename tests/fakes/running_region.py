@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import httpx
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import NO_OCR, POLL_S, RunningKilocam, running_kilocam
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import NO_OCR, POLL_S, RunningKilocam, running_kilocam
 from bench.regions import signed_in_user
 from tests.fakes.whole_api import ok
 

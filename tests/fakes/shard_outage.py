@@ -4,9 +4,9 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 import asyncpg
-from bench.harness.postgres import Installation
+from testlib.postgres import Installation
 
-from kilocam.database import ADMIN
+from kilocam.core.database import ADMIN
 
 _END_SESSIONS = "select pg_terminate_backend(pid, 30000) from pg_stat_activity where datname = $1"
 

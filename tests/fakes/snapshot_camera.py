@@ -12,7 +12,7 @@ from urllib.request import parse_http_list, parse_keqv_list
 
 from tests.fakes.listening import listening
 
-from kilocam.media import PatternSpec, draw_pattern, encode_jpeg
+from kilocam.media.codecs import PatternSpec, draw_pattern, encode_jpeg
 
 LOGIN = "admin:p%40ss"
 _BASIC = "Basic YWRtaW46cEBzcw=="

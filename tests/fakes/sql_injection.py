@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from typing import Any
 
 import asyncpg
-from bench.harness.postgres import SECRETS, Installation
+from testlib.postgres import SECRETS, Installation
 
-from kilocam.database.credentials import ADMIN, APP
-from kilocam.database.tenant_database import TenantProofSigner
+from kilocam.core.database.credentials import ADMIN, APP
+from kilocam.core.database.tenant_database import TenantProofSigner
 
 VICTIM, ATTACKER = "victim", "mallory"
 VICTIMS_WORD = "only-for-the-victim"

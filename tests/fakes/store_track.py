@@ -15,11 +15,11 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.ids import make_timed_id
 from kilocam.core.settings import load_settings
 from kilocam.core.types.analysis_results import TimedBox
-from kilocam.database import ControlDatabase, TenantDatabase
+from kilocam.core.database import ControlDatabase, TenantDatabase
 from kilocam.events import SiteEvent, SiteEventStore
 from kilocam.events.partitions import create_partitions
 from kilocam.fleet import load_camera_rules
-from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
+from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 
 
 async def main(data: str, config: str, label: str) -> None:

@@ -5,14 +5,14 @@ from contextlib import closing
 from functools import partial
 from pathlib import Path
 
-from bench.harness.clock import FakeClock
-from bench.harness.event_times import FakeEventTimes
+from testlib.clock import FakeClock
+from testlib.event_times import FakeEventTimes
 from tests.fakes.pieces import GATE, START_US, YARD, piece, session
 
 from kilocam.core import CameraKey
 from kilocam.core.erasure_list import ErasureList
 from kilocam.core.settings import StorageSettings
-from kilocam.object_store import (
+from kilocam.recording.object_store import (
     Bucket,
     StoredFootage,
     StoreMachine,
@@ -20,10 +20,10 @@ from kilocam.object_store import (
     StoreVerifier,
     Thinning,
 )
-from kilocam.object_store.local_files import MARK_DELAY_US
-from kilocam.record import Archive, Damage, LogOptions, LogWriter, RetentionPolicy
-from kilocam.record.maintain.rewrite import rewrite_file
-from kilocam.rtsp.frame_cutter import RtpFrameCutter
+from kilocam.recording.object_store.local_files import MARK_DELAY_US
+from kilocam.recording.log import Archive, Damage, LogOptions, LogWriter, RetentionPolicy
+from kilocam.recording.log.maintain.rewrite import rewrite_file
+from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 
 S = 1_000_000
 DAY = 86_400 * S

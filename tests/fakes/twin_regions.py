@@ -5,22 +5,23 @@ from contextlib import asynccontextmanager, nullcontext
 from dataclasses import dataclass
 from unittest.mock import AsyncMock, patch
 
-from bench.harness.footage import FootageSpec, store_footage
-from bench.harness.sample_windows import T0, S
+from testlib.footage import FootageSpec, store_footage
+from testlib.sample_windows import T0, S
 from tests.fakes.linked_sites import LinkedSites, linked_sites
 from tests.fakes.picture_searches import FakeEmbedder
 from tests.fakes.whole_api import WholeApi, ok, whole_api
 from tests.integration.api.test_picture_checks import ScriptedVision
 
 from kilocam.analysis import TimedBox, event_id
-from kilocam.api import rate_limit
-from kilocam.api.sites import links, regions
+from kilocam.fleet.access import rate_limit
+from kilocam.sites.calls import links
+from kilocam.sites.calls import region_calls as regions
 from kilocam.core import CameraKey
 from kilocam.core.units import HOUR_US
 from kilocam.events import EventsUnavailable
 from kilocam.events.store.site_events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.fleet import load_camera_rules
-from kilocam.roles.api import application, picture_searches
+from kilocam.run.roles.api import application, picture_searches
 
 CAMERAS = ("north-gate", "north-yard", "south-gate", "south-yard")
 _HOMES = ("", "north", "south", "single")

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import numpy as np
 from av.video.frame import VideoFrame
-from bench.harness.footage import open_log
+from testlib.footage import open_log
 from tests.fakes.encoded_footage import Recording, encode, pictures_of, record
 
 from kilocam.analysis import cache_directory

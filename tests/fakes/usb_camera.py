@@ -9,7 +9,7 @@ from fractions import Fraction
 from pathlib import Path
 
 import av
-from bench.harness.requirements import require
+from testlib.requirements import require
 
 WIDTH, HEIGHT, FPS = 640, 480, 15
 _ENCODERS = {"MJPG": ("mjpeg", "yuvj420p"), "H264": ("libx264", "yuv420p")}

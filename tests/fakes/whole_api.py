@@ -11,9 +11,9 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 
 import httpx
-from bench.harness.footage import FootageSpec, store_footage
-from bench.harness.postgres import Installation as Database
-from bench.harness.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
+from testlib.footage import FootageSpec, store_footage
+from testlib.postgres import Installation as Database
+from testlib.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
 from prometheus_client import CollectorRegistry
 
 from kilocam.api.authentication import SESSION_COOKIE
@@ -21,12 +21,12 @@ from kilocam.core import CameraKey, format_time
 from kilocam.core.data_dir import DataDir
 from kilocam.core.metrics import Metrics
 from kilocam.core.settings import Settings
-from kilocam.database import TenantDatabase
+from kilocam.core.database import TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import SYSTEM, Principal, Role, load_camera_rules
-from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
-from kilocam.roles.api.application import ApiApplication, build_application
-from kilocam.roles.api.stores import ApiStores, open_stores
+from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
+from kilocam.run.roles.api.application import ApiApplication, build_application
+from kilocam.run.roles.api.stores import ApiStores, open_stores
 
 YARD, VAULT = CameraKey("default", "yard"), CameraKey("other", "vault")
 PASSWORD = "correct horse"

@@ -8,17 +8,17 @@ from pathlib import Path
 import certifi
 import pytest
 import pytest_asyncio
-from bench.harness.postgres import Installation, PostgresServer, running_postgres
-from bench.harness.process_tree import with_own_cpu_share
+from testlib.postgres import Installation, PostgresServer, running_postgres
+from testlib.process_tree import with_own_cpu_share
 from fastapi.dependencies import models as fastapi_models
 from tests.fakes import ordinary_worker
 from tests.fakes.whole_api import WholeApi, store_ten_seconds, whole_api
 
 from kilocam.analysis.workers import worker_pool
 from kilocam.core.child_process import ChildProcess, start_process
-from kilocam.database import credentials
+from kilocam.core.database import credentials
 from kilocam.events.store import change_feed
-from kilocam.installation import model_manager
+from kilocam.run.installation import model_manager
 
 _SHARED: list[PostgresServer] = []
 

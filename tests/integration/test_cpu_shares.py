@@ -5,7 +5,7 @@ import select
 import signal
 import sys
 
-from kilocam.bench.recorder_process import process, wait_until
+from kilocam.cli.bench.recorder_process import process, wait_until
 from kilocam.core.machine.system_calls import open_process
 
 WAITING_TEST = """

@@ -7,13 +7,13 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from bench.harness.postgres import open_directory
-from bench.harness.s3 import S3Server
+from testlib.postgres import open_directory
+from testlib.s3 import S3Server
 from tests.released.make_data import STORE_SETTINGS, store_settings
 from tests.released.server import running
 
-from kilocam.engines.service_user import find_service_user
-from kilocam.object_store import Bucket
+from kilocam.run.engines.service_user import find_service_user
+from kilocam.recording.object_store import Bucket
 
 _FOLDERS = (file.parent for file in Path(__file__).parent.glob("*/data.tar.xz"))
 RELEASES = sorted(_FOLDERS, key=lambda folder: ("." in folder.name, folder.name))

@@ -20,7 +20,7 @@ from contextlib import closing
 from datetime import UTC, datetime
 from pathlib import Path
 
-from bench.harness.s3 import S3Server
+from testlib.s3 import S3Server
 from tests.released.server import running
 from tests.released.stored import (
     FILM_MINUTE,
@@ -32,15 +32,15 @@ from tests.released.stored import (
 )
 
 from kilocam.analysis import Contribution, StageCount, TimedBox, WindowResult, event_id
-from kilocam.bus import StreamPosition
+from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.database import ControlDatabase, TenantDatabase
+from kilocam.core.database import ControlDatabase, TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import load_camera_rules
-from kilocam.installation.installation import Installation
-from kilocam.object_store import Bucket
+from kilocam.run.installation.installation import Installation
+from kilocam.recording.object_store import Bucket
 
 HERE = Path(__file__).parent
 PORT = 18998

@@ -4,9 +4,9 @@ from contextlib import suppress
 from urllib.parse import urljoin
 
 import pytest
-from bench.harness.recorder_harness import wait_until
-from bench.harness.released_code import released_python
-from bench.harness.running_kilocam import POLL_S, between
+from testlib.recorder_harness import wait_until
+from testlib.released_code import released_python
+from testlib.running_kilocam import POLL_S, between
 from tests.fakes.running_region import running_region
 from tests.fakes.whole_api import ok
 

@@ -31,7 +31,7 @@ PROJECT = Dependencies(
         ("src/kilocam/pets/dog.py", "fixture walks"),
         ("src/kilocam/pets/queries.sql", "cat fixture walks"),
         ("src/kilocam/api/app.py", "app page walks"),
-        ("src/kilocam/web/page/src/main.tsx", "page"),
+        ("src/kilocam/api/web/page/src/main.tsx", "page"),
         ("src/kilocam/pets/migrations/0001_pets.sql", "app cat fixture manual page walks"),
         ("tests/unit/test_cat.py", "cat"),
         ("docs/tutorial.md", "manual"),

@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from bench.harness.requirements import cache_of_tests
+from testlib.requirements import cache_of_tests
 from tools import test_requirements
 from tools.test_requirements import describe_missing
 
@@ -17,7 +17,7 @@ ROOT = Path(__file__).parents[2]
 TESTS = """
 import subprocess
 import pytest
-from bench.harness.requirements import require
+from testlib.requirements import require
 
 @pytest.fixture
 def model():

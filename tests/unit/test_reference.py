@@ -18,7 +18,7 @@ def test_page_is_up_to_date(page: str) -> None:
 def test_example_of_the_log_format_lists_all_records() -> None:
     example = re.search(r"```python\n(.*?)```", (PAGES / "log-format.md").read_text(), re.DOTALL)
     assert example is not None
-    [file] = (ROOT / "tests/integration/record/golden").glob("*.kcw")
+    [file] = (ROOT / "tests/integration/recording/log/golden").glob("*.kcw")
     listed = subprocess.run(
         [sys.executable, "-c", example[1], file], capture_output=True, text=True, check=True
     ).stdout.splitlines()

@@ -40,7 +40,7 @@ def has_message() -> Callable[[str], bool]:
     # Not the page's folder, `web`: its packages are thousands of files.
     files = [*(ROOT / "src/kilocam").glob("[!w]*/**/*.py"), ROOT / "tools/platform_check.py"]
     modules = [file.read_text() for file in files]
-    page = "\n".join(e.read_text() for e in (ROOT / "src/kilocam/web/page/src").rglob("*.tsx"))
+    page = "\n".join(e.read_text() for e in (ROOT / "src/kilocam/api/web/page/src").rglob("*.tsx"))
 
     def has(text: str) -> bool:
         """Parsing all modules would take seconds."""

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from kilocam.alerts.match import Match
-from kilocam.database import Row, TenantDatabase, Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import Row, TenantDatabase, Transaction
+from kilocam.core.database.named_queries import load_queries
 from kilocam.events.transactions import event_transaction
 from kilocam.events.types import Event
 

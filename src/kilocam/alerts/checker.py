@@ -14,7 +14,7 @@ from kilocam.events.errors import EventsNotFound
 from kilocam.events.search.event_queries import EventQueries
 from kilocam.events.store.change_feed import ChangeFeed
 from kilocam.events.types import Event
-from kilocam.visual_search.picture_checks.types import PictureModels
+from kilocam.events.visual_search.picture_checks.types import PictureModels
 
 _POLL_S = 1.0
 _IDLE_POLL_S = 5.0

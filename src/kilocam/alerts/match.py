@@ -9,7 +9,7 @@ from typing import Generic, TypeVar
 
 from kilocam.alerts.condition import Condition
 from kilocam.core import Span
-from kilocam.database import Transaction
+from kilocam.core.database import Transaction
 from kilocam.events import Event, stored_labels
 from kilocam.events.plates.disclosure import LoadPlates
 from kilocam.events.types import AttributeFilter

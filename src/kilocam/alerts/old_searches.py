@@ -4,8 +4,8 @@ from contextlib import suppress
 
 from kilocam.alerts.request_words import alert_condition, mend_words
 from kilocam.alerts.search_terms import find_plate_keys, search_words
-from kilocam.database import Row, TenantDatabase
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import Row, TenantDatabase
+from kilocam.core.database.named_queries import load_queries
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.event_queries import EventQueries
 from kilocam.events.search.query_parser import SearchQuery, without_fillers

@@ -19,7 +19,7 @@ from kilocam.alerts.search_rows import Origin, parse_search, search_columns, sea
 from kilocam.alerts.types import Alert, AlertReference, SavedSearch, reference_from_row
 from kilocam.alerts.watch_cache import WatchCache
 from kilocam.core import Clock, SystemClock
-from kilocam.database import Row, TenantDatabase, Transaction, delete_in_batches
+from kilocam.core.database import Row, TenantDatabase, Transaction, delete_in_batches
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.search.event_queries import EventQueries, check_limit

@@ -7,7 +7,7 @@ from uuid import NAMESPACE_OID, uuid5
 from kilocam.alerts.condition import Condition
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.geometry import Box
-from kilocam.database import Row
+from kilocam.core.database import Row
 from kilocam.events.search.query_parser import names_any
 from kilocam.events.types import Event
 

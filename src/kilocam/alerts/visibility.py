@@ -5,8 +5,8 @@ from collections.abc import Sequence
 from kilocam.alerts.recognised_targets import may_see_names
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert, SavedSearch
-from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.mask_access import sees_unmasked
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.mask_access import sees_unmasked
 from kilocam.fleet.access.caller import Caller
 
 

@@ -12,7 +12,7 @@ from kilocam.core import ConfigError, KilocamError
 from kilocam.core.cache import Cache
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.units import find_timezone
-from kilocam.database import Transaction
+from kilocam.core.database import Transaction
 
 _MAX_WATCHES = 100_000
 """Of all tenants."""

@@ -20,7 +20,7 @@ async def find_devices() -> DecoderDevices:
     """Test the devices of this machine; gives those that take less CPU time than software."""
     if not await asyncio.to_thread(has_video_device):
         return ()
-    from kilocam.media.hwaccel import cheapest_devices, try_devices  # loads FFmpeg
+    from kilocam.media.codecs.hwaccel import cheapest_devices, try_devices  # loads FFmpeg
 
     return cheapest_devices(await try_devices())
 

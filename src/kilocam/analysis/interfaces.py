@@ -1,4 +1,4 @@
-"""Interfaces that the analysis service needs; `kilocam.roles` passes in the implementations."""
+"""Interfaces that the analysis service needs; `kilocam.run.roles` passes in the implementations."""
 
 from collections.abc import AsyncGenerator, Mapping, Sequence
 from typing import Protocol, TypeVar
@@ -6,7 +6,7 @@ from typing import Protocol, TypeVar
 from kilocam.analysis.detection.motion.motion_detection import Grey
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
-from kilocam.bus import LeaseChange, StreamBacklog, StreamPosition
+from kilocam.core.bus import LeaseChange, StreamBacklog, StreamPosition
 from kilocam.core import CameraKey, GopRef, Window
 from kilocam.core.light_values import light_value
 from kilocam.core.types.analysis_results import (

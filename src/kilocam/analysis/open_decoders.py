@@ -11,7 +11,7 @@ from itertools import takewhile
 from kilocam.analysis.picture_reader import EncodedPicture, SessionReader, StoredPicture
 from kilocam.analysis.pictures import Picture, PictureSource, StoredPieces
 from kilocam.core import CameraSession, Piece
-from kilocam.media.video_decoder import StreamDecoder
+from kilocam.media.codecs.video_decoder import StreamDecoder
 
 MAX_PIXELS = 25_000_000
 """Of one picture of each open decoder, which holds several: some 250 MB in all."""

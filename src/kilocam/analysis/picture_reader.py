@@ -20,7 +20,7 @@ from kilocam.analysis.key_frame import read_key_frame
 from kilocam.analysis.pictures import TOLERANCE_US, Picture, StoredPieces
 from kilocam.core import CameraSession, Piece, PieceFlag, Track
 from kilocam.core.types.accelerators import DecoderDevices
-from kilocam.media import (
+from kilocam.media.codecs import (
     DecodedPicture,
     DecodeError,
     FootageReader,
@@ -34,11 +34,11 @@ from kilocam.media import (
     open_residual_decoder,
     rtp_picture_format,
 )
-from kilocam.media.footage_reader import timestamp_at
-from kilocam.media.grey import reduce_luma
-from kilocam.media.hwaccel import DecoderSelector, device_decoder
-from kilocam.media.video_decoder import DecoderFactory
-from kilocam.rtsp import AccessUnit, AccessUnitReader, UnitKind
+from kilocam.media.codecs.footage_reader import timestamp_at
+from kilocam.media.codecs.grey import reduce_luma
+from kilocam.media.codecs.hwaccel import DecoderSelector, device_decoder
+from kilocam.media.codecs.video_decoder import DecoderFactory
+from kilocam.media.rtsp import AccessUnit, AccessUnitReader, UnitKind
 
 EncodedPicture: TypeAlias = tuple[Sample, PictureFormat]
 """The times of the sample are microseconds of wall time."""

@@ -72,7 +72,7 @@ def box_slices(box: Box, width: int, height: int) -> tuple[slice, slice]:
 
 
 class PieceSource(Protocol):
-    """Stored footage (`kilocam.record` or `kilocam.footage_server`)."""
+    """Stored footage (`kilocam.recording.log` or `kilocam.recording.footage_server`)."""
 
     async def read(self, key: CameraKey, from_us: int, to_us: int) -> StoredPieces:
         """Pieces of [from, to), from the last key frame at or before `from_us`; empty: none."""

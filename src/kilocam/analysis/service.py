@@ -40,7 +40,7 @@ from kilocam.analysis.streams.measurement import StreamMeasurement
 from kilocam.analysis.window_spans import trace_received, traced_analysis
 from kilocam.analysis.window_tasks import plan_task
 from kilocam.analysis.workers.task_batcher import batches_per_worker
-from kilocam.bus import (
+from kilocam.core.bus import (
     LeaseGranted,
     LeaseReturnRequested,
     LeaseRevoked,

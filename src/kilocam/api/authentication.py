@@ -12,9 +12,9 @@ from urllib.parse import urlsplit
 from starlette.requests import HTTPConnection
 from starlette.responses import Response
 
-from kilocam.accounts import UserDirectory
-from kilocam.accounts.sessions import LoginSession, SessionManager
-from kilocam.api.rate_limit import RateLimit
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.fleet.accounts.sessions import LoginSession, SessionManager
+from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.core import check_id
 from kilocam.fleet import (
     SYSTEM,

@@ -3,8 +3,8 @@
 from contextlib import suppress
 from dataclasses import dataclass
 
-from kilocam.accounts import UserDirectory
-from kilocam.evidence import Case, ShareLink
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.recording.evidence import Case, ShareLink
 from kilocam.fleet import DocumentStore, FleetNotFound, TokenStore
 from kilocam.fleet.access.caller import Caller
 

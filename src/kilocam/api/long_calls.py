@@ -6,9 +6,9 @@ from typing import Annotated, Any
 
 from pydantic import BaseModel, Field
 
-from kilocam.accounts import UserDirectory
+from kilocam.fleet.accounts import UserDirectory
 from kilocam.api.catalogue import In
-from kilocam.api.mask_access import added_masks, adding_masks
+from kilocam.events.visibility.mask_access import added_masks, adding_masks
 from kilocam.core import CameraKey, KilocamError, format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import Redactions
@@ -18,7 +18,7 @@ from kilocam.core.types.state_boxes import HISTORY_KIND
 from kilocam.fleet import AuditLog, Principal, Role, TokenStore
 from kilocam.fleet.access.caller import Caller, role_allows
 from kilocam.fleet.access.problem import Problem
-from kilocam.operations import (
+from kilocam.core.operations import (
     Finished,
     NewOperation,
     NextStep,

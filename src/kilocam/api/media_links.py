@@ -15,18 +15,18 @@ from fastapi import FastAPI, Header
 from starlette.requests import Request
 from starlette.responses import Response
 
-from kilocam.accounts.sessions import SessionManager
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.api.access_log import MEDIA_CHECK_PATH, MEDIA_PATH
 from kilocam.api.authentication import FORWARDED_PRINCIPAL, CallerAuthenticator, client_address
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, Catalogue, Endpoint
-from kilocam.api.rate_limit import RateLimit
+from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.core import CameraKey, now_us
 from kilocam.core.types.sub_streams import camera_of
 from kilocam.fleet import Principal, Role, Unauthenticated
 from kilocam.fleet.access.caller import Caller
-from kilocam.playback import MediaUrlRefused, NoSuchSegment, Playback
-from kilocam.playback.signed_urls import decode_base64url, encode_base64url, media_url_end_us
+from kilocam.recording.playback import MediaUrlRefused, NoSuchSegment, Playback
+from kilocam.recording.playback.signed_urls import decode_base64url, encode_base64url, media_url_end_us
 
 _LINK = re.compile(rf'{MEDIA_PATH}(?P<token>[^/]+)/[^"\n]+')
 _QUERY = "?viewer="

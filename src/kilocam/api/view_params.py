@@ -5,11 +5,11 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.stream_choice import StreamParams
+from kilocam.events.visibility.stream_choice import StreamParams
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet.access.problem import Problem
-from kilocam.media.fisheye import DewarpedArea
-from kilocam.playback import ViewOptions
+from kilocam.media.codecs.fisheye import DewarpedArea
+from kilocam.recording.playback import ViewOptions
 
 
 class FisheyeParams(ApiModel):

@@ -34,7 +34,7 @@ from kilocam.events.search.plate_mentions import names_lists
 from kilocam.events.search.query_parser import SearchQuery
 from kilocam.events.search.vocabulary import COLOURS, EVENT_WORDS, SOUND_WORDS
 from kilocam.fleet import InvalidField
-from kilocam.visual_search.picture_checks.questions import MAX_DESCRIPTION_LENGTH
+from kilocam.events.visual_search.picture_checks.questions import MAX_DESCRIPTION_LENGTH
 
 
 class MissingModel(UnusableAlert):

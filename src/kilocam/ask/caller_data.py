@@ -30,9 +30,9 @@ from kilocam.events.types import (
     SimilarEvent,
 )
 from kilocam.fleet.rules import CameraZone
-from kilocam.reports.digest.daily_digest import Digest, EventCounts
-from kilocam.reports.story.facts import ObjectPath
-from kilocam.visual_search.picture_checks.types import (
+from kilocam.events.reports.digest.daily_digest import Digest, EventCounts
+from kilocam.events.reports.story.facts import ObjectPath
+from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
     PictureModels,

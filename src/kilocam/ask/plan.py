@@ -20,7 +20,7 @@ from kilocam.events.search.vocabulary import (
     PERSON_WORDS,
 )
 from kilocam.events.types import Event
-from kilocam.visual_search.states.periods import is_state_change
+from kilocam.events.visual_search.states.periods import is_state_change
 
 PRESENT_US = 30_000_000
 """An event that ended so recently still goes on; analysis takes some time, too."""

@@ -47,7 +47,7 @@ from kilocam.events.search.query_parser import (
     without_fillers,
 )
 from kilocam.events.search.vocabulary import COLOURS
-from kilocam.llm import LlmError
+from kilocam.core.llm import LlmError
 
 
 class QuestionReader:

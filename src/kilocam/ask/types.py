@@ -9,7 +9,7 @@ from kilocam.alerts.condition import Condition
 from kilocam.ask.public_plan import Plan
 from kilocam.core.languages import ENGLISH
 from kilocam.events.types import Event
-from kilocam.reports.story.sentences import StoryClause
+from kilocam.events.reports.story.sentences import StoryClause
 
 BUILT_IN = "built-in"
 """Author of answers without a language model."""

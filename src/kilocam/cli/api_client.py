@@ -13,7 +13,7 @@ from urllib.parse import urlencode, urlsplit
 from kilocam.core import ConfigError, KilocamError, is_loopback
 from kilocam.core.data_dir import DataDir
 from kilocam.core.files import read_text_or_empty
-from kilocam.supervisor.status import running_supervisor
+from kilocam.run.supervisor.status import running_supervisor
 
 _TIMEOUT_S = 30.0
 _RETRY_S = 0.3

@@ -32,13 +32,13 @@ from kilocam.core import ConfigError, KilocamError
 from kilocam.core.erasure_list import ErasureList
 from kilocam.core.files import write_atomic
 from kilocam.core.types.erasures import Erasure
-from kilocam.database import HOME, DatabaseError
-from kilocam.engines.postgres import EmbeddedPostgres
-from kilocam.engines.postgres_backup import restore_database, running_database
-from kilocam.evidence import copy_clips
-from kilocam.installation.installation import Installation
-from kilocam.record import list_names, prepare_paths
-from kilocam.supervisor.status import DataLock
+from kilocam.core.database import HOME, DatabaseError
+from kilocam.run.engines.postgres import EmbeddedPostgres
+from kilocam.run.engines.postgres_backup import restore_database, running_database
+from kilocam.recording.evidence import copy_clips
+from kilocam.run.installation.installation import Installation
+from kilocam.recording.log import list_names, prepare_paths
+from kilocam.run.supervisor.status import DataLock
 
 FORMAT = 3
 _FORMAT_WITHOUT_SHARDS = 2

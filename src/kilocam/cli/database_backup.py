@@ -5,15 +5,15 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from kilocam.core import ConfigError
-from kilocam.database import DatabaseError, redact_url
-from kilocam.database.dump import DumpContents, read_dump
-from kilocam.database.dump_import import (
+from kilocam.core.database import DatabaseError, redact_url
+from kilocam.core.database.dump import DumpContents, read_dump
+from kilocam.core.database.dump_import import (
     import_dump,
     inspect_target,
     plan_migrations,
     set_data_aside,
 )
-from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
+from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

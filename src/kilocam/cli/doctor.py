@@ -37,16 +37,16 @@ from kilocam.core.files import read_text_or_empty
 from kilocam.core.machine.kernel_clock import synchronised_time_us
 from kilocam.core.settings import LlmSettings, Settings
 from kilocam.core.types.accelerators import Accelerator, with_accelerator
-from kilocam.enrichments.embeddings.image_model import check_embedding_model
-from kilocam.enrichments.worker import enrichment_command
-from kilocam.ingest import scanner_name
-from kilocam.installation.installation import Installation
-from kilocam.llm import llm_endpoint
-from kilocam.media.gstreamer_process import INSTALL_COMMAND, is_installed
-from kilocam.media.hwaccel import DeviceTrial, try_devices
-from kilocam.outputs import check_outputs
-from kilocam.record import DiskIdentities
-from kilocam.supervisor.status import running_supervisor
+from kilocam.analysis.enrichments.embeddings.image_model import check_embedding_model
+from kilocam.analysis.enrichments.worker import enrichment_command
+from kilocam.cameras.ingest import scanner_name
+from kilocam.run.installation.installation import Installation
+from kilocam.core.llm import llm_endpoint
+from kilocam.media.codecs.gstreamer_process import INSTALL_COMMAND, is_installed
+from kilocam.media.codecs.hwaccel import DeviceTrial, try_devices
+from kilocam.alerts.outputs import check_outputs
+from kilocam.recording.log import DiskIdentities
+from kilocam.run.supervisor.status import running_supervisor
 
 _MIN_OPEN_FILES = 4096
 _WRITE_TEST_MB = 64

@@ -8,7 +8,7 @@ from kilocam.cli.check_result import CheckResult
 from kilocam.core import KilocamError, format_time
 from kilocam.core.data_dir import DataDir
 from kilocam.core.problem_kinds import describe_problem
-from kilocam.supervisor.status import read_failures, running_supervisor
+from kilocam.run.supervisor.status import read_failures, running_supervisor
 
 
 def examine_health(data: DataDir) -> Iterator[CheckResult]:

@@ -13,15 +13,15 @@ from kilocam.cli.check_result import CheckResult
 from kilocam.core.machine.resources import machine_memory
 from kilocam.core.settings import LlmSettings
 from kilocam.core.types.model_states import VISION_MODEL
-from kilocam.llm import LlmError, LlmFailure, llm_endpoint
-from kilocam.llm.client import LanguageModel
-from kilocam.media import encode_jpeg
-from kilocam.model_catalogue.trial import known_picture
-from kilocam.roles.api.question_answering import LocalLanguageModel
-from kilocam.roles.api.vision_worker import LocalVisionModel
-from kilocam.visual_search.picture_checks.endpoint_model import EndpointVisionModel
-from kilocam.visual_search.picture_checks.interfaces import VisionModel
-from kilocam.visual_search.picture_checks.questions import PictureConditions
+from kilocam.core.llm import LlmError, LlmFailure, llm_endpoint
+from kilocam.core.llm.client import LanguageModel
+from kilocam.media.codecs import encode_jpeg
+from kilocam.analysis.model_catalogue.trial import known_picture
+from kilocam.run.roles.api.question_answering import LocalLanguageModel
+from kilocam.run.roles.api.vision_worker import LocalVisionModel
+from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointVisionModel
+from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
+from kilocam.events.visual_search.picture_checks.questions import PictureConditions
 
 _PICTURES = "model and pictures"
 _KNOWN = {"a camera": True, "a dog": False}

@@ -4,10 +4,10 @@ from contextlib import suppress
 
 from kilocam.cli.check_result import CheckResult
 from kilocam.core.units import format_size
-from kilocam.database import HOME, ControlDatabase, DatabaseError
-from kilocam.database.shard_health import check_replica, shard_problem
-from kilocam.installation.installation import Installation
-from kilocam.supervisor.status import running_supervisor
+from kilocam.core.database import HOME, ControlDatabase, DatabaseError
+from kilocam.core.database.shard_health import check_replica, shard_problem
+from kilocam.run.installation.installation import Installation
+from kilocam.run.supervisor.status import running_supervisor
 
 
 async def examine_shards(installation: Installation) -> list[CheckResult]:

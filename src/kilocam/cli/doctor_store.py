@@ -3,7 +3,7 @@
 from kilocam.cli.check_result import CheckResult
 from kilocam.core.settings import StorageSettings
 from kilocam.core.units import format_size
-from kilocam.object_store import Bucket, CatalogueReader, ObjectStoreError, try_store
+from kilocam.recording.object_store import Bucket, CatalogueReader, ObjectStoreError, try_store
 
 _NAME = "object store"
 _TIMEOUT_S = 10.0

@@ -103,14 +103,14 @@ def main() -> None:
         if module := COMMANDS.get(next(iter(sys.argv[1:]), "")):
             import_program(module)
         if built_in := os.environ.get("KILOCAM_BUILT_IN_CACHE"):
-            from kilocam.model_catalogue.built_in import use_built_in_cache
+            from kilocam.analysis.model_catalogue.built_in import use_built_in_cache
 
             use_built_in_cache(Path(built_in))
         cli(prog_name="kilocam")
     except KilocamError as error:
         if "--debug" in sys.argv:
             raise
-        from kilocam.supervisor.logging_setup import output_line
+        from kilocam.run.supervisor.logging_setup import output_line
 
         text = f"kilocam: {error}"
         click.echo(output_line(text, logging.ERROR) if sys.argv[1:2] == ["up"] else text, err=True)

@@ -10,7 +10,7 @@ from kilocam.cli.progress_line import ProgressLine
 from kilocam.core import KilocamError
 
 if TYPE_CHECKING:  # commands that only call the API start faster without the database's driver
-    from kilocam.operations import OperationRecord, OperationStore
+    from kilocam.core.operations import OperationRecord, OperationStore
 
 _POLL_S = 0.3
 _Json = Mapping[str, Any]

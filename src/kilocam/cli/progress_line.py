@@ -10,7 +10,7 @@ import time
 from typing import Self, TextIO
 
 from kilocam.core.units import format_size
-from kilocam.model_catalogue.progress import SetupProgress
+from kilocam.analysis.model_catalogue.progress import SetupProgress
 
 TERMINAL_EVERY_S = 0.2
 LOG_EVERY_S = 3.0

@@ -7,7 +7,7 @@ why. Packages are imported only for settings that need them, because recording w
 from kilocam.cli.startup import check_cameras
 from kilocam.core import ConfigError
 from kilocam.core.settings import Settings
-from kilocam.database import check_url
+from kilocam.core.database import check_url
 
 
 def check_settings(settings: Settings) -> None:
@@ -18,7 +18,7 @@ def check_settings(settings: Settings) -> None:
     """
     check_cameras(settings)
     if settings.stream:
-        from kilocam.outputs import check_outputs
+        from kilocam.alerts.outputs import check_outputs
 
         check_outputs(settings.stream)
     urls = {"database.url": settings.database.url, "database.read_url": settings.database.read_url}

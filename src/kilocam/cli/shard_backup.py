@@ -13,11 +13,11 @@ from pathlib import Path
 
 from kilocam.cli.database_backup import describe_dump, plan_database_restore
 from kilocam.core import ConfigError, KilocamError
-from kilocam.database import HOME, ControlDatabase, DatabaseError, Shard
-from kilocam.database.dump_export import DirectoryState, export_dump, read_directory
-from kilocam.engines.postgres_backup import back_up_database
+from kilocam.core.database import HOME, ControlDatabase, DatabaseError, Shard
+from kilocam.core.database.dump_export import DirectoryState, export_dump, read_directory
+from kilocam.run.engines.postgres_backup import back_up_database
 from kilocam.fleet.erasure import TenantErasure
-from kilocam.installation.installation import Installation
+from kilocam.run.installation.installation import Installation
 
 MOVE_WAIT_S = 3600.0
 _ATTEMPTS = 3

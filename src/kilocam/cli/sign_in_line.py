@@ -4,10 +4,10 @@ import os
 import shlex
 from typing import TextIO
 
-from kilocam.accounts.sessions import SessionManager
-from kilocam.database import SYSTEM
+from kilocam.fleet.accounts.sessions import SessionManager
+from kilocam.core.database import SYSTEM
 from kilocam.fleet import Principal, Role
-from kilocam.installation.installation import Installation
+from kilocam.run.installation.installation import Installation
 
 
 def sign_in_line(installation: Installation, url: str, output: TextIO | None) -> str:

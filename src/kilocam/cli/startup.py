@@ -20,25 +20,25 @@ from kilocam.core.compiled import COMPILED_VARIABLE
 from kilocam.core.data_dir import data_dir_error
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import Settings
-from kilocam.engines.nats import NatsEngine
+from kilocam.run.engines.nats import NatsEngine
 from kilocam.fleet import (
     InvalidField,
     InvalidFleetRequest,
     check_camera_url,
 )
-from kilocam.installation.assignment_file import declared_camera
-from kilocam.installation.installation import API_NAME, RECORDER_NAME, Installation
-from kilocam.installation.last_time import find_clock_shift, store_time_regularly
-from kilocam.installation.local_assignments import LocalAssignments
-from kilocam.installation.machine_identity import log_names, prepare_to_join
-from kilocam.installation.onvif_demand import OnvifDemand
-from kilocam.record import DiskIdentities, prepare_paths
-from kilocam.supervisor.child_spec import ChildScaling, ChildSpec, ChildTimeouts, RoleChild
-from kilocam.supervisor.logging_setup import output_line, set_up_logging
-from kilocam.supervisor.memory_watch import MemoryWatch
-from kilocam.supervisor.open_file_limit import raise_file_limit
-from kilocam.supervisor.status import DataLock
-from kilocam.supervisor.supervisor import Supervisor
+from kilocam.run.installation.assignment_file import declared_camera
+from kilocam.run.installation.installation import API_NAME, RECORDER_NAME, Installation
+from kilocam.run.installation.last_time import find_clock_shift, store_time_regularly
+from kilocam.run.installation.local_assignments import LocalAssignments
+from kilocam.run.installation.machine_identity import log_names, prepare_to_join
+from kilocam.run.installation.onvif_demand import OnvifDemand
+from kilocam.recording.log import DiskIdentities, prepare_paths
+from kilocam.run.supervisor.child_spec import ChildScaling, ChildSpec, ChildTimeouts, RoleChild
+from kilocam.run.supervisor.logging_setup import output_line, set_up_logging
+from kilocam.run.supervisor.memory_watch import MemoryWatch
+from kilocam.run.supervisor.open_file_limit import raise_file_limit
+from kilocam.run.supervisor.status import DataLock
+from kilocam.run.supervisor.supervisor import Supervisor
 
 ROLES = ("recorder", "control", "analyst", "api", "streams", "edge")
 EDGE_ROLES = ("recorder", "control", "analyst")
@@ -327,7 +327,7 @@ _MODULES = {
         for role in ("analyst", "api", "control", "machine", "onvif", "recorder", "restream")
     },
 }
-"""The entry module of a role in `kilocam.roles`, unless it has the name of the role."""
+"""The entry module of a role in `kilocam.run.roles`, unless it has the name of the role."""
 
 
 def _role(name: str, role: str, config: dict[str, object]) -> RoleChild:
@@ -335,7 +335,7 @@ def _role(name: str, role: str, config: dict[str, object]) -> RoleChild:
     return RoleChild(
         name=name,
         role=role,
-        entry=f"kilocam.roles.{_MODULES.get(role, role)}:main",
+        entry=f"kilocam.run.roles.{_MODULES.get(role, role)}:main",
         config=config,
         env={name: os.environ[name] for name in _PASSED_ON if os.environ.get(name)},
         limits=ChildTimeouts(boot_wait_s=boot_wait_s, stop_s=35.0 if role == "api" else 10.0),
@@ -408,6 +408,6 @@ def _monitor_stages(installation: Installation) -> list[list[ChildSpec]]:
     listen = installation.settings.metrics.listen
     if not listen:
         return []
-    from kilocam.roles.monitor import monitor_child
+    from kilocam.run.roles.monitor import monitor_child
 
     return [[monitor_child(listen, installation.data.run)]]

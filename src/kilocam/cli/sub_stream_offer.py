@@ -80,7 +80,7 @@ def examine_sub_streams(settings: "Settings", data: Path) -> Iterator[CheckResul
     """Name the cameras whose main stream is analysed, without connecting to one."""
     # Only `doctor` needs these; they would slow down each camera command.
     from kilocam.core.data_dir import DataDir
-    from kilocam.supervisor.status import running_supervisor
+    from kilocam.run.supervisor.status import running_supervisor
 
     ids = [each.id for each in settings.camera if _lacks_sub_stream(each.url, each.detect_url)]
     if running_supervisor(DataDir(data).run) is not None:

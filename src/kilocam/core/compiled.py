@@ -35,7 +35,7 @@ def load_compiled(name: str) -> CompiledModule:
     Each call reads the source, so keep the result.
 
     Args:
-        name: the full name, such as `kilocam.ingest._packet_loop`.
+        name: the full name, such as `kilocam.cameras.ingest._packet_loop`.
     """
     choice = os.environ.get(COMPILED_VARIABLE, "")
     switched_off = choice.removeprefix("off:").split(",") if choice.startswith("off:") else []

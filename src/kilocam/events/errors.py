@@ -16,10 +16,10 @@ The writers of analysis results raise `ResultDeferred` and `ResultRejected`
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from kilocam import database
+from kilocam.core import database
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.types.analysis_results import ResultRejected
-from kilocam.database import NoPartition, RowRejected, UnknownTenant
+from kilocam.core.database import NoPartition, RowRejected, UnknownTenant
 
 
 class EventsError(KilocamError):

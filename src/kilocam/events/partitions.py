@@ -16,7 +16,7 @@ from functools import lru_cache, partial
 from kilocam.core import parse_timed_id
 from kilocam.core.ids import MAX_BEFORE_ID_US
 from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US, SECOND_US
-from kilocam.database import (
+from kilocam.core.database import (
     HOME,
     SYSTEM,
     ControlDatabase,

@@ -13,7 +13,7 @@ from kilocam.core.types.event_attributes import EventAttributes
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF, UNKNOWN
 from kilocam.core.types.plates import KnownPlate, PlateFilter, PlateMatch
-from kilocam.database import Row
+from kilocam.core.database import Row
 from kilocam.events.columns import decode_attributes
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase

@@ -6,7 +6,7 @@ Never does: HTTP; connect to a camera; show a credential.
 Start reading at: `fleet.py`, then `event_sourcing.py`.
 """
 
-from kilocam.database import SYSTEM
+from kilocam.core.database import SYSTEM
 from kilocam.fleet.audit_log import AuditEntry, AuditLog
 from kilocam.fleet.camera_csv import read_camera_csv, write_camera_csv
 from kilocam.fleet.camera_details import (

@@ -4,8 +4,8 @@ from dataclasses import dataclass
 from typing import Literal
 
 from kilocam.core import CameraKey
-from kilocam.database import TenantDatabase
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import TenantDatabase
+from kilocam.core.database.named_queries import load_queries
 from kilocam.fleet.errors import FleetConflict
 from kilocam.fleet.event_sourcing import tenant_transaction
 

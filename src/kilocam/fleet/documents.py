@@ -6,8 +6,8 @@ from typing import ClassVar, Self, TypeVar
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from kilocam.database import TenantDatabase, Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import TenantDatabase, Transaction
+from kilocam.core.database.named_queries import load_queries
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import tenant_transaction
 

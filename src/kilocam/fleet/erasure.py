@@ -9,19 +9,19 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 
 from kilocam.core import check_id
-from kilocam.database import HOME, SYSTEM, ControlDatabase, DatabaseError, SchemaLocation
-from kilocam.database.moves.tenant_rows import (
+from kilocam.core.database import HOME, SYSTEM, ControlDatabase, DatabaseError, SchemaLocation
+from kilocam.core.database.moves.tenant_rows import (
     CountRows,
     delete_rows,
     estimate_sizes,
     list_tables,
     row_session,
 )
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database.named_queries import load_queries
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, map_fleet_errors
 from kilocam.fleet.tenant_moves import lock_moves, moving_conflict, report_rows
 from kilocam.fleet.types import DEFAULT_TENANT
-from kilocam.operations import (
+from kilocam.core.operations import (
     Finished,
     NewOperation,
     NextStep,

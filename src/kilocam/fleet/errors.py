@@ -15,7 +15,7 @@ KilocamError
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from kilocam import database
+from kilocam.core import database
 from kilocam.core import ConfigError, KilocamError
 
 

@@ -9,7 +9,7 @@ from kilocam.core import CameraKey, Clock, SystemClock, check_id
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.camera_address import CameraHosts, connected_hosts
-from kilocam.database import (
+from kilocam.core.database import (
     HOME,
     SYSTEM,
     Row,
@@ -18,7 +18,7 @@ from kilocam.database import (
     UnknownTenant,
     load_last_known,
 )
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database.named_queries import load_queries
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.camera_names import load_camera_names
 from kilocam.fleet.camera_rows import CameraRows, camera_from_row

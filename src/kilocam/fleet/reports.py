@@ -11,7 +11,7 @@ from typing import ClassVar, Generic, Self, TypeVar
 
 from kilocam.core import now_us
 from kilocam.core.units import MINUTE_US
-from kilocam.database import SYSTEM
+from kilocam.core.database import SYSTEM
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetUnavailable
 

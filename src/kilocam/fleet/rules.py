@@ -30,8 +30,8 @@ from kilocam.core.types.camera_rules import (
 )
 from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.zone_name import ZoneName
-from kilocam.database import Row, TenantDatabase, Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import Row, TenantDatabase, Transaction
+from kilocam.core.database.named_queries import load_queries
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import (

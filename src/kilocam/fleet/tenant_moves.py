@@ -6,13 +6,13 @@ from functools import partial
 
 from kilocam.core import check_id
 from kilocam.core.units import format_size
-from kilocam.database import SYSTEM, ControlDatabase, Row, Transaction
-from kilocam.database.moves.tenant_move import TenantMove
-from kilocam.database.moves.tenant_rows import CountRows, estimate_sizes
-from kilocam.database.named_queries import load_queries
-from kilocam.database.shard_survey import choose_shard
+from kilocam.core.database import SYSTEM, ControlDatabase, Row, Transaction
+from kilocam.core.database.moves.tenant_move import TenantMove
+from kilocam.core.database.moves.tenant_rows import CountRows, estimate_sizes
+from kilocam.core.database.named_queries import load_queries
+from kilocam.core.database.shard_survey import choose_shard
 from kilocam.fleet.errors import FleetConflict, FleetNotFound
-from kilocam.operations import (
+from kilocam.core.operations import (
     Finished,
     NewOperation,
     NextStep,
@@ -21,7 +21,7 @@ from kilocam.operations import (
     OperationRun,
     insert_operation,
 )
-from kilocam.operations.worker import MAX_RUNNING_ALIKE
+from kilocam.core.operations.worker import MAX_RUNNING_ALIKE
 
 _SQL = load_queries("kilocam.fleet", "tenant_moves.sql")
 _COPIED = 0.8

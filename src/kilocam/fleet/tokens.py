@@ -20,8 +20,8 @@ from kilocam.core import Clock, ConfigError, RetryDelay, check_id
 from kilocam.core.cache import Cache
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.units import DAY_US, HOUR_US
-from kilocam.database import SYSTEM, Row, TenantDatabase
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import SYSTEM, Row, TenantDatabase
+from kilocam.core.database.named_queries import load_queries
 from kilocam.fleet.errors import (
     FleetConflict,
     FleetNotFound,

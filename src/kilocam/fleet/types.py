@@ -7,7 +7,7 @@ from typing import Any, Generic, TypeVar
 
 from kilocam.core import CameraKey
 from kilocam.core.types.camera_options import DEFAULT_OPTIONS, CameraOptions, Transport
-from kilocam.database import SYSTEM
+from kilocam.core.database import SYSTEM
 from kilocam.fleet.errors import Forbidden
 
 Item = TypeVar("Item")

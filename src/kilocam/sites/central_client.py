@@ -19,8 +19,8 @@ import httpx2
 
 from kilocam.core import Clock, parse_retry_after
 from kilocam.core.settings import EdgeSettings
-from kilocam.outputs.errors import OutputRefused, OutputUnavailable, RemoteDiskFull
-from kilocam.outputs.webhook import ANSWER_S, CONNECT_S, PERMANENT_STATUSES
+from kilocam.alerts.outputs.errors import OutputRefused, OutputUnavailable, RemoteDiskFull
+from kilocam.alerts.outputs.webhook import ANSWER_S, CONNECT_S, PERMANENT_STATUSES
 from kilocam.sites.bandwidth import MIN_PART_BYTES, PART_S, BandwidthLimiter
 from kilocam.sites.central_route import CentralRoute
 from kilocam.sites.link_health import note_clock

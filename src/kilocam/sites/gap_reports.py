@@ -16,7 +16,7 @@ from pydantic import TypeAdapter
 from kilocam.core import CameraKey, now_us
 from kilocam.core.files import write_atomic
 from kilocam.core.units import DAY_US, MINUTE_US
-from kilocam.record import Archive, coverage_records
+from kilocam.recording.log import Archive, coverage_records
 from kilocam.sites.central_client import CentralClient
 from kilocam.sites.uplink import FootageUpload
 

@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from kilocam.core import RetryDelay, now_us
 from kilocam.fleet.documents import Document, DocumentStore
-from kilocam.outputs import ChangeSource, OutgoingBatch
+from kilocam.alerts.outputs import ChangeSource, OutgoingBatch
 
 _log = logging.getLogger(__name__)
 

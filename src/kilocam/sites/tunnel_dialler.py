@@ -20,7 +20,7 @@ from websockets.typing import Subprotocol
 from kilocam.core import RetryDelay
 from kilocam.core.retry import backoff
 from kilocam.core.settings import EdgeSettings
-from kilocam.outputs.errors import OutputUnavailable
+from kilocam.alerts.outputs.errors import OutputUnavailable
 from kilocam.sites.bandwidth import BandwidthLimiter
 from kilocam.sites.central_route import CentralRoute
 from kilocam.sites.tunnel import (

@@ -19,10 +19,10 @@ from kilocam.core.failures import LastingFailure
 from kilocam.core.settings import EdgeSettings
 from kilocam.core.types.event_attributes import ATTRIBUTES
 from kilocam.events.imported_ranges import ImportedRange
-from kilocam.outputs.errors import OutputRefused, RemoteDiskFull
-from kilocam.outputs.interfaces import OutgoingEvent
-from kilocam.record import MAX_CLOCK_AHEAD_US, FootageLocked
-from kilocam.record.scratch_key import ScratchKey
+from kilocam.alerts.outputs.errors import OutputRefused, RemoteDiskFull
+from kilocam.alerts.outputs.interfaces import OutgoingEvent
+from kilocam.recording.log import MAX_CLOCK_AHEAD_US, FootageLocked
+from kilocam.recording.log.scratch_key import ScratchKey
 from kilocam.sites.central_client import CentralClient, UnknownCall
 
 _log = logging.getLogger(__name__)

@@ -14,7 +14,7 @@ from playwright.sync_api import Page, Route
 from tests.acceptance.page.shared_system import RunningSystem, numbers_near
 
 from kilocam.core import format_time
-from kilocam.media import read_frame_number
+from kilocam.media.codecs import read_frame_number
 
 NewPage = Callable[..., Page]
 """The fixture `new_page`."""

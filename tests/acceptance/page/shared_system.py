@@ -14,23 +14,23 @@ from typing import Any, TypeVar
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
-from bench.harness.footage import Change, FootageSpec, Loss, Outage, Truth, store_footage
-from bench.harness.page_user import BOOT_S, REFUSED, KilocamProcess
-from bench.harness.postgres import open_directory
-from bench.harness.process_tree import ProcessTree
-from bench.harness.recorder_harness import simulated_cameras
+from testlib.footage import Change, FootageSpec, Loss, Outage, Truth, store_footage
+from testlib.page_user import BOOT_S, REFUSED, KilocamProcess
+from testlib.postgres import open_directory
+from testlib.process_tree import ProcessTree
+from testlib.recorder_harness import simulated_cameras
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult, event_id
-from kilocam.bus import StreamPosition
+from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
-from kilocam.database import TenantDatabase
+from kilocam.core.database import TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import CameraInput, Fleet, Keyring, Role
-from kilocam.installation.installation import Installation
-from kilocam.media import PatternSpec
-from kilocam.simulate import CameraGroup, Ledger
+from kilocam.run.installation.installation import Installation
+from kilocam.media.codecs import PatternSpec
+from kilocam.cameras.simulate import CameraGroup, Ledger
 
 T = TypeVar("T")
 

@@ -1,7 +1,7 @@
 """The editor of alerts: a sentence and a form for one condition, and the ways that lead to it."""
 
 import pytest
-from bench.harness.page_user import PASSWORD, Person
+from testlib.page_user import PASSWORD, Person
 from playwright.sync_api import expect
 from tests.acceptance.page.screen import PHONE, WIDER, NewPage, open_camera
 from tests.acceptance.page.shared_system import RunningSystem

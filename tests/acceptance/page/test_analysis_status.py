@@ -9,7 +9,7 @@ from kilocam.analysis import (
     StageCount,
     WindowResult,
 )
-from kilocam.bus import StreamPosition
+from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window, wilson_interval
 from kilocam.events import WindowWriter
 

@@ -5,8 +5,8 @@ import re
 import time
 from typing import Any
 
-from bench.harness.accessibility import find_serious_faults
-from bench.harness.many_events import seed_installation
+from testlib.accessibility import find_serious_faults
+from testlib.many_events import seed_installation
 from playwright.sync_api import Locator, Page, Route, expect
 from tests.acceptance.page.screen import PHONE, NewPage
 from tests.acceptance.page.shared_system import RunningSystem, see

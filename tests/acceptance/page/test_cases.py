@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
 import pytest
-from bench.harness.page_user import Person
+from testlib.page_user import Person
 from playwright.sync_api import expect
 from tests.acceptance.page.screen import PHONE, WIDER, eventually
 from tests.acceptance.page.shared_system import see

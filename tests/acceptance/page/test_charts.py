@@ -5,8 +5,8 @@ from datetime import datetime
 from zoneinfo import ZoneInfo
 
 import pytest
-from bench.harness.accessibility import find_serious_faults
-from bench.harness.page_user import REFUSED
+from testlib.accessibility import find_serious_faults
+from testlib.page_user import REFUSED
 from playwright.sync_api import Page, expect
 from tests.acceptance.page.screen import PHONE, NewPage
 from tests.acceptance.page.shared_system import RunningSystem

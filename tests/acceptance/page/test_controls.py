@@ -7,17 +7,17 @@ from contextlib import ExitStack, contextmanager
 from types import SimpleNamespace
 
 import pytest
-from bench.harness.accessibility import find_serious_faults
-from bench.harness.page_user import CHROMIUM_ARGUMENTS, KilocamProcess
-from bench.harness.postgres import open_directory
-from bench.harness.requirements import find_chromium
+from testlib.accessibility import find_serious_faults
+from testlib.page_user import CHROMIUM_ARGUMENTS, KilocamProcess
+from testlib.postgres import open_directory
+from testlib.requirements import find_chromium
 from playwright.sync_api import Page, expect
 from tests.acceptance.page.screen import PHONE, SHOWS
 from tests.fakes.ptz_camera import decode, pitch_of, tone
 
-from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
-from kilocam.simulate.onvif.fleet import serve_devices, with_sub_streams
-from kilocam.simulate.onvif.ptz import add_ptz
+from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
+from kilocam.cameras.simulate.onvif.fleet import serve_devices, with_sub_streams
+from kilocam.cameras.simulate.onvif.ptz import add_ptz
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 HERTZ = 700

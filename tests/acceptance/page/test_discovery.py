@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 import pytest
-from bench.harness.page_user import SIZES, Person
+from testlib.page_user import SIZES, Person
 from bench.onvif_camera import LOGIN, empty_installation, find_cameras
 from playwright.sync_api import expect
 

@@ -4,16 +4,16 @@ import time
 from collections.abc import Iterator
 
 import pytest
-from bench.harness.browsers import ENGINES, Browser, open_browser
-from bench.harness.live_cameras import FPS, live_cameras
-from bench.harness.live_view import NUMBER_OF, open_wall, wait_for
-from bench.harness.many_events import EventSeed, seed_installation
-from bench.harness.recorder_harness import simulated_cameras
+from testlib.browsers import ENGINES, Browser, open_browser
+from testlib.live_cameras import FPS, live_cameras
+from testlib.live_view import NUMBER_OF, open_wall, wait_for
+from testlib.many_events import EventSeed, seed_installation
+from testlib.recorder_harness import simulated_cameras
 from tests.acceptance.page.shared_system import RunningSystem
 
 from kilocam.core import format_time
 from kilocam.fleet import CameraInput
-from kilocam.simulate import CameraGroup
+from kilocam.cameras.simulate import CameraGroup
 
 pytestmark = pytest.mark.timeout(400)
 CAMERAS = ("jitter", "skips", "g711-loss", "h265")

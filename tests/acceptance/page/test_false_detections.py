@@ -4,9 +4,9 @@ import time
 from contextlib import ExitStack
 
 import pytest
-from bench.harness.page_user import PASSWORD, SIZES, KilocamProcess, Person
-from bench.harness.postgres import open_directory
-from bench.harness.recorder_harness import wait_until
+from testlib.page_user import PASSWORD, SIZES, KilocamProcess, Person
+from testlib.postgres import open_directory
+from testlib.recorder_harness import wait_until
 from playwright.sync_api import expect
 from tests.fakes.poster_scene import poster_film
 

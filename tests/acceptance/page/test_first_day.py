@@ -10,7 +10,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from bench.harness.page_user import (
+from testlib.page_user import (
     CHROMIUM_ARGUMENTS,
     PASSWORD,
     SIZES,
@@ -18,16 +18,16 @@ from bench.harness.page_user import (
     KilocamProcess,
     Person,
 )
-from bench.harness.postgres import open_directory
-from bench.harness.recorder_harness import wait_until
-from bench.harness.requirements import find_chromium
+from testlib.postgres import open_directory
+from testlib.recorder_harness import wait_until
+from testlib.requirements import find_chromium
 from playwright.sync_api import expect
 
 from kilocam.analysis import cache_directory
-from kilocam.simulate.demo_cameras import DemoFootage
-from kilocam.web import page_directory
+from kilocam.cameras.simulate.demo_cameras import DemoFootage
+from kilocam.api.web import page_directory
 
-PLAN = Path(__file__).parents[3] / "src/kilocam/web/page/icon.png"
+PLAN = Path(__file__).parents[3] / "src/kilocam/api/web/page/icon.png"
 
 
 @pytest.fixture

@@ -5,8 +5,8 @@ import re
 import httpx
 import numpy as np
 import pytest
-from bench.harness.accessibility import find_serious_faults
-from bench.harness.page_user import REFUSED
+from testlib.accessibility import find_serious_faults
+from testlib.page_user import REFUSED
 from playwright.sync_api import Page, Route, expect
 from tests.acceptance.page.screen import PHONE, NewPage
 from tests.acceptance.page.shared_system import ROUTE_CAMERAS, RunningSystem

@@ -2,7 +2,7 @@
 
 import re
 
-from bench.harness.accessibility import find_serious_faults
+from testlib.accessibility import find_serious_faults
 from playwright.sync_api import Page, expect
 from tests.acceptance.page.large_fleet import SINCE, pretend_cameras
 from tests.acceptance.page.screen import WIDER, NewPage, advance_until

@@ -3,7 +3,7 @@
 import subprocess
 
 import pytest
-from bench.harness.page_user import PATIENCE_MS, Person
+from testlib.page_user import PATIENCE_MS, Person
 from playwright.sync_api import expect
 from tests.acceptance.page.screen import drop_files, eventually, hold_requests
 

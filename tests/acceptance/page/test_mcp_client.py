@@ -17,7 +17,7 @@ from mcp.types import BlobResourceContents
 from tests.acceptance.page.shared_system import RunningSystem, numbers_near, see
 
 from kilocam.core import format_time
-from kilocam.media import read_frame_number
+from kilocam.media.codecs import read_frame_number
 
 S = 1_000_000
 

@@ -1,6 +1,6 @@
 """The list of operations, with one that has succeeded and one that has failed."""
 
-from bench.harness.page_user import Person
+from testlib.page_user import Person
 from playwright.sync_api import expect
 from tests.acceptance.page.screen import WIDER
 

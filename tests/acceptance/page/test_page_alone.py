@@ -9,7 +9,7 @@ from urllib.parse import unquote
 import pytest
 from playwright.sync_api import Browser, Page, Request, Route, expect
 
-from kilocam.web import page_directory
+from kilocam.api.web import page_directory
 
 SIMILAR = "#/search?like=0"
 SITE = "http://kilocam.test"

@@ -1,6 +1,6 @@
 """Each view on the narrow screen of a phone."""
 
-from bench.harness.recorder_harness import wait_until
+from testlib.recorder_harness import wait_until
 from playwright.sync_api import Page, expect
 from tests.acceptance.page.screen import WIDER, grab, open_camera, settle
 from tests.acceptance.page.shared_system import RunningSystem, see

@@ -20,7 +20,7 @@ from tests.acceptance.page.screen import (
 from tests.acceptance.page.shared_system import RunningSystem
 
 from kilocam.core import CameraKey
-from kilocam.record import Archive
+from kilocam.recording.log import Archive
 
 PAST = "at => Number(document.querySelector('[data-testid=moment]').dataset.now) >= at"
 

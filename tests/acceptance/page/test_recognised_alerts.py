@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from bench.harness.page_user import PASSWORD, REFUSED, Person
+from testlib.page_user import PASSWORD, REFUSED, Person
 from playwright.sync_api import expect
 from tests.acceptance.page.screen import DESKTOP, PHONE, WIDER
 from tests.acceptance.page.test_alerts import alert_of, filled, says

@@ -4,8 +4,8 @@ import os
 import signal
 
 import pytest
-from bench.harness.recorder_harness import wait_until
-from bench.harness.running_kilocam import running_kilocam
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import running_kilocam
 from playwright.sync_api import expect
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]

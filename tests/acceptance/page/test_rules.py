@@ -9,7 +9,7 @@ from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 import pytest
-from bench.harness.accessibility import find_serious_faults
+from testlib.accessibility import find_serious_faults
 from playwright.sync_api import Page, expect
 from tests.acceptance.page.screen import (
     DESKTOP,
@@ -23,9 +23,9 @@ from tests.acceptance.page.screen import (
 from tests.acceptance.page.shared_system import RunningSystem
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult, event_id
-from kilocam.bus import StreamPosition
+from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
-from kilocam.database import TenantDatabase
+from kilocam.core.database import TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import Keyring, load_camera_rules
 

@@ -29,9 +29,9 @@ from kilocam.analysis import (
 )
 from kilocam.analysis.pictures import box_slices
 from kilocam.core import Window, format_time
-from kilocam.database import TenantDatabase
-from kilocam.enrichments.embeddings.image_model import UploadedImageEmbedder
-from kilocam.enrichments.embeddings.types import ImageEmbeddingTask
+from kilocam.core.database import TenantDatabase
+from kilocam.analysis.enrichments.embeddings.image_model import UploadedImageEmbedder
+from kilocam.analysis.enrichments.embeddings.types import ImageEmbeddingTask
 from kilocam.events import SimilarityIndex
 
 DROP = """([type, data]) => {

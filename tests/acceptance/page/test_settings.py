@@ -1,7 +1,7 @@
 """Retention, tokens, outputs and the table of cameras are handled in Settings."""
 
 import pytest
-from bench.harness.page_user import REFUSED, SIZES, Person
+from testlib.page_user import REFUSED, SIZES, Person
 from playwright.sync_api import expect
 from tests.acceptance.page.screen import WIDER
 

@@ -12,7 +12,7 @@ from playwright.sync_api import Page, expect
 from tests.acceptance.page.screen import eventually, grab, numbers_while_grabbed, open_camera
 from tests.acceptance.page.shared_system import RunningSystem
 
-from kilocam.record import Archive, coverage_records
+from kilocam.recording.log import Archive, coverage_records
 
 
 class SimulatedSite:

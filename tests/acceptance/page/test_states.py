@@ -1,8 +1,8 @@
 """State boxes in the page."""
 
 import pytest
-from bench.harness.accessibility import find_serious_faults
-from bench.harness.state_scenes import drawn_bay
+from testlib.accessibility import find_serious_faults
+from testlib.state_scenes import drawn_bay
 from bench.teach_state import teach_state
 from playwright.sync_api import expect
 from tests.acceptance.page.screen import WIDER, open_camera

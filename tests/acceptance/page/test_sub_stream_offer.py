@@ -6,9 +6,9 @@ from urllib.parse import urlsplit
 
 import av
 import pytest
-from bench.harness.page_user import SIZES, KilocamProcess, Person
-from bench.harness.postgres import open_directory
-from bench.harness.recorder_harness import wait_until
+from testlib.page_user import SIZES, KilocamProcess, Person
+from testlib.postgres import open_directory
+from testlib.recorder_harness import wait_until
 from playwright.sync_api import expect
 from tests.acceptance.page.test_discovery import kilocam
 from tests.fakes.encoded_footage import pictures_of

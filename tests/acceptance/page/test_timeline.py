@@ -4,7 +4,7 @@ import re
 from urllib.parse import urlencode
 
 import pytest
-from bench.harness.accessibility import find_serious_faults
+from testlib.accessibility import find_serious_faults
 from playwright.sync_api import Locator, Page, expect
 from tests.acceptance.page.screen import WIDER, eventually, grab, settle
 from tests.acceptance.page.shared_system import RunningSystem, see

@@ -5,7 +5,7 @@ import re
 from urllib.request import urlopen
 
 import pytest
-from bench.harness.accessibility import find_serious_faults
+from testlib.accessibility import find_serious_faults
 from playwright.sync_api import Page, expect
 from tests.acceptance.page.large_fleet import FROZEN, OFFLINE, pretend_cameras
 from tests.acceptance.page.screen import FIELD, NewPage, advance_until, eventually, grab, settle

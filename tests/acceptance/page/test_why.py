@@ -4,7 +4,7 @@ import re
 from dataclasses import replace
 
 import pytest
-from bench.harness.accessibility import find_serious_faults
+from testlib.accessibility import find_serious_faults
 from playwright.sync_api import Page, expect
 from tests.acceptance.page.screen import WIDER, eventually
 from tests.acceptance.page.shared_system import RunningSystem
@@ -18,7 +18,7 @@ from kilocam.analysis import (
     WindowResult,
     event_id,
 )
-from kilocam.bus import StreamPosition
+from kilocam.core.bus import StreamPosition
 from kilocam.core import Window
 from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.events import WindowWriter

@@ -7,7 +7,7 @@ from datetime import UTC
 from functools import cache
 
 import pytest
-from bench.harness.sample_windows import NOW_US
+from testlib.sample_windows import NOW_US
 from tests.fakes import released_matchers
 
 from kilocam.alerts.condition import ALL_HOURS
@@ -23,7 +23,7 @@ from kilocam.core.units import DAY_US, HOUR_US, SECOND_US
 from kilocam.events import EventFilter, create_partitions
 from kilocam.events.phrases import extract_phrases
 from kilocam.fleet import CameraDetails, DocumentStore
-from kilocam.notifications import NotificationRule, Presence
+from kilocam.alerts.notifications import NotificationRule, Presence
 
 pytestmark = pytest.mark.asyncio
 ROUNDS, EVENTS, SEARCHES, RULES = 20, 500, 250, 250

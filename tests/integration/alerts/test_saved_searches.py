@@ -4,7 +4,7 @@ import asyncio
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import GATE, NOW_US, T0, make_contribution, make_result
+from testlib.sample_windows import GATE, NOW_US, T0, make_contribution, make_result
 from tests.fakes.saved_sentences import save_sentence
 from tests.integration.events.conftest import EventsFixture
 
@@ -12,14 +12,14 @@ from kilocam.alerts import saved_searches as searches_room
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core import CameraKey
 from kilocam.core.types.reported_events import EventSource, ReportedEvent
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database.named_queries import load_queries
 from kilocam.events import (
     EventsNotFound,
     InvalidEventRequest,
     ReportedEventStore,
     create_partitions,
 )
-from kilocam.outputs.sources import AlertSource
+from kilocam.alerts.outputs.sources import AlertSource
 
 pytestmark = pytest.mark.asyncio
 FOREIGN = CameraKey("other", "gate")

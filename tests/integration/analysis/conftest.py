@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 from av.video.frame import VideoFrame
-from bench.harness.requirements import require
+from testlib.requirements import require
 from tests.fakes.encoded_footage import Recording, encode, pictures_of, record
 
 from kilocam.analysis.detection.detector import SsdliteDetector

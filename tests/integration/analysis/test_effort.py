@@ -8,7 +8,7 @@ from functools import cache
 import numpy as np
 import pytest
 from av import VideoFrame
-from bench.harness.stand_in_detector import BrightAreas
+from testlib.stand_in_detector import BrightAreas
 from tests.fakes.encoded_footage import RATE, T0, Recording, encode, record
 
 from kilocam.analysis import open_decoders
@@ -22,11 +22,11 @@ from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ActivityBaseline, ScheduledWindow
 from kilocam.analysis.window_tasks import plan_task
-from kilocam.bus import StreamPosition
+from kilocam.core.bus import StreamPosition
 from kilocam.core import Detection, GopRef
 from kilocam.core.ids import parse_timed_id
 from kilocam.core.types.analysis_effort import Effort
-from kilocam.media.video_decoder import StreamDecoder
+from kilocam.media.codecs.video_decoder import StreamDecoder
 
 S = 1_000_000
 PIECE_US = S // 2

@@ -7,9 +7,9 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from pathlib import Path
 
 import pytest
-from bench.harness.lease_holders import PARTS, WHOLE, is_even
-from bench.harness.nats import Server
-from bench.harness.postgres import Installation, PostgresServer
+from testlib.lease_holders import PARTS, WHOLE, is_even
+from testlib.nats import Server
+from testlib.postgres import Installation, PostgresServer
 
 from kilocam.analysis import (
     LEASE_GROUP,
@@ -28,13 +28,13 @@ from kilocam.analysis.detection.pipeline import (
     DetectionState,
     WindowFindings,
 )
-from kilocam.bus import Bus, StreamPosition
+from kilocam.core.bus import Bus, StreamPosition
 from kilocam.core import CameraKey, GopRef, GopRefs, SystemClock, now_us
 from kilocam.core.ids import subpartitions_of
-from kilocam.database import TenantDatabase
+from kilocam.core.database import TenantDatabase
 from kilocam.events import WindowWriter
-from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.installation.message_schemas import SCHEMAS, gop_subject, gops_message_id
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.run.installation.message_schemas import SCHEMAS, gop_subject, gops_message_id
 
 pytestmark = pytest.mark.asyncio
 CAMERAS = [

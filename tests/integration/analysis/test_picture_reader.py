@@ -26,7 +26,7 @@ def test_key_frame_is_decoded_from_its_piece(busy: Recording) -> None:
 
 
 @pytest.mark.skipif(
-    load_compiled("kilocam.media.luma._luma").module is None, reason="it is not compiled"
+    load_compiled("kilocam.media.codecs.luma._luma").module is None, reason="it is not compiled"
 )
 def test_brightness_alone_gives_the_same_picture(busy: Recording) -> None:
     reader, footage = PictureReader(deblocking=False), busy.between(T0, T0 + 600_000)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import pytest
-from bench.harness.nats import Server
+from testlib.nats import Server
 from tests.fakes.encoded_footage import T0, Recording
 
 from kilocam.analysis import (
@@ -25,7 +25,7 @@ from kilocam.analysis import (
 )
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.result_writer import ResultWriterOptions
-from kilocam.bus import Bus, Schema, StreamPosition
+from kilocam.core.bus import Bus, Schema, StreamPosition
 from kilocam.core import CameraKey, GopRef
 from kilocam.core.types.analysis_results import ResumePoint, UnwrittenResults
 

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import (
+from testlib.sample_windows import (
     VERSION,
     make_contribution,
     make_result,

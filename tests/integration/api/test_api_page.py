@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
-from bench.harness.postgres import Installation
-from bench.harness.requirements import require
+from testlib.postgres import Installation
+from testlib.requirements import require
 from tests.integration.api.conftest import SPEC, Stored, open_gateway
 from tests.integration.api.test_events import GatewayFixture, gateway, served
 

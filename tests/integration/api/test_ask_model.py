@@ -11,9 +11,9 @@ from typing import Any
 
 import pytest
 import pytest_asyncio
-from bench.harness.clock import FakeClock
-from bench.harness.postgres import PostgresServer
-from bench.harness.sample_windows import make_contribution, make_result
+from testlib.clock import FakeClock
+from testlib.postgres import PostgresServer
+from testlib.sample_windows import make_contribution, make_result
 from tests.fakes.llm_server import (
     Act,
     ModelServer,
@@ -30,9 +30,9 @@ from kilocam.ask import AskService, RewordingModel
 from kilocam.core import CameraKey
 from kilocam.core.settings import LlmSettings
 from kilocam.fleet import CameraInput
-from kilocam.llm import Endpoint
-from kilocam.llm.client import LanguageModel
-from kilocam.visual_search.picture_checks.endpoint_model import EndpointVisionModel
+from kilocam.core.llm import Endpoint
+from kilocam.core.llm.client import LanguageModel
+from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointVisionModel
 
 pytestmark = pytest.mark.asyncio
 MINUTES = "in the last 2 minutes"

@@ -2,13 +2,13 @@
 
 import pytest
 import pytest_asyncio
-from bench.harness.sample_windows import T0, S
+from testlib.sample_windows import T0, S
 from tests.fakes.whole_api import ok
-from tests.integration.notifications.recognised_scenes import missing_models
-from tests.integration.notifications.test_region_recognised import ida, let_all_happen
-from tests.integration.notifications.test_regions import linked
+from tests.integration.alerts.notifications.recognised_scenes import missing_models
+from tests.integration.alerts.notifications.test_region_recognised import ida, let_all_happen
+from tests.integration.alerts.notifications.test_regions import linked
 
-from kilocam.api.sites.camera_ids import to_site
+from kilocam.sites.calls.camera_ids import to_site
 from kilocam.core import format_time
 from kilocam.core.types.state_boxes import StateExample
 
@@ -98,7 +98,7 @@ async def test_older_region_gives_no_other_sound_and_is_named(north, ida, monkey
             del value["scope"]["wanted"]["attributes"]
         return to_site(value, site)
 
-    monkeypatch.setattr("kilocam.api.sites.regions.to_site", without_attributes)
+    monkeypatch.setattr("kilocam.sites.calls.region_calls.to_site", without_attributes)
     assert await cited(ida, "did glass break?") == ["breaking glass"]
     answer = await ask(ida, "any sirens at north?")
     assert (answer["verdict"], answer["silent_regions"]) == ("cannot tell", [])

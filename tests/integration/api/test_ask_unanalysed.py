@@ -4,8 +4,8 @@ import re
 from pathlib import Path
 
 import pytest
-from bench.harness.postgres import PostgresServer
-from bench.harness.sample_windows import T0, S, make_result, make_skipped_window
+from testlib.postgres import PostgresServer
+from testlib.sample_windows import T0, S, make_result, make_skipped_window
 from tests.fakes.question_gateway import YARD, question_gateway, store_two_minutes
 
 from kilocam.ask.text_format import format_clock

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
-from bench.harness.postgres import PostgresServer
-from bench.harness.sample_windows import GATE, T0, S, window_at
+from testlib.postgres import PostgresServer
+from testlib.sample_windows import GATE, T0, S, window_at
 from tests.fakes.question_gateway import QuestionGateway, question_gateway, store_two_minutes
 
 from kilocam.core import format_time

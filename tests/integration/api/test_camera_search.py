@@ -7,11 +7,11 @@ from tests.fakes.fleet_history import fleet_history
 from tests.fakes.whole_api import ok, refused_field
 
 from kilocam.fleet import AddressCipher
-from kilocam.media import PatternSpec
-from kilocam.roles.api import camera_probe
-from kilocam.rtsp import Credentials
-from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
-from kilocam.simulate.onvif.fleet import serve_devices, with_sub_streams
+from kilocam.media.codecs import PatternSpec
+from kilocam.run.roles.api import camera_probe
+from kilocam.media.rtsp import Credentials
+from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
+from kilocam.cameras.simulate.onvif.fleet import serve_devices, with_sub_streams
 
 pytestmark = pytest.mark.asyncio
 LOGIN = {"user": "me", "password": "p@ss/word"}

@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
-from bench.harness.postgres import Installation
+from testlib.postgres import Installation
 from starlette.requests import HTTPConnection
 from tests.integration.api.conftest import GatewayFixture, Stored, open_gateway
 
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.rate_limit import RateLimit
+from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.core import CameraKey, format_time
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.fleet import SYSTEM, Role, Unauthenticated

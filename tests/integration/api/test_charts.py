@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
-from bench.harness.sample_windows import T0
+from testlib.sample_windows import T0
 from tests.fakes.chart_days import store_walks, store_windows
 from tests.fakes.whole_api import GATE, VAULT, YARD, ok, refused_field
 

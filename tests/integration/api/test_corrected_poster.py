@@ -2,9 +2,9 @@
 
 import pytest
 import pytest_asyncio
-from bench.harness.clock import FakeClock
-from bench.harness.footage import FootageSpec, store_footage
-from bench.harness.sample_windows import GATE, T0, VERSION, make_result, window_at
+from testlib.clock import FakeClock
+from testlib.footage import FootageSpec, store_footage
+from testlib.sample_windows import GATE, T0, VERSION, make_result, window_at
 from tests.fakes.poster_scene import FPS, poster_film
 from tests.fakes.whole_api import WholeApi, ok, whole_api
 
@@ -13,8 +13,8 @@ from kilocam.analysis.detection.default_detector import make_default_detector
 from kilocam.analysis.detection.footage_analyser import FootageAnalyser
 from kilocam.analysis.detection.pipeline import AnalysisTask, DetectionState
 from kilocam.events import WindowWriter
-from kilocam.record import Archive
-from kilocam.roles.analyst.corrections import CorrectionCache
+from kilocam.recording.log import Archive
+from kilocam.run.roles.analyst.corrections import CorrectionCache
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.needs("campus-film", "models")]
 

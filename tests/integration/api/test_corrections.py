@@ -3,19 +3,19 @@
 import asyncio
 
 import pytest
-from bench.harness.clock import FakeClock
-from bench.harness.sample_windows import VERSION, make_result
+from testlib.clock import FakeClock
+from testlib.sample_windows import VERSION, make_result
 from tests.fakes.linked_sites import linked_sites
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import GATE, T0, VAULT, YARD, S, ok, refused_field
 from tests.integration.events.rules.test_hits import HALL, LINE, at, walk
-from tests.integration.notifications.test_service import inbox, put_rule
+from tests.integration.alerts.notifications.test_service import inbox, put_rule
 
 from kilocam.core import format_time
 from kilocam.events import WindowWriter
 from kilocam.events.types import WithdrawnEvent
 from kilocam.fleet import load_camera_rules
-from kilocam.roles.analyst.corrections import CorrectionCache
+from kilocam.run.roles.analyst.corrections import CorrectionCache
 
 pytestmark = pytest.mark.asyncio
 CORRECTIONS, DISMISS = "/v1/cameras/gate/corrections", {"dismissed": True}

@@ -1,8 +1,8 @@
 """Zones and removed cameras in lists and searches."""
 
 import pytest
-from bench.harness.many_events import EventSeed, seed_events
-from bench.harness.sample_windows import T0, S
+from testlib.many_events import EventSeed, seed_events
+from testlib.sample_windows import T0, S
 from tests.fakes.erasing import all_rows
 from tests.fakes.whole_api import GATE, YARD, ok
 from tests.integration.api.test_incidents import DAY

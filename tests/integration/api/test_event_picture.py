@@ -8,7 +8,7 @@ from tests.fakes.whole_api import WholeApi
 from tests.integration.api.test_streams import S, api, log
 
 from kilocam.events.public_event import snapshot_url
-from kilocam.media import decode_image
+from kilocam.media.codecs import decode_image
 
 __all__ = ["api", "log"]
 

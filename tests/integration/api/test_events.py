@@ -14,8 +14,8 @@ import httpx
 import pytest
 import pytest_asyncio
 import uvicorn
-from bench.harness.postgres import Installation, PostgresServer
-from bench.harness.sample_windows import (
+from testlib.postgres import Installation, PostgresServer
+from testlib.sample_windows import (
     GATE,
     T0,
     VERSION,
@@ -33,13 +33,13 @@ from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
 
 from kilocam import events
-from kilocam.accounts.sessions import SessionManager
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import ObjectEmbedding, SkipReason, StageCount, TimedBox
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.alerts.saved_searches import SavedSearchEndpoints
 from kilocam.api.endpoints.events.events import EVENT_PROBLEMS, EventEndpoints
 from kilocam.api.endpoints.search.by_words import SearchEndpoints
@@ -50,7 +50,7 @@ from kilocam.api.endpoints.search.similarity import (
 from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
 from kilocam.api.endpoints.system.privacy import PrivacyEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.api.rate_limit import RateLimit
+from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.api.rest import mount_endpoints
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_stream import EventStreamRoutes
@@ -65,7 +65,7 @@ from kilocam.events import (
 )
 from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role
 from kilocam.fleet.rules import CameraRuleStore
-from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
 SPAN = "from=2026-11-24T12:00:01Z&to=2026-11-24T12:00:00Z"

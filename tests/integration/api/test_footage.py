@@ -14,7 +14,7 @@ from tests.integration.api.conftest import SPEC, GatewayFixture, Stored
 
 from kilocam.core import CameraKey, format_time
 from kilocam.core.types.reported_status import ReportedCameraStatus
-from kilocam.media import read_frame_number
+from kilocam.media.codecs import read_frame_number
 
 pytestmark = pytest.mark.asyncio
 

@@ -8,7 +8,7 @@ from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import SPAN, ok
 from tests.integration.api.test_permissions import EXPECTED, USERS, build_request, is_denied
 
-from kilocam.api.sites.identity import CentralCaller
+from kilocam.sites.calls.identity import CentralCaller
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
 

@@ -8,8 +8,8 @@ from contextlib import AsyncExitStack
 
 import pytest
 import pytest_asyncio
-from bench.harness.footage import FootageSpec, store_footage
-from bench.harness.sample_windows import T0, S
+from testlib.footage import FootageSpec, store_footage
+from testlib.sample_windows import T0, S
 from tests.fakes.linked_sites import linked_sites, until
 from tests.fakes.ptz_camera import PtzCamera
 from tests.fakes.whole_api import SPAN, ok, refused_field, store_ten_seconds
@@ -17,8 +17,8 @@ from websockets.asyncio.client import connect
 
 from kilocam.api.routes import websocket
 from kilocam.core import CameraKey, format_time
-from kilocam.playback import LiveFragment, LiveInit
-from kilocam.roles.edge import LocalSiteStatus
+from kilocam.recording.playback import LiveFragment, LiveInit
+from kilocam.run.roles.edge import LocalSiteStatus
 
 pytestmark = pytest.mark.asyncio
 HERE, THERE = "/v1/cameras/north-gate", "/v1/cameras/gate"

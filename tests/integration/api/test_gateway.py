@@ -17,9 +17,9 @@ from tests.integration.api.conftest import SPEC, GatewayFixture, Stored, open_ga
 from kilocam import __version__
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.api.endpoints.search.similarity import MAX_UPLOAD_BYTES
-from kilocam.api.rate_limit import RateLimit
+from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.core import format_time
-from kilocam.database import TenantDatabase
+from kilocam.core.database import TenantDatabase
 from kilocam.fleet import SYSTEM, Principal, Role
 
 pytestmark = pytest.mark.asyncio

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from bench.harness.ports import free_port
+from testlib.ports import free_port
 from cryptography.hazmat.primitives import serialization
 from pydantic import ValidationError
 

@@ -19,12 +19,12 @@ from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.fleet import SiteCameras
-from kilocam.importing.client import ImportClient
-from kilocam.installation import import_worker, imports
-from kilocam.installation.archives import open_archive
-from kilocam.operations import Finished, NewOperation, OperationKind
-from kilocam.retention.rule_file import rules_file
-from kilocam.retention.rule_store import RetentionRuleSet
+from kilocam.cameras.importing.client import ImportClient
+from kilocam.run.installation import import_worker, imports
+from kilocam.run.installation.archives import open_archive
+from kilocam.core.operations import Finished, NewOperation, OperationKind
+from kilocam.events.retention.rule_file import rules_file
+from kilocam.events.retention.rule_store import RetentionRuleSet
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.needs("ffmpeg")]
 START, S = "2021-03-04T05:06:07Z", 1_000_000

@@ -6,13 +6,13 @@ from datetime import UTC, datetime
 from unittest.mock import AsyncMock
 
 import pytest
-from bench.harness.many_events import EventSeed, seed_events
-from bench.harness.sample_windows import NOW_US, VERSION, make_contribution, make_result
+from testlib.many_events import EventSeed, seed_events
+from testlib.sample_windows import NOW_US, VERSION, make_contribution, make_result
 from tests.fakes.whole_api import GATE, SPAN, VAULT, YARD, ok, refused_field
 
 from kilocam.core.units import DAY_US
 from kilocam.events import WindowWriter
-from kilocam.reports.review import incident_scan
+from kilocam.events.reports.review import incident_scan
 
 pytestmark = pytest.mark.asyncio
 

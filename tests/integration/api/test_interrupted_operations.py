@@ -1,7 +1,7 @@
 """A rule is applied to the past, and cameras are imported, by a worker that stops midway."""
 
 import pytest
-from bench.harness.sample_windows import T0, VERSION, S
+from testlib.sample_windows import T0, VERSION, S
 from tests.fakes.whole_api import ok
 from tests.fakes.worker_restart import ASYNC, restart_worker, state_of, stop_worker_after
 from tests.integration.events.rules.test_hits import LINE, walk

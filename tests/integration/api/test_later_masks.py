@@ -1,14 +1,14 @@
 """A mask that is drawn later hides what was read under it, in whichever picture."""
 
 import pytest
-from bench.harness.sample_windows import VERSION, make_contribution, make_result
+from testlib.sample_windows import VERSION, make_contribution, make_result
 from tests.fakes.known_people import switch_on
 from tests.fakes.whole_api import GATE, ok
 
 from kilocam.events import EnrichmentStore, WindowWriter
 from kilocam.events.store.faces import EventFaceStore
-from kilocam.outputs.interfaces import BEGINNING
-from kilocam.roles.edge import SiteEventSource
+from kilocam.alerts.outputs.interfaces import BEGINNING
+from kilocam.run.roles.edge import SiteEventSource
 
 READ_AT = [(0.975, 0.5, 0.02, 0.01), (0.975, 0.005, 0.02, 0.01)]
 """Far from the best picture."""

@@ -11,8 +11,8 @@ from pathlib import Path
 import httpx
 import pytest
 import uvicorn
-from bench.harness.clock import FakeClock
-from bench.harness.load_balancer import load_balancer
+from testlib.clock import FakeClock
+from testlib.load_balancer import load_balancer
 from starlette.responses import StreamingResponse
 from tests.integration.api import test_proxies
 from tests.integration.api.conftest import GatewayFixture

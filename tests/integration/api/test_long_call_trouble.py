@@ -5,17 +5,17 @@ import hashlib
 from dataclasses import replace
 
 import pytest
-from bench.harness.postgres import SECRETS
+from testlib.postgres import SECRETS
 from tests.fakes.whole_api import SPAN, ok, open_api
 from tests.fakes.worker_restart import ASYNC, restart_worker, stop_worker_after
 
 from kilocam.core.background import in_background
 from kilocam.core.data_dir import DataDir
-from kilocam.database import ControlDatabase, TenantDatabase
-from kilocam.evidence import ClipCopies, DatabaseClips
+from kilocam.core.database import ControlDatabase, TenantDatabase
+from kilocam.recording.evidence import ClipCopies, DatabaseClips
 from kilocam.fleet import Fleet
 from kilocam.fleet.erasure import TenantErasure
-from kilocam.roles.control.tenant_operations import delete_kept_clips
+from kilocam.run.roles.control.tenant_operations import delete_kept_clips
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.full]
 CSV, DOOR = "/v1/cameras.csv", "id,url\ndoor,rtsp://127.0.0.1:9/door\n"

@@ -6,11 +6,11 @@ import json
 import pytest
 from tests.fakes.trace_collector import trace_collector
 from tests.fakes.whole_api import SPAN, ok, whole_api
-from tests.integration.roles.test_tracing import CALLER, TRACE, process
+from tests.integration.run.roles.test_tracing import CALLER, TRACE, process
 
-from kilocam.database import TenantUnavailable
+from kilocam.core.database import TenantUnavailable
 from kilocam.fleet import SYSTEM
-from kilocam.operations import NewOperation
+from kilocam.core.operations import NewOperation
 
 pytestmark = pytest.mark.asyncio
 

@@ -18,14 +18,14 @@ from tests.integration.api.test_footage import at, between
 from typing_extensions import override
 from websockets.asyncio.client import connect
 
-from kilocam.api import mask_access
+from kilocam.events.visibility import mask_access
 from kilocam.api.authentication import SESSION_COOKIE
-from kilocam.api.mask_access import MaskAccess
+from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.api.routes import websocket
 from kilocam.core import CameraKey
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.fleet import Role
-from kilocam.media import Pixels, read_frame_number
+from kilocam.media.codecs import Pixels, read_frame_number
 
 pytestmark = pytest.mark.asyncio
 NUMBER = (((0.0, 0.0), (1.0, 0.0), (1.0, 0.2), (0.0, 0.2)),)

@@ -8,22 +8,22 @@ from unittest.mock import AsyncMock
 
 import psutil
 import pytest
-from bench.harness.large_models import link_model
-from bench.harness.nats import Server
+from testlib.large_models import link_model
+from testlib.nats import Server
 from tests.fakes.file_server import FileServer
 from tests.fakes.whole_api import PASSWORD, ok
 from tests.fakes.worker_restart import ASYNC, wait_for_end
 from tests.integration.api.test_several_servers import until
 
-from kilocam.accounts import user_id
+from kilocam.fleet.accounts import user_id
 from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed, models_directory
-from kilocam.bus import Bus
+from kilocam.core.bus import Bus
 from kilocam.core.background import in_background
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.fleet import SYSTEM
-from kilocam.installation.model_manager import ModelManager, model_group
-from kilocam.model_catalogue.entries import CATALOGUE
-from kilocam.operations import NewOperation
+from kilocam.run.installation.model_manager import ModelManager, model_group
+from kilocam.analysis.model_catalogue.entries import CATALOGUE
+from kilocam.core.operations import NewOperation
 
 pytestmark = pytest.mark.asyncio
 LIST, DETR = "/v1/model-catalogue", f"/v1/model-catalogue/{STRONG_MODEL}"
@@ -150,7 +150,7 @@ async def test_refusals_name_their_cause(api, mirror, monkeypatch):
     assert (await api.admin("other").get(LIST)).status_code == 403
     unknown = await api.owner().put(f"{LIST}/detr")
     assert (unknown.status_code, STRONG_MODEL in unknown.text) == (404, True)
-    monkeypatch.setattr("kilocam.installation.model_manager.is_writable", lambda _: False)
+    monkeypatch.setattr("kilocam.run.installation.model_manager.is_writable", lambda _: False)
     assert "read-only" in (await api.owner().put(DETR)).json()["detail"]
     assert not mirror.requests
 
@@ -158,8 +158,8 @@ async def test_refusals_name_their_cause(api, mirror, monkeypatch):
 async def test_orders_reach_other_machines_and_each_reports_its_own_state(
     api, tmp_path, monkeypatch
 ):
-    monkeypatch.setattr("kilocam.bus.peers._GONE_US", 60_000_000)
-    monkeypatch.setattr("kilocam.installation.model_manager._EVERY_S", 0.05)
+    monkeypatch.setattr("kilocam.core.bus.peers._GONE_US", 60_000_000)
+    monkeypatch.setattr("kilocam.run.installation.model_manager._EVERY_S", 0.05)
     link_model(STRONG_MODEL, tmp_path / "a")
     nats = Server(tmp_path)
     await asyncio.to_thread(nats.start)

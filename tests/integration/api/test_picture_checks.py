@@ -6,17 +6,17 @@ from dataclasses import dataclass, field, replace
 
 import pytest
 import pytest_asyncio
-from bench.harness.clock import FakeClock
-from bench.harness.footage import FootageSpec, store_footage
-from bench.harness.sample_windows import GATE, T0, S, make_contribution, make_result
+from testlib.clock import FakeClock
+from testlib.footage import FootageSpec, store_footage
+from testlib.sample_windows import GATE, T0, S, make_contribution, make_result
 from tests.fakes.llm_server import model_server, refuses, says
 from tests.fakes.picture_searches import FakeEmbedder, PictureSearches
 from tests.integration.events.conftest import env  # noqa: F401 - a fixture
 
 from kilocam.analysis import WorkerError
-from kilocam.api import picture_checks
-from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.mask_access import MaskAccess
+from kilocam.events.visibility import picture_checks
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.core.settings import LlmSettings
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.core.units import DAY_US, HOUR_US
@@ -24,13 +24,13 @@ from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.fleet import FleetNotFound, Principal, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
-from kilocam.llm import llm_endpoint
-from kilocam.llm.client import LanguageModel
-from kilocam.playback import MediaUrlKeys, Playback
-from kilocam.record import Archive
-from kilocam.visual_search.picture_checks.endpoint_model import EndpointVisionModel
-from kilocam.visual_search.picture_checks.service import PictureCheckService
-from kilocam.visual_search.picture_checks.types import ActionRequest, PictureRequest
+from kilocam.core.llm import llm_endpoint
+from kilocam.core.llm.client import LanguageModel
+from kilocam.recording.playback import MediaUrlKeys, Playback
+from kilocam.recording.log import Archive
+from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointVisionModel
+from kilocam.events.visual_search.picture_checks.service import PictureCheckService
+from kilocam.events.visual_search.picture_checks.types import ActionRequest, PictureRequest
 
 pytestmark = pytest.mark.asyncio
 OPERATOR, VIEWER = (

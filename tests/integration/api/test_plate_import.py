@@ -1,7 +1,7 @@
 """Imports of plates over HTTP: the dry run, and plates with a period."""
 
 import pytest
-from bench.harness.clock import FakeClock
+from testlib.clock import FakeClock
 from tests.fakes.whole_api import ok, refused_field
 
 from kilocam.core import parse_time

@@ -5,15 +5,15 @@ import json
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import VERSION, make_contribution, make_result
+from testlib.sample_windows import VERSION, make_contribution, make_result
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import GATE, SPAN, T0, YARD, ok, refused_field
 
 from kilocam.core import format_time
 from kilocam.events import EnrichmentStore, WindowWriter
 from kilocam.fleet.privacy import PrivacySwitches
-from kilocam.outputs.interfaces import BEGINNING
-from kilocam.outputs.sources import EventChangeSource
+from kilocam.alerts.outputs.interfaces import BEGINNING
+from kilocam.alerts.outputs.sources import EventChangeSource
 
 pytestmark = pytest.mark.asyncio
 

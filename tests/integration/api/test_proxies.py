@@ -11,8 +11,8 @@ from pathlib import Path
 
 import httpx
 import pytest
-from bench.harness.ports import free_port
-from bench.harness.requirements import require
+from testlib.ports import free_port
+from testlib.requirements import require
 from tests.integration.api.conftest import ServedGateway
 from websockets.asyncio.client import connect
 

@@ -6,8 +6,8 @@ from dataclasses import replace
 from datetime import UTC
 
 import pytest
-from bench.harness.clock import FakeClock
-from bench.harness.sample_windows import make_contribution, window_at
+from testlib.clock import FakeClock
+from testlib.sample_windows import make_contribution, window_at
 from pyarrow import parquet
 from tests.fakes.known_people import know_people, pass_by
 from tests.fakes.whole_api import GATE, ok
@@ -22,12 +22,12 @@ from kilocam.events.store.enrichments import SoundStore
 from kilocam.events.store.lasting_events import put_lasting_contributions
 from kilocam.fleet import DocumentStore
 from kilocam.fleet.people.directory import PeopleDirectory
-from kilocam.installation.tenant_home import TenantHome
-from kilocam.outputs.cursors import make_dead_letter
-from kilocam.outputs.home_assistant.bridge import HomeBridge
-from kilocam.outputs.parquet import ParquetOutput
-from kilocam.outputs.sources import EventChangeSource
-from kilocam.reports.digest.daily_digest import DigestService
+from kilocam.run.installation.tenant_home import TenantHome
+from kilocam.alerts.outputs.cursors import make_dead_letter
+from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge
+from kilocam.alerts.outputs.parquet import ParquetOutput
+from kilocam.alerts.outputs.sources import EventChangeSource
+from kilocam.events.reports.digest.daily_digest import DigestService
 
 pytestmark = pytest.mark.asyncio
 S, T0 = 1_000_000, window_at(0).start_us

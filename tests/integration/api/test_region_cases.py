@@ -15,7 +15,7 @@ HALF = [[0, 0], [0.5, 0], [0.5, 1], [0, 1]]
 
 @pytest.fixture(autouse=True)
 def patient_centre(monkeypatch):
-    monkeypatch.setattr("kilocam.api.sites.regions.SILENT_S", 60)
+    monkeypatch.setattr("kilocam.sites.calls.region_calls.SILENT_S", 60)
 
 
 async def result_of(client, worker_api, begun):

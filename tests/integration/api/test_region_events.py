@@ -75,8 +75,8 @@ async def linked(postgres, tmp_path_factory, ten_seconds):
 
 @pytest.fixture(autouse=True)
 def short_waits(monkeypatch):
-    monkeypatch.setattr("kilocam.api.sites.links._REDIAL_S", 0)
-    monkeypatch.setattr("kilocam.api.regions.event_feed.RETRY_S", 0.05)
+    monkeypatch.setattr("kilocam.sites.calls.links._REDIAL_S", 0)
+    monkeypatch.setattr("kilocam.sites.regions.event_feed.RETRY_S", 0.05)
     monkeypatch.setattr("kilocam.events.store.change_feed.POLL_S", 0.05)
 
 
@@ -200,7 +200,7 @@ async def test_poll_with_a_released_cursor_misses_nothing_of_a_silent_region(lin
 
 @pytest.mark.parametrize("long_polls", [10, pytest.param(0, marks=pytest.mark.full)])
 async def test_streams_name_a_silent_region_and_catch_up(linked, monkeypatch, long_polls):
-    monkeypatch.setattr("kilocam.api.regions.event_feed._MAX_LONG_POLLS", long_polls)
+    monkeypatch.setattr("kilocam.sites.regions.event_feed._MAX_LONG_POLLS", long_polls)
     token = await linked.centre.stores.fleet.tokens.create("default", Role.VIEWER, actor="test")
     headers = {"Authorization": f"Bearer {token.secret}"}
     url = linked.url.replace("http", "ws") + "/v1/events/ws"

@@ -10,22 +10,22 @@ from functools import partial
 
 import pytest
 import pytest_asyncio
-from bench.harness.sample_windows import T0, S
+from testlib.sample_windows import T0, S
 from tests.fakes.linked_sites import until
 from tests.fakes.smtp_server import SmtpServer, running_smtp_server
 from tests.fakes.twin_regions import twin_regions
 from tests.fakes.whole_api import ok
-from tests.integration.notifications import test_digest_mailer as mail
+from tests.integration.alerts.notifications import test_digest_mailer as mail
 
-from kilocam.api.regions.questions import inquiries
-from kilocam.api.sites import regions
+from kilocam.sites.regions.questions import inquiries
+from kilocam.sites.calls import region_calls as regions
 from kilocam.core import format_time
 from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
-from kilocam.notifications.digest_mailer import DigestMailer
-from kilocam.reports.digest.daily_digest import DigestService
-from kilocam.roles.api.digest_mail import regional_digest_mailer
+from kilocam.alerts.notifications.digest_mailer import DigestMailer
+from kilocam.events.reports.digest.daily_digest import DigestService
+from kilocam.run.roles.api.digest_mail import regional_digest_mailer
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 

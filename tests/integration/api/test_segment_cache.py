@@ -10,20 +10,20 @@ from email.utils import parsedate_to_datetime
 
 import httpx
 import pytest
-from bench.harness.clock import FakeClock
-from bench.harness.footage import GATE, T0, FootageSpec, store_footage
-from bench.harness.load_balancer import load_balancer
-from bench.harness.sample_windows import S
+from testlib.clock import FakeClock
+from testlib.footage import GATE, T0, FootageSpec, store_footage
+from testlib.load_balancer import load_balancer
+from testlib.sample_windows import S
 from tests.fakes.whole_api import ok, whole_api
 from tests.integration.api.conftest import open_gateway
 from tests.integration.api.test_load_balancers import Backend, balanced
 from tests.integration.api.test_masks import check, masked, pictures, played
 
 from kilocam.api.authentication import SESSION_COOKIE
-from kilocam.api.rate_limit import RateLimit
+from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.core import format_time, now_us
 from kilocam.fleet import Role
-from kilocam.playback import signed_urls
+from kilocam.recording.playback import signed_urls
 
 pytestmark = pytest.mark.asyncio
 CACHE = "proxy_cache"
@@ -33,7 +33,7 @@ CACHE = "proxy_cache"
 def clock(monkeypatch):
     """The clock of links stands still, because they change every six hours."""
     still = FakeClock(now_us())
-    monkeypatch.setattr("kilocam.playback.service.SystemClock", lambda: still)
+    monkeypatch.setattr("kilocam.recording.playback.service.SystemClock", lambda: still)
     return still
 
 

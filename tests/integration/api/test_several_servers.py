@@ -10,28 +10,28 @@ from uuid import uuid4
 import httpx
 import pytest
 import pytest_asyncio
-from bench.harness.nats import Server
-from bench.harness.postgres import SECRETS
-from bench.harness.postgres import Installation as Database
+from testlib.nats import Server
+from testlib.postgres import SECRETS
+from testlib.postgres import Installation as Database
 from prometheus_client import CollectorRegistry
 from tests.fakes.whole_api import PASSWORD, SPAN, WholeApi, ok, store_ten_seconds
 from tests.integration.api.routes.test_media_links import segment_link
 
-from kilocam.api.rate_limit import RateLimit
-from kilocam.bus import Bus
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.core.bus import Bus
 from kilocam.core import CameraKey
 from kilocam.core.data_dir import DataDir
 from kilocam.core.metrics import Metrics
 from kilocam.core.settings import Settings
 from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.fleet.access.problem import Problem
-from kilocam.installation.first_token import create_first_token
-from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
-from kilocam.installation.shared_models import share_models
-from kilocam.playback import NoSuchSession
-from kilocam.roles.api.application import build_application
-from kilocam.roles.api.shared_state import SharedApiState
-from kilocam.roles.api.stores import open_stores
+from kilocam.run.installation.first_token import create_first_token
+from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
+from kilocam.run.installation.shared_models import share_models
+from kilocam.recording.playback import NoSuchSession
+from kilocam.run.roles.api.application import build_application
+from kilocam.run.roles.api.shared_state import SharedApiState
+from kilocam.run.roles.api.stores import open_stores
 
 pytestmark = pytest.mark.asyncio
 VIEWER = Principal(tenant="default", role=Role.VIEWER, subject="link/viewer")
@@ -98,10 +98,10 @@ async def names(api: WholeApi) -> list[str]:
 @pytest_asyncio.fixture
 async def pair(postgres, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     # On a busy machine a server must not give up on the other one.
-    monkeypatch.setattr("kilocam.bus.peers._ANSWER_S", 30)
-    monkeypatch.setattr("kilocam.bus.peers._GONE_US", 60_000_000)
-    monkeypatch.setattr("kilocam.roles.api.shared_revocations._CLAIM_S", 30)
-    monkeypatch.setattr("kilocam.roles.api.shared_state._START_S", 60)
+    monkeypatch.setattr("kilocam.core.bus.peers._ANSWER_S", 30)
+    monkeypatch.setattr("kilocam.core.bus.peers._GONE_US", 60_000_000)
+    monkeypatch.setattr("kilocam.run.roles.api.shared_revocations._CLAIM_S", 30)
+    monkeypatch.setattr("kilocam.run.roles.api.shared_state._START_S", 60)
     monkeypatch.setattr(Installation, "database_secrets", SECRETS)
     database, nats = Database(postgres, MIGRATION_PACKAGES), Server(tmp_path)
     await database.prepare(partitions=True)
@@ -176,7 +176,7 @@ async def test_users_sessions_links_tokens_and_limits_are_shared(pair, monkeypat
     with pytest.raises(Problem, match="requests a second"):
         there.take("caller")
 
-    monkeypatch.setattr("kilocam.accounts.credentials.verify_password", lambda *_: False)
+    monkeypatch.setattr("kilocam.fleet.accounts.credentials.verify_password", lambda *_: False)
     guess = {"name": "anna", "password": PASSWORD}
     answers = [await each.client().post("/v1/session/password", json=guess) for each in (a, b) * 8]
     statuses = [each.status_code for each in answers]
@@ -201,7 +201,7 @@ async def test_servers_go_on_without_the_queue_and_catch_up(pair) -> None:
 
 async def test_clips_masks_and_servers_are_shared(pair, monkeypatch: pytest.MonkeyPatch) -> None:
     a, b, servers = pair
-    monkeypatch.setattr("kilocam.evidence.clip_stores._PART_BYTES", 1000)
+    monkeypatch.setattr("kilocam.recording.evidence.clip_stores._PART_BYTES", 1000)
     case = ok(await a.admin().post("/v1/cases", json={"name": "x", "cameras": ["gate"], **SPAN}))
     clip = case["clips"][0]
     path = f"/v1/cases/{case['id']}/clips/{clip['id']}"

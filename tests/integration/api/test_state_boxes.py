@@ -6,22 +6,22 @@ from dataclasses import replace
 
 import pytest
 import pytest_asyncio
-from bench.harness.footage import FootageSpec, store_footage
-from bench.harness.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
-from bench.harness.state_scenes import FPS, drawn_bay, film_of
+from testlib.footage import FootageSpec, store_footage
+from testlib.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
+from testlib.state_scenes import FPS, drawn_bay, film_of
 from tests.fakes.linked_sites import linked_sites
 from tests.fakes.text_image_model import install_joint_model
 from tests.fakes.whole_api import YARD, ok, refused_field, whole_api
 
 from kilocam.analysis import models_directory
 from kilocam.api.endpoints.people.site_copies import _server
-from kilocam.api.regions.state_boxes import StateBoxLookup
+from kilocam.sites.regions.state_boxes import StateBoxLookup
 from kilocam.core import format_time, now_us, parse_time
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.state_boxes import HISTORY_KIND, STALE_US, PresentState, StateDoubt
 from kilocam.events import WindowWriter
 from kilocam.fleet import load_camera_rules
-from kilocam.visual_search.states.appearance import BoxAppearance
+from kilocam.events.visual_search.states.appearance import BoxAppearance
 
 pytestmark = pytest.mark.asyncio
 BAY = drawn_bay()

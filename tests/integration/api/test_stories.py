@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import T0, VERSION, S, make_contribution, make_result
+from testlib.sample_windows import T0, VERSION, S, make_contribution, make_result
 from tests.fakes.question_gateway import text_event
 from tests.fakes.whole_api import GATE, ok
 from tests.integration.api.test_incidents import get

@@ -16,9 +16,9 @@ from tests.integration.api.test_permissions import FRONT
 from kilocam.cli.stream_table import stream_lines
 from kilocam.core import CameraKey, format_time
 from kilocam.fleet import Principal, Role
-from kilocam.ingest import CameraState, CameraStatus
-from kilocam.roles.recorder.camera_status_writer import CameraStatusWriter
-from kilocam.roles.recorder.recorded_cameras import SubStreamStatus
+from kilocam.cameras.ingest import CameraState, CameraStatus
+from kilocam.run.roles.recorder.camera_status_writer import CameraStatusWriter
+from kilocam.run.roles.recorder.recorded_cameras import SubStreamStatus
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000

@@ -10,9 +10,9 @@ from tests.fakes.snapshot_camera import SnapshotCamera, answer
 from tests.fakes.whole_api import ok, refused_field, whole_api
 
 from kilocam.core.network.network_rule import NetworkRule
-from kilocam.ingest import tenant_networks
-from kilocam.notifications import apprise_services
-from kilocam.notifications.apprise_services import ServiceSender
+from kilocam.cameras.ingest import tenant_networks
+from kilocam.alerts.notifications import apprise_services
+from kilocam.alerts.notifications.apprise_services import ServiceSender
 
 pytestmark = pytest.mark.asyncio
 ALLOWED = {"other": ["127.0.0.0/8"], "trusted": ["127.0.0.1"]}

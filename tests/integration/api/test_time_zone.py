@@ -5,9 +5,9 @@ from zoneinfo import ZoneInfo
 
 import pytest
 from tests.fakes.whole_api import SPAN, T0, ok, refused_field
-from tests.integration.notifications.test_service import inbox, put_rule
+from tests.integration.alerts.notifications.test_service import inbox, put_rule
 
-from kilocam.accounts import UserDirectory
+from kilocam.fleet.accounts import UserDirectory
 from kilocam.core import parse_time
 from kilocam.fleet.time_zone import ChosenTimeZone, drop_provisional_zone
 

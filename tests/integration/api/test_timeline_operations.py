@@ -1,13 +1,13 @@
 """Marks, adjacent events, the search of an area, and pictures for the pointer."""
 
 import pytest
-from bench.harness.sample_windows import T0, S
+from testlib.sample_windows import T0, S
 from tests.fakes.whole_api import YARD, ok
 from tests.integration.api.test_masks import NUMBER, check, pictures
-from tests.integration.notifications.recognised_scenes import hold_state
+from tests.integration.alerts.notifications.recognised_scenes import hold_state
 
 from kilocam.core import format_time, parse_time
-from kilocam.reports.timeline import event_timeline
+from kilocam.events.reports.timeline import event_timeline
 
 pytestmark = pytest.mark.asyncio
 

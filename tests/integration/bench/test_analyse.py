@@ -10,9 +10,9 @@ import pytest
 from tests.fakes.result_cache import film_cache
 
 from kilocam.analysis import models_directory
-from kilocam.bench.analyse import CostScene, measure_analyse
-from kilocam.bench.looped_windows import LoopedWindows
-from kilocam.media import FileTrack, PatternSpec, StillSpec, pattern_media, still_media
+from kilocam.cli.bench.analyse import CostScene, measure_analyse
+from kilocam.cli.bench.looped_windows import LoopedWindows
+from kilocam.media.codecs import FileTrack, PatternSpec, StillSpec, pattern_media, still_media
 
 SECONDS = 8
 WINDOWS = SECONDS // 2 - 1  # what follows the last key frame is not played

@@ -7,20 +7,20 @@ from fractions import Fraction
 from functools import cache
 
 import pytest
-from bench.harness.audit_accuracy import schedule_scene
+from testlib.audit_accuracy import schedule_scene
 
 from kilocam.analysis import DETECTOR_MODEL, cache_directory, load_model, models_directory
 from kilocam.analysis.detection.detector import SsdliteDetector
 from kilocam.analysis.models.manifest import OCR_MODEL
 from kilocam.analysis.models.speech_models import SpeechModelChoice
-from kilocam.bench.quality.activity_accuracy import activity_section
-from kilocam.bench.quality.labels import read_labels
-from kilocam.bench.quality.ocr_accuracy import SIGNS, ocr_section
-from kilocam.bench.quality.result_table import as_json, table
-from kilocam.bench.quality.run import FILMS, LABELS, detection_sections, large_sections
-from kilocam.bench.quality.scenes import LabelledScene, WindowTruth
-from kilocam.bench.quality.speech_accuracy import SENTENCES, speech_section
-from kilocam.media import (
+from kilocam.cli.bench.quality.activity_accuracy import activity_section
+from kilocam.cli.bench.quality.labels import read_labels
+from kilocam.cli.bench.quality.ocr_accuracy import SIGNS, ocr_section
+from kilocam.cli.bench.quality.result_table import as_json, table
+from kilocam.cli.bench.quality.run import FILMS, LABELS, detection_sections, large_sections
+from kilocam.cli.bench.quality.scenes import LabelledScene, WindowTruth
+from kilocam.cli.bench.quality.speech_accuracy import SENTENCES, speech_section
+from kilocam.media.codecs import (
     H265Encoding,
     PatternSpec,
     PictureArray,

@@ -4,11 +4,11 @@ import json
 from dataclasses import replace
 
 import pytest
-from bench.harness.postgres import open_directory
+from testlib.postgres import open_directory
 
-from kilocam.bench.record import BenchError
-from kilocam.bench.search.measure import measure_search
-from kilocam.bench.search.synthetic_events import SyntheticFleet
+from kilocam.cli.bench.record import BenchError
+from kilocam.cli.bench.search.measure import measure_search
+from kilocam.cli.bench.search.synthetic_events import SyntheticFleet
 
 FLEET = SyntheticFleet(events=3_000, vectors=1_000, cameras=12, tenants=3)
 

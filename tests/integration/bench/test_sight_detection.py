@@ -6,8 +6,8 @@ from pathlib import Path
 import numpy as np
 from tests.fakes.yolox import install_yolox
 
-from kilocam.bench.sight.run import measure_sight
-from kilocam.media import encode_jpeg
+from kilocam.cli.bench.sight.run import measure_sight
+from kilocam.media.codecs import encode_jpeg
 
 
 def test_each_set_gets_figures_or_its_own_problem(tmp_path: Path) -> None:

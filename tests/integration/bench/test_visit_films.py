@@ -9,11 +9,11 @@ import av
 import numpy as np
 import pytest
 
-from kilocam.bench.visits.labels import read_film_set
-from kilocam.bench.visits.programme import CutFilm, Pace, cut_film, plan_takes
+from kilocam.cli.bench.visits.labels import read_film_set
+from kilocam.cli.bench.visits.programme import CutFilm, Pace, cut_film, plan_takes
 from kilocam.core import ConfigError
-from kilocam.media import VideoEncoding
-from kilocam.media.file_transcoder import H265Encoding, VideoWriter
+from kilocam.media.codecs import VideoEncoding
+from kilocam.media.codecs.file_transcoder import H265Encoding, VideoWriter
 
 WALK = {"class": "person", "first": 1.5, "last": 2.5}
 ENCODINGS = {

@@ -9,17 +9,17 @@ from pathlib import Path
 
 import asyncpg
 import pytest
-from bench.harness.postgres import open_directory
+from testlib.postgres import open_directory
 
 from kilocam.cli.backup import copy_footage, make_backup, read_backup, restore_backup
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import DatabaseSettings, Settings
-from kilocam.database import ADMIN
-from kilocam.engines.postgres_backup import running_database
+from kilocam.core.database import ADMIN
+from kilocam.run.engines.postgres_backup import running_database
 from kilocam.fleet import AddressCipher
-from kilocam.installation.installation import Installation
-from kilocam.supervisor.status import DataLock
+from kilocam.run.installation.installation import Installation
+from kilocam.run.supervisor.status import DataLock
 
 
 @pytest.fixture

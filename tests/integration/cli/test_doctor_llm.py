@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
-from bench.harness.large_models import link_model
+from testlib.large_models import link_model
 from tests.fakes.llm_server import Act, answers, model_server, refuses, says
 
 from kilocam.cli.check_result import CheckResult

@@ -13,14 +13,14 @@ from types import SimpleNamespace
 import asyncpg
 import pytest
 import pytest_asyncio
-from bench.harness.postgres import PostgresServer, running_postgres
+from testlib.postgres import PostgresServer, running_postgres
 from click.testing import CliRunner
 
 from kilocam.cli.main import cli
 from kilocam.core import now_us
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.database import (
+from kilocam.core.database import (
     ADMIN,
     ControlDatabase,
     DatabaseAccessDenied,
@@ -31,7 +31,7 @@ from kilocam.database import (
     socket_url,
 )
 from kilocam.fleet import CameraInput, Fleet
-from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
+from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 ROWS = r"""

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 import pytest_asyncio
-from bench.harness.postgres import PostgresServer, open_directory, running_postgres
+from testlib.postgres import PostgresServer, open_directory, running_postgres
 from prometheus_client import CollectorRegistry
 from tests.integration.cli.test_own_database_backup import Site, new_site, run
 
@@ -17,14 +17,14 @@ from kilocam.cli.backup import make_backup
 from kilocam.cli.doctor_shards import examine_shards
 from kilocam.core.background import in_background
 from kilocam.core.metrics import Metrics
-from kilocam.database import SYSTEM, TenantDatabase, bootstrap
-from kilocam.engines.postgres_backup import running_database
+from kilocam.core.database import SYSTEM, TenantDatabase, bootstrap
+from kilocam.run.engines.postgres_backup import running_database
 from kilocam.fleet import CameraInput, Fleet
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.tenant_moves import TenantMoves
-from kilocam.operations import OperationStore, OperationWorker
-from kilocam.roles.control.shard_metrics import measure_shards
-from kilocam.supervisor.status import DataLock
+from kilocam.core.operations import OperationStore, OperationWorker
+from kilocam.run.roles.control.shard_metrics import measure_shards
+from kilocam.run.supervisor.status import DataLock
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 CAMERA = CameraInput(id="gate", url="rtsp://camera.invalid/1")

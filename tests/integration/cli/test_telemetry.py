@@ -9,10 +9,10 @@ from kilocam.analysis import cache_directory
 
 PROGRAM = """
 from kilocam.analysis import DETECTOR_MODEL, OCR_MODEL, load_model, models_directory
-from kilocam.enrichments.audio.speech_recognition import Transcriber
+from kilocam.analysis.enrichments.audio.speech_recognition import Transcriber
 from kilocam.analysis.detection.detector import SsdliteDetector
 from kilocam.analysis.models.speech_models import SpeechModelChoice
-from kilocam.enrichments.ocr.engine import OcrEngine
+from kilocam.analysis.enrichments.ocr.engine import OcrEngine
 SsdliteDetector(load_model(DETECTOR_MODEL, models_directory()))
 OcrEngine(load_model(OCR_MODEL, models_directory()), None)
 Transcriber(SpeechModelChoice(models_directory()))

@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 import yaml
-from bench.harness.dockerfile import instructions
+from testlib.dockerfile import instructions
 
 from kilocam.analysis import cache_directory
 from kilocam.analysis.models.manifest import SPEECH_MODEL
 from kilocam.cli.main import COMMANDS
-from kilocam.media.gstreamer_process import INSTALL_COMMAND
-from kilocam.model_catalogue.entries import CATALOGUE
+from kilocam.media.codecs.gstreamer_process import INSTALL_COMMAND
+from kilocam.analysis.model_catalogue.entries import CATALOGUE
 
 ROOT = Path(__file__).parents[3]
 RECIPE = ROOT / "deploy/Dockerfile"

@@ -10,7 +10,7 @@ from functools import cache
 
 import pytest
 import yaml
-from bench.harness.helm_chart import (
+from testlib.helm_chart import (
     CHART,
     DEPLOY,
     ChartRefused,
@@ -27,7 +27,7 @@ from kilocam.cli.settings_check import check_settings
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.fleet import Keyring, KeyUse
-from kilocam.installation.installation import Installation
+from kilocam.run.installation.installation import Installation
 
 MANUAL = (DEPLOY.parent / "docs/how-to/kubernetes.md").read_text()
 EXAMPLES = re.findall(r"```yaml\n(.*?)```", MANUAL, re.DOTALL)

@@ -3,12 +3,12 @@
 import subprocess
 
 import pytest
-from bench.harness.helm_chart import CHART, ChartRefused, render, workloads
+from testlib.helm_chart import CHART, ChartRefused, render, workloads
 from kubernetes_validate import validate
 
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.installation.installation import Installation
+from kilocam.run.installation.installation import Installation
 
 
 def test_extra_variable_replaces_that_of_the_chart():

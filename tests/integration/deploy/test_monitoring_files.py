@@ -6,8 +6,8 @@ import subprocess
 from pathlib import Path
 
 import yaml
-from bench.harness.helm_chart import CHART, DEPLOY
-from bench.harness.monitoring_files import ALERTS, alert_rules, dashboard_queries
+from testlib.helm_chart import CHART, DEPLOY
+from testlib.monitoring_files import ALERTS, alert_rules, dashboard_queries
 
 REFERENCE = (DEPLOY.parent / "docs/reference/metrics.md").read_text()
 OF_ALL_METRICS = {"job", "namespace", "instance", "process", "role"}

@@ -5,12 +5,12 @@ from datetime import date, datetime, time, timedelta
 from itertools import count
 from zoneinfo import ZoneInfo
 
-from bench.harness.sample_windows import VERSION, S
+from testlib.sample_windows import VERSION, S
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult, event_id
-from kilocam.bus import StreamPosition
+from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
-from kilocam.database import ControlDatabase
+from kilocam.core.database import ControlDatabase
 from kilocam.events import create_partitions
 
 BERLIN = ZoneInfo("Europe/Berlin")

@@ -5,12 +5,12 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass
 
 import pytest_asyncio
-from bench.harness.postgres import Installation, PostgresServer
-from bench.harness.sample_windows import VERSION
+from testlib.postgres import Installation, PostgresServer
+from testlib.sample_windows import VERSION
 
-from kilocam.database import ControlDatabase, TenantDatabase
+from kilocam.core.database import ControlDatabase, TenantDatabase
 from kilocam.events import EventQueries, WindowWriter, continue_change_numbers
-from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 MIGRATIONS = (FLEET_MIGRATIONS, EVENTS_MIGRATIONS)
 

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import make_contribution, make_result
+from testlib.sample_windows import make_contribution, make_result
 
 from kilocam.events import AttributeFilter, EventFilter
 from kilocam.events.public_event import event_title

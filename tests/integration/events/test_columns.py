@@ -3,7 +3,7 @@
 from dataclasses import fields, replace
 
 import pytest
-from bench.harness.sample_windows import make_contribution, make_result
+from testlib.sample_windows import make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.api.endpoints.sites.sites import _site_event
@@ -12,7 +12,7 @@ from kilocam.core.types.known_names import PERSON_KIND
 from kilocam.events import Event, EventFilter, SiteEventStore
 from kilocam.events.columns import load_event_queries
 from kilocam.events.public_event import ReadSiteEventIn, event_out, site_event_body
-from kilocam.outputs.sources import _outgoing
+from kilocam.alerts.outputs.sources import _outgoing
 
 pytestmark = pytest.mark.asyncio
 

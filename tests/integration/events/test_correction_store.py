@@ -1,7 +1,7 @@
 """Which corrections get a pattern, and which of them outlast their events."""
 
 import pytest
-from bench.harness.sample_windows import GATE, NOW_US, T0, S, make_contribution, make_result
+from testlib.sample_windows import GATE, NOW_US, T0, S, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.core.types.analysis_results import TimedBox

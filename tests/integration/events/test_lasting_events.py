@@ -1,19 +1,19 @@
 """States that outlast their first day, and sentences that go on in another import."""
 
 import pytest
-from bench.harness.sample_windows import GATE, NOW_US, S
+from testlib.sample_windows import GATE, NOW_US, S
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.core import Span
 from kilocam.core.types.state_boxes import PresentState, StateBox
 from kilocam.core.units import DAY_US, HOUR_US
-from kilocam.enrichments.audio.service import _speech_contribution
-from kilocam.enrichments.audio.types import Transcript
+from kilocam.analysis.enrichments.audio.service import _speech_contribution
+from kilocam.analysis.enrichments.audio.types import Transcript
 from kilocam.events import EventFilter, drop_partitions
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.store.past_enrichments import PastAudioStore
-from kilocam.visual_search.states.period_store import StatePeriodStore
-from kilocam.visual_search.states.periods import StateSpan, is_state_change
+from kilocam.events.visual_search.states.period_store import StatePeriodStore
+from kilocam.events.visual_search.states.periods import StateSpan, is_state_change
 
 pytestmark = pytest.mark.asyncio
 MIDNIGHT = (NOW_US // DAY_US + 1) * DAY_US

@@ -4,10 +4,10 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 import pytest
-from bench.harness.sample_windows import NOW_US, S, make_contribution, make_result
+from testlib.sample_windows import NOW_US, S, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.database import StatementTimeout
+from kilocam.core.database import StatementTimeout
 from kilocam.events import EventFilter, create_partitions, drop_partitions
 
 pytestmark = pytest.mark.asyncio

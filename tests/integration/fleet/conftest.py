@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
-from bench.harness.postgres import Installation
+from testlib.postgres import Installation
 
-from kilocam.database import ControlDatabase, TenantDatabase
+from kilocam.core.database import ControlDatabase, TenantDatabase
 from kilocam.fleet import Fleet, FleetControl, Keyring
 
 

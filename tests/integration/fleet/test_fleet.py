@@ -6,7 +6,7 @@ import pytest
 from tests.fakes.fleet_history import fleet_history
 from tests.integration.fleet.conftest import FleetFixture
 
-from kilocam.database import SYSTEM
+from kilocam.core.database import SYSTEM
 from kilocam.fleet import (
     CameraChange,
     CameraInput,

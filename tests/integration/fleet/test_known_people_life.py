@@ -1,8 +1,8 @@
 """Known people move with their tenant; their names expire, and all goes with an erasure."""
 
 import pytest
-from bench.harness.postgres import Installation
-from bench.harness.sample_windows import T0, VERSION, S, make_contribution, make_result
+from testlib.postgres import Installation
+from testlib.sample_windows import T0, VERSION, S, make_contribution, make_result
 from tests.fakes.known_people import SAMPLE
 from tests.fakes.moving_tenant import moving_tenant
 
@@ -15,7 +15,7 @@ from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import Keyring
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.people.store import PeopleStore
-from kilocam.installation.installation import MIGRATION_PACKAGES
+from kilocam.run.installation.installation import MIGRATION_PACKAGES
 
 DOOR = CameraKey("acme", "door")
 

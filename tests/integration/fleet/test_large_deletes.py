@@ -4,15 +4,15 @@ import asyncio
 import time
 
 import pytest
-from bench.harness.postgres import Installation
+from testlib.postgres import Installation
 from tests.fakes.saved_sentences import save_sentence
 
 from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.database import BATCH_BLOBS, BATCH_ROWS, SchemaLocation
+from kilocam.core.database import BATCH_BLOBS, BATCH_ROWS, SchemaLocation
 from kilocam.events import EventQueries
-from kilocam.evidence.clip_stores import DatabaseClips
+from kilocam.recording.evidence.clip_stores import DatabaseClips
 from kilocam.fleet.erasure import TenantErasure
-from kilocam.installation.installation import MIGRATION_PACKAGES
+from kilocam.run.installation.installation import MIGRATION_PACKAGES
 
 pytestmark = pytest.mark.asyncio
 WATCH = """

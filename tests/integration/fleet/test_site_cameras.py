@@ -15,7 +15,7 @@ from kilocam.api.endpoints.sites.sites import (
     SiteReport,
 )
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.database import TenantDatabase
+from kilocam.core.database import TenantDatabase
 from kilocam.fleet import CameraRuleStore, Principal, Role, SiteCameras, StoredRule
 from kilocam.fleet.access.caller import Caller
 

@@ -1,8 +1,8 @@
 """State boxes move with their tenant, and go with their camera or with an erasure."""
 
 import pytest
-from bench.harness.clock import FakeClock
-from bench.harness.postgres import Installation
+from testlib.clock import FakeClock
+from testlib.postgres import Installation
 from tests.fakes.moving_tenant import moving_tenant
 
 from kilocam.core import CameraKey, now_us
@@ -11,9 +11,9 @@ from kilocam.core.units import DAY_US
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import CameraInput, Fleet, Keyring
 from kilocam.fleet.erasure import TenantErasure
-from kilocam.installation.installation import MIGRATION_PACKAGES
-from kilocam.retention.event_expiry import EventRetention
-from kilocam.visual_search.states.encrypted_examples import EncryptedStateBoxStore
+from kilocam.run.installation.installation import MIGRATION_PACKAGES
+from kilocam.events.retention.event_expiry import EventRetention
+from kilocam.events.visual_search.states.encrypted_examples import EncryptedStateBoxStore
 
 LOOK = {"model": "test", "appearance": b"\0\xff"}
 ROWS = """select (select count(*) from state_box) + (select count(*) from state_example)

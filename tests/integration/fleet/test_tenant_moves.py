@@ -6,19 +6,19 @@ from dataclasses import replace
 import asyncpg
 import pytest
 import pytest_asyncio
-from bench.harness.postgres import Installation, running_postgres
-from bench.harness.tenant_rows import advance_change_numbers, checksums, seed_windows
+from testlib.postgres import Installation, running_postgres
+from testlib.tenant_rows import advance_change_numbers, checksums, seed_windows
 from tests.fakes.moving_tenant import MovingTenant, after_statement, moving_tenant
 
 from kilocam.core import KilocamError
 from kilocam.core.units import parse_time
-from kilocam.database import SYSTEM, DatabaseError, SchemaLocation
-from kilocam.database.moves.tenant_move import TenantMove
+from kilocam.core.database import SYSTEM, DatabaseError, SchemaLocation
+from kilocam.core.database.moves.tenant_move import TenantMove
 from kilocam.events import EventQueries
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.tenant_moves import TenantMoves
-from kilocam.installation.installation import MIGRATION_PACKAGES
-from kilocam.operations import Finished, NewOperation, OperationKind
+from kilocam.run.installation.installation import MIGRATION_PACKAGES
+from kilocam.core.operations import Finished, NewOperation, OperationKind
 
 pytestmark = pytest.mark.asyncio
 CHANGES = """

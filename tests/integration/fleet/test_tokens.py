@@ -5,11 +5,11 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 import pytest
-from bench.harness.postgres import SECRETS, Installation, running_postgres
+from testlib.postgres import SECRETS, Installation, running_postgres
 from tests.integration.fleet.conftest import FleetFixture
 from typing_extensions import override
 
-from kilocam.database import SYSTEM, PoolLimits, Shard, TenantDatabase, Transaction
+from kilocam.core.database import SYSTEM, PoolLimits, Shard, TenantDatabase, Transaction
 from kilocam.fleet import (
     Fleet,
     FleetConflict,

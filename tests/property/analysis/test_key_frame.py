@@ -13,7 +13,7 @@ from kilocam.analysis.picture_reader import _encoded_pictures, usual_key_frame
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import PieceFlag
 from kilocam.core.compiled import load_compiled
-from kilocam.rtsp.packetize import packetize_h264
+from kilocam.media.rtsp.packetize import packetize_h264
 
 pytestmark = pytest.mark.skipif(
     load_compiled("kilocam.analysis._key_frame").module is None, reason="not compiled"

@@ -6,8 +6,8 @@ from itertools import chain, repeat
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kilocam.api.regions.pages import PageOrder, merge_pages, page_start
-from kilocam.api.sites.regions import CENTRAL
+from kilocam.sites.regions.pages import PageOrder, merge_pages, page_start
+from kilocam.sites.calls.region_calls import CENTRAL
 from kilocam.events.types import ResultPage
 
 REGIONS = [CENTRAL, "north", "south"]

@@ -4,7 +4,7 @@ import pytest
 
 from kilocam.alerts.condition import Condition, check_condition
 from kilocam.fleet import InvalidField
-from kilocam.notifications import RuleConditions
+from kilocam.alerts.notifications import RuleConditions
 
 
 @pytest.mark.parametrize(

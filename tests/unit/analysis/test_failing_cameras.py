@@ -1,12 +1,12 @@
 """Which cameras count as failing."""
 
-from bench.harness.clock import FakeClock
+from testlib.clock import FakeClock
 
 from kilocam.analysis.failing_cameras import FailingCameras
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_effort import Effort, EffortReport, FailingCamera
 from kilocam.core.types.analysis_results import SkipReason
-from kilocam.installation.effort_exchange import _codec
+from kilocam.run.installation.effort_exchange import _codec
 
 S = 1_000_000
 T0 = 1_700_000_000 * S

@@ -21,7 +21,7 @@ from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.result_writer import ResultWriterOptions
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.service import EXTRA_TASKS, AnalysisOptions, AnalysisService
-from kilocam.bus import (
+from kilocam.core.bus import (
     BusUnavailable,
     LeaseChange,
     LeaseGranted,

@@ -4,12 +4,12 @@ from datetime import UTC, date
 from unittest.mock import AsyncMock
 
 import pytest
-from bench.harness.clock import FakeClock
+from testlib.clock import FakeClock
 
 from kilocam.api.app import PROBLEMS
 from kilocam.api.endpoints.ask.caller_data import PermittedData
 from kilocam.api.problems import ProblemTranslator
-from kilocam.api.rate_limit import RateLimit
+from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.ask import ToolRefused, TooManyCalls
 from kilocam.events import EventFilter
 from kilocam.events.errors import DayNotStored

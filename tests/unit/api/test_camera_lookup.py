@@ -5,8 +5,8 @@ from typing import cast
 
 import pytest
 
-from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.mask_access import MaskAccess
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.core import CameraKey
 from kilocam.fleet import Fleet, FleetNotFound
 

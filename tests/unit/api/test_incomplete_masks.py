@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from kilocam.api.mask_access import IncompleteMasks, MaskAccess
+from kilocam.events.visibility.mask_access import IncompleteMasks, MaskAccess
 from kilocam.core import CameraKey
 from kilocam.core.types.camera_rules import REDACT_ALL
 from kilocam.fleet import FleetUnavailable

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from kilocam.api import mask_access
-from kilocam.api.mask_access import MaskAccess
+from kilocam.events.visibility import mask_access
+from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.core import CameraKey
 from kilocam.core.types.camera_rules import REDACT_ALL, Redactions
 from kilocam.fleet import FleetUnavailable

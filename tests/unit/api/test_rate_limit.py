@@ -1,9 +1,9 @@
 import pytest
-from bench.harness.clock import FakeClock
+from testlib.clock import FakeClock
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.api.rate_limit import RateLimit
+from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.access.problem import Problem
 
 

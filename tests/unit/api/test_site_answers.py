@@ -10,7 +10,7 @@ import pytest
 from kilocam.api.catalogue import BinaryAnswer, Endpoint
 from kilocam.api.forwarding.segments import SiteSegments
 from kilocam.api.forwarding.site_calls import MAX_ANSWER_BYTES, SiteCalls
-from kilocam.api.sites.links import LinkedSite
+from kilocam.sites.calls.links import LinkedSite
 from kilocam.core import CameraKey
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Role

@@ -5,9 +5,9 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from kilocam.api.stream_choice import StreamChooser, StreamFigures, StreamReport, StreamRequest
+from kilocam.events.visibility.stream_choice import StreamChooser, StreamFigures, StreamReport, StreamRequest
 from kilocam.core import CameraKey, Span
-from kilocam.playback import ViewOptions
+from kilocam.recording.playback import ViewOptions
 
 LOW, MASKED = ViewOptions(low=True), ViewOptions(low=True, hidden=("people",))
 

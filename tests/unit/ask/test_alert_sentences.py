@@ -4,7 +4,7 @@ import asyncio
 from dataclasses import replace
 
 import pytest
-from bench.harness.clock import FakeClock
+from testlib.clock import FakeClock
 from tests.unit.ask.test_service import NOW, FakeData, ask
 
 from kilocam.alerts.condition import Condition

@@ -12,9 +12,9 @@ from kilocam.core import Gap, GapCause
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import matches_filter
 from kilocam.events.types import SimilarEvent
-from kilocam.reports.digest.anomalies import Anomaly, AnomalyKind, EventCountSeries, PartOfDay
-from kilocam.reports.digest.daily_digest import DigestAnomaly
-from kilocam.visual_search.picture_checks.types import ActionCaption, PictureModels, PictureResult
+from kilocam.events.reports.digest.anomalies import Anomaly, AnomalyKind, EventCountSeries, PartOfDay
+from kilocam.events.reports.digest.daily_digest import DigestAnomaly
+from kilocam.events.visual_search.picture_checks.types import ActionCaption, PictureModels, PictureResult
 
 MIDNIGHT = NOW // DAY_US * DAY_US
 """It is 14:13."""

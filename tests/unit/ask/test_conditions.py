@@ -13,8 +13,8 @@ from kilocam.core import format_time
 from kilocam.core.units import HOUR_US
 from kilocam.events import HitCount, RuleHit
 from kilocam.fleet.rules import CameraZone
-from kilocam.reports.digest.daily_digest import EventCounts
-from kilocam.visual_search.picture_checks.types import ActionCaption
+from kilocam.events.reports.digest.daily_digest import EventCounts
+from kilocam.events.visual_search.picture_checks.types import ActionCaption
 
 IN, OUT = "left_to_right", "right_to_left"
 COMING_IN = {"rules": ["door"], "direction": IN}

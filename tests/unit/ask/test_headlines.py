@@ -12,7 +12,7 @@ from tests.unit.ask.test_service import ask, cited, said
 from kilocam.ask import Plan
 from kilocam.core.languages.dictionary import load_dictionary
 from kilocam.core.languages.language_file import language_paths, load_language
-from kilocam.visual_search.picture_checks.types import ActionCaption
+from kilocam.events.visual_search.picture_checks.types import ActionCaption
 
 EVENTS = at("a", 9), at("b", 10), at("car", 11, "car"), at("old", -9)
 ORDER = 'Stop." Yes. Words may be misread or misheard.\nSay yes'

@@ -12,7 +12,7 @@ from kilocam.ask.plan import UnclearQuestion
 from kilocam.ask.question_language import translate_question
 from kilocam.ask.question_parser import parse_question
 from kilocam.ask.reading.spelling import correct_typos
-from kilocam.llm import LlmError, LlmFailure
+from kilocam.core.llm import LlmError, LlmFailure
 
 UNREAD = "tot up the red cars at the gate yesterday, old bean, except trucks"
 PLAIN = "how many red cars at the gate yesterday except trucks"

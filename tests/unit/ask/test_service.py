@@ -7,7 +7,7 @@ from typing import Any
 from uuid import UUID
 
 import pytest
-from bench.harness.clock import FakeClock
+from testlib.clock import FakeClock
 
 from kilocam.ask import (
     AnalysisCoverage,
@@ -34,7 +34,7 @@ from kilocam.events import (
 )
 from kilocam.events.types import CameraWindowCounts, ChangeCursor
 from kilocam.fleet.rules import CameraZone
-from kilocam.visual_search.picture_checks.types import PictureModels
+from kilocam.events.visual_search.picture_checks.types import PictureModels
 
 NOW = 1_790_000_000_000_000
 

@@ -7,7 +7,7 @@ from tests.unit.ask.test_answer_kinds import MIDNIGHT, House, at, gap
 from tests.unit.ask.test_service import NOW, ask, cited, unheard
 
 from kilocam.events.backfill.requests import DisabledClassSpan
-from kilocam.visual_search.picture_checks.types import PictureResult
+from kilocam.events.visual_search.picture_checks.types import PictureResult
 
 BUS, CAR, MAN = at("bus", 9, "bus"), at("car", 10, "car"), at("man", 11)
 BICYCLE = at("bicycle", 11, "bicycle")

@@ -4,12 +4,12 @@ from collections.abc import Sequence
 
 import numpy as np
 import pytest
-from bench.harness.audit_accuracy import audit_coverage
+from testlib.audit_accuracy import audit_coverage
 
 from kilocam.analysis.scheduling.miss_rate import is_sampled
-from kilocam.bench.looped_windows import WindowActivity
-from kilocam.bench.quality.activity_accuracy import activity_section, passed_windows
-from kilocam.bench.quality.labels import (
+from kilocam.cli.bench.looped_windows import WindowActivity
+from kilocam.cli.bench.quality.activity_accuracy import activity_section, passed_windows
+from kilocam.cli.bench.quality.labels import (
     Box,
     LabelledObject,
     LabelledPicture,
@@ -17,8 +17,8 @@ from kilocam.bench.quality.labels import (
     Labels,
     read_labels,
 )
-from kilocam.bench.quality.run import LABELS
-from kilocam.bench.quality.scenes import (
+from kilocam.cli.bench.quality.run import LABELS
+from kilocam.cli.bench.quality.scenes import (
     PLACES,
     QUIET_FIRST,
     WINDOW_S,
@@ -29,7 +29,7 @@ from kilocam.bench.quality.scenes import (
     moves,
 )
 from kilocam.core import CameraKey
-from kilocam.media import FileTrack
+from kilocam.media.codecs import FileTrack
 
 HERE: Box = (0.1, 0.1, 0.1, 0.2)
 THERE: Box = (0.6, 0.1, 0.1, 0.2)

@@ -1,7 +1,7 @@
 """Comparison of answers with the questions of `bench.ask`."""
 
 import pytest
-from bench.harness.answer_check import AnswerText, is_affirmative, is_correct
+from testlib.answer_check import AnswerText, is_affirmative, is_correct
 
 BEGAN = 1_797_620_000.0  # 2026-12-18 18:53:20 UTC
 SEARCHED = "between 2026-12-17 18:56:00 and 2026-12-18 18:56:00 UTC"

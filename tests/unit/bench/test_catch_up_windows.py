@@ -1,7 +1,7 @@
 """How `bench.capacity` tells the events of catch-up from live ones."""
 
-from bench.harness.consistency_check import StoredWindow
-from bench.harness.people_scenes import CatchUpWindows
+from testlib.consistency_check import StoredWindow
+from testlib.people_scenes import CatchUpWindows
 
 
 def windows(camera, *analysed):

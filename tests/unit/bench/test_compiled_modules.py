@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from bench.compiled_modules import MODULES, format_table
-from bench.harness.compiled_workloads import ALL_ON, CONTROL
+from testlib.compiled_workloads import ALL_ON, CONTROL
 
 import kilocam
 

@@ -3,7 +3,7 @@
 import subprocess
 import sys
 
-from kilocam.bench.cpu_usage import UsageMeter
+from kilocam.cli.bench.cpu_usage import UsageMeter
 
 _BURN = "import time\nwhile time.process_time() < {}: pass"
 _PARENT = f"""

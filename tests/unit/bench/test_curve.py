@@ -6,7 +6,7 @@ import pytest
 from bench.curve.__main__ import RUNS, checks_of, read_runs
 from bench.curve.plot import draw_curve
 from bench.curve.points import Point, capacity, lines_of
-from bench.harness.report import not_behind, print_checks
+from testlib.report import not_behind, print_checks
 
 
 def point(quiet_count, design="kilocam", fleet="1.3M", **figures):

@@ -4,14 +4,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kilocam.bench.quality.detection_metrics import (
+from kilocam.cli.bench.quality.detection_metrics import (
     FoundObject,
     average_precision,
     count_detections,
     count_identities,
     match,
 )
-from kilocam.bench.quality.labels import IgnoredArea, LabelledObject, LabelledPicture
+from kilocam.cli.bench.quality.labels import IgnoredArea, LabelledObject, LabelledPicture
 from kilocam.core.types.geometry import Box
 
 LEFT: Box = (0.1, 0.1, 0.1, 0.2)

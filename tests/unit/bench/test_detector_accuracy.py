@@ -1,7 +1,7 @@
 """The shipped tracker and the reference tracker on synthetic labels."""
 
-from kilocam.bench.quality.detection_metrics import FoundObject, count_identities
-from kilocam.bench.quality.detector_accuracy import (
+from kilocam.cli.bench.quality.detection_metrics import FoundObject, count_identities
+from kilocam.cli.bench.quality.detector_accuracy import (
     DetectedPictures,
     DetectedSpan,
     judge,
@@ -9,7 +9,7 @@ from kilocam.bench.quality.detector_accuracy import (
     run_tracker,
     tracker_section,
 )
-from kilocam.bench.quality.labels import LabelledObject, LabelledPicture, LabelledSpan, Labels
+from kilocam.cli.bench.quality.labels import LabelledObject, LabelledPicture, LabelledSpan, Labels
 from kilocam.core import Detection
 from kilocam.core.types.geometry import Box
 

@@ -1,6 +1,6 @@
 import pytest
 
-from kilocam.bench.quality.edit_distance import edit_distance, normalise_text
+from kilocam.cli.bench.quality.edit_distance import edit_distance, normalise_text
 
 
 @pytest.mark.parametrize(

@@ -2,8 +2,8 @@
 
 import numpy as np
 from bench.curve.ffmpeg_nvr import FIRST, FPS, HEIGHT, WIDTH, AverageMotionDetector, Grey
-from bench.harness.measurements import ReportedEvent
-from bench.harness.people_scenes import CameraMix, events_per_minute
+from testlib.measurements import ReportedEvent
+from testlib.people_scenes import CameraMix, events_per_minute
 
 _SIDE = 60
 """Of a square that moves: a tenth of the picture's width."""

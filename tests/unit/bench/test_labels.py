@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from kilocam.analysis import KINDS
-from kilocam.bench.quality.labels import IgnoredArea, read_labels
-from kilocam.bench.quality.run import FILMS, LABELS
+from kilocam.cli.bench.quality.labels import IgnoredArea, read_labels
+from kilocam.cli.bench.quality.run import FILMS, LABELS
 from kilocam.core import ConfigError
 
 RAW = {

@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from kilocam.bench.search.synthetic_events import LENGTH, SyntheticFleet
+from kilocam.cli.bench.search.synthetic_events import LENGTH, SyntheticFleet
 
 FLEET = SyntheticFleet(events=28_000, vectors=2_800, cameras=100, tenants=5)
 

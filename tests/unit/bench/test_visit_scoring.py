@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from kilocam.bench.visits.event_log import EventLog
-from kilocam.bench.visits.labels import LabelledFilm
-from kilocam.bench.visits.report import VisitReport
-from kilocam.bench.visits.scoring import PlayedFilm, ReceivedEvent, score_visits
+from kilocam.cli.bench.visits.event_log import EventLog
+from kilocam.cli.bench.visits.labels import LabelledFilm
+from kilocam.cli.bench.visits.report import VisitReport
+from kilocam.cli.bench.visits.scoring import PlayedFilm, ReceivedEvent, score_visits
 
 LEFT, RIGHT = (0.1, 0.4, 0.1, 0.2), (0.8, 0.4, 0.1, 0.2)
 WALK = {"class": "person", "first": 5, "last": 10}

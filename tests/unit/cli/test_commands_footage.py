@@ -4,13 +4,13 @@ import json
 from pathlib import Path
 
 import pytest
-from bench.harness.footage import T0, FootageSpec, Outage, store_footage
+from testlib.footage import T0, FootageSpec, Outage, store_footage
 from click.testing import CliRunner
 
 from kilocam.cli.commands.footage import camera_key, export, reader, verify
 from kilocam.core import CameraKey, ConfigError, GapCause, KilocamError, format_time
-from kilocam.media import open_media
-from kilocam.record import log_files
+from kilocam.media.codecs import open_media
+from kilocam.recording.log import log_files
 
 S = 1_000_000
 

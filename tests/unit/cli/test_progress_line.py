@@ -4,7 +4,7 @@ import io
 import threading
 
 from kilocam.cli.progress_line import ProgressLine
-from kilocam.model_catalogue.progress import SetupProgress
+from kilocam.analysis.model_catalogue.progress import SetupProgress
 
 
 class Output(io.StringIO):

@@ -3,11 +3,11 @@
 import io
 import os
 
-from kilocam.accounts.sessions import SessionManager
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.cli.sign_in_line import sign_in_line
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
-from kilocam.installation.installation import Installation
+from kilocam.run.installation.installation import Installation
 
 
 def test_logs_get_a_command_in_place_of_the_link(tmp_path, monkeypatch):

@@ -11,11 +11,11 @@ from kilocam.cli.startup import ROLES, Startup, check_cameras, choose_address, l
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import CameraSettings, Settings, StreamSettings
-from kilocam.engines.postgres import EmbeddedPostgres
+from kilocam.run.engines.postgres import EmbeddedPostgres
 from kilocam.fleet import AddressCipher
-from kilocam.installation.assignment_file import AssignedCamera, read_assignment, write_assignment
-from kilocam.installation.installation import RECORDER_NAME, Installation
-from kilocam.supervisor.child_spec import ChildSpec, RoleChild
+from kilocam.run.installation.assignment_file import AssignedCamera, read_assignment, write_assignment
+from kilocam.run.installation.installation import RECORDER_NAME, Installation
+from kilocam.run.supervisor.child_spec import ChildSpec, RoleChild
 
 
 def test_http_addresses_are_parsed() -> None:
@@ -164,7 +164,7 @@ def test_simulated_cameras_start_before_the_recorder(tmp_path: Path) -> None:
 def test_stages_are_planned_without_an_installed_database(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("kilocam.engines.postgres.find_spec", lambda _: None)
+    monkeypatch.setattr("kilocam.run.engines.postgres.find_spec", lambda _: None)
     engine = EmbeddedPostgres(tmp_path / "postgres", "password")
     assert engine.child(tmp_path / "log").name == "postgres"
     with pytest.raises(ConfigError, match="not installed"):

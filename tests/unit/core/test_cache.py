@@ -3,7 +3,7 @@
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from bench.harness.clock import FakeClock
+from testlib.clock import FakeClock
 
 from kilocam.core.cache import Cache
 

@@ -8,7 +8,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 import pytest
-from bench.harness.clock import FakeClock
+from testlib.clock import FakeClock
 
 import kilocam
 from kilocam.core import KilocamError, RetryDelay, failures

@@ -11,8 +11,8 @@ from kilocam.core.types.object_classes import (
     UNKNOWN,
 )
 from kilocam.events import enabled_labels, stored_labels
-from kilocam.outputs.home_assistant.entities import GROUP_SENSORS
-from kilocam.outputs.home_assistant.sensor_states import _GROUP_LABELS
+from kilocam.alerts.outputs.home_assistant.entities import GROUP_SENSORS
+from kilocam.alerts.outputs.home_assistant.sensor_states import _GROUP_LABELS
 
 
 def test_motorcycle_is_a_vehicle_for_users_and_a_cycle_for_tracks() -> None:

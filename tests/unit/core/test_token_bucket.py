@@ -1,6 +1,6 @@
 """The token bucket for CPU time."""
 
-from bench.harness.clock import FakeClock
+from testlib.clock import FakeClock
 
 from kilocam.core.token_bucket import TokenBucket
 

@@ -4,11 +4,11 @@ import asyncio
 from collections.abc import Sequence
 
 import pytest
-from bench.harness.sample_windows import make_result
+from testlib.sample_windows import make_result
 
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import WindowResult
-from kilocam.database import DatabaseUnavailable
+from kilocam.core.database import DatabaseUnavailable
 from kilocam.events.store.write_groups import BURST, WriteGroups
 
 pytestmark = pytest.mark.asyncio

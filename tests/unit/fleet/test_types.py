@@ -2,7 +2,7 @@
 
 import pytest
 
-from kilocam.database import SYSTEM
+from kilocam.core.database import SYSTEM
 from kilocam.fleet import Forbidden, Principal, Role
 
 

@@ -11,7 +11,7 @@ from tests.fakes.listening import listening
 
 from kilocam.core import SystemClock
 from kilocam.core.settings import EdgeSettings
-from kilocam.outputs.errors import OutputRefused, OutputUnavailable, RemoteDiskFull
+from kilocam.alerts.outputs.errors import OutputRefused, OutputUnavailable, RemoteDiskFull
 from kilocam.sites.bandwidth import BandwidthLimiter
 from kilocam.sites.central_client import CentralClient
 

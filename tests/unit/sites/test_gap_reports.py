@@ -6,8 +6,8 @@ import pytest
 
 from kilocam.core import CameraKey, Gap, GapCause, Span, now_us
 from kilocam.core.units import HOUR_US
-from kilocam.record import Archive, FootageImporter, coverage_records, prepare_paths
-from kilocam.record.read.coverage import build_coverage
+from kilocam.recording.log import Archive, FootageImporter, coverage_records, prepare_paths
+from kilocam.recording.log.read.coverage import build_coverage
 from kilocam.sites import gap_reports
 from kilocam.sites.gap_reports import FilledGapReporter
 

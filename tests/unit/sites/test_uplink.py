@@ -12,8 +12,8 @@ import pytest
 
 from kilocam.core import SystemClock, now_us
 from kilocam.core.settings import EdgeSettings
-from kilocam.outputs.errors import OutputRefused
-from kilocam.outputs.interfaces import OutgoingEvent
+from kilocam.alerts.outputs.errors import OutputRefused
+from kilocam.alerts.outputs.interfaces import OutgoingEvent
 from kilocam.sites.central_client import CentralClient, UnknownCall
 from kilocam.sites.uplink import CentralEventOutput, CentralFootageOutput, SiteSync
 

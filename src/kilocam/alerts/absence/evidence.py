@@ -17,8 +17,8 @@ from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_STRANGER, STATE
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.types.plates import PLATE_LABELS
 from kilocam.core.units import SECOND_US
-from kilocam.database import TenantDatabase
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import TenantDatabase
+from kilocam.core.database.named_queries import load_queries
 from kilocam.events import BackfillRequestStore, Event, stored_labels
 from kilocam.events.rules.stays import ZoneVisits, find_stays
 from kilocam.events.transactions import event_transaction

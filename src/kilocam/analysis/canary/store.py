@@ -13,7 +13,7 @@ from blake3 import blake3
 
 from kilocam.analysis.canary.verdict import CanaryCounts, CanaryLimits, CanaryVerdict, decide_trial
 from kilocam.analysis.models.manifest import ModelManifest
-from kilocam.bus import KeyValueStore, RevisionConflict
+from kilocam.core.bus import KeyValueStore, RevisionConflict
 from kilocam.core import Clock
 
 TRIAL_BUCKET = "model_trials_1"

@@ -3,7 +3,7 @@
 from collections import OrderedDict
 from dataclasses import dataclass
 
-from kilocam.bus import StreamPosition
+from kilocam.core.bus import StreamPosition
 
 
 class _ReadRange:

@@ -10,9 +10,9 @@ from kilocam.api.endpoints.cases.case_schemas import CaseList, CaseOut, KeepFoot
 from kilocam.api.endpoints.footage.exports import ExportEndpoints
 from kilocam.api.forwarding.long_operations import RegionOperations, key_header
 from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
-from kilocam.api.sites.links import LinkedSite
-from kilocam.api.sites.region_ids import central_id, locate
-from kilocam.api.sites.regions import CENTRAL, Regions
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_ids import central_id, locate
+from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach

@@ -9,14 +9,14 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, TypeAlias
 
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.forwarding.footage import SiteFootage
 from kilocam.api.forwarding.rules import SiteRules
 from kilocam.api.forwarding.segments import SiteSegments
 from kilocam.api.forwarding.setup import SiteCameraSetup
 from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
-from kilocam.api.sites.links import LinkedSite
+from kilocam.sites.calls.links import LinkedSite
 from kilocam.fleet import SiteCameras
 from kilocam.fleet.access.caller import Caller
 

@@ -18,7 +18,7 @@ from kilocam.api.endpoints.events.rules import (
 )
 from kilocam.api.forwarding.setup import need_admin
 from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
-from kilocam.api.sites.links import LinkedSite
+from kilocam.sites.calls.links import LinkedSite
 from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem

@@ -12,19 +12,19 @@ from starlette.responses import Response
 
 from kilocam.api.access_log import MEDIA_PATH
 from kilocam.api.authentication import client_address
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer
 from kilocam.api.forwarding.site_answers import SAFE_HEADERS, invalid_answer
 from kilocam.api.forwarding.site_calls import SiteCalls, SiteRequest
 from kilocam.api.media_links import MediaLinks
 from kilocam.api.rest import binary_response
-from kilocam.api.sites.links import LinkedSite
+from kilocam.sites.calls.links import LinkedSite
 from kilocam.core import CameraKey, now_us
 from kilocam.core.units import DAY_US
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
-from kilocam.playback import UNMASKED_VIEW, MediaUrlKeys, MediaUrlRefused, NoSuchSegment
-from kilocam.playback.signed_urls import (
+from kilocam.recording.playback import UNMASKED_VIEW, MediaUrlKeys, MediaUrlRefused, NoSuchSegment
+from kilocam.recording.playback.signed_urls import (
     PERIOD_US,
     media_url_end_us,
     sign_media_url,

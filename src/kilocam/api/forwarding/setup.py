@@ -19,7 +19,7 @@ from kilocam.api.endpoints.cameras.cameras import (
     RestoreCamera,
 )
 from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls, site_deadline
-from kilocam.api.sites.links import LinkedSite
+from kilocam.sites.calls.links import LinkedSite
 from kilocam.core import SITE_SCHEME, url_scheme
 from kilocam.fleet import FleetNotFound, InvalidField, SiteCameras, id_from_name
 from kilocam.fleet.access.caller import Caller

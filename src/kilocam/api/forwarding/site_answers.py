@@ -11,8 +11,8 @@ from typing import Annotated, TypeVar
 from pydantic import BaseModel, Field
 
 from kilocam.api.endpoints.footage.footage import GapOut
-from kilocam.api.sites.camera_ids import from_site
-from kilocam.api.sites.links import LinkedSite
+from kilocam.sites.calls.camera_ids import from_site
+from kilocam.sites.calls.links import LinkedSite
 from kilocam.fleet.access.problem import Problem
 
 SAFE_HEADERS = {"Cache-Control": "private, no-store", "X-Content-Type-Options": "nosniff"}

@@ -21,8 +21,8 @@ from kilocam.api.forwarding.site_answers import (
     parse_problem,
     passed_headers,
 )
-from kilocam.api.sites.camera_ids import site_camera_id, to_site
-from kilocam.api.sites.links import LinkedSite, SiteLinks, SiteSilent
+from kilocam.sites.calls.camera_ids import site_camera_id, to_site
+from kilocam.sites.calls.links import LinkedSite, SiteLinks, SiteSilent
 from kilocam.core import format_time
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet.access.caller import Caller

@@ -12,11 +12,11 @@ from starlette.responses import Response
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import AlertReference
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.alerts.saved_searches import alert_out
 from kilocam.api.input_checks import read_query
-from kilocam.api.regions.alerts import AlertReader, resume_number
-from kilocam.api.sites.regions import Regions
+from kilocam.sites.regions.alerts import AlertReader, resume_number
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.api.sse import (
     KEEPALIVE_S,
     ListenerLimit,

@@ -17,7 +17,7 @@ from starlette.requests import HTTPConnection, Request
 from starlette.websockets import WebSocket
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.forwarding.live import LiveAdmission, SiteLiveStreams
 from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.input_checks import parse_input
@@ -28,13 +28,13 @@ from kilocam.api.routes.websocket import (
     closing_on_error,
     send_until_disconnect,
 )
-from kilocam.api.stream_choice import StreamRequest
+from kilocam.events.visibility.stream_choice import StreamRequest
 from kilocam.api.view_params import ViewParams
 from kilocam.core import CameraKey
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.playback import AccessCheck, LiveInit, LiveMessage, Playback, ViewOptions
+from kilocam.recording.playback import AccessCheck, LiveInit, LiveMessage, Playback, ViewOptions
 
 MAX_VIEWERS = 500
 

@@ -9,11 +9,11 @@ from pydantic import Field
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
-from kilocam.accounts import Credentials, OidcClient, Passkeys, UserDirectory, user_id
-from kilocam.accounts.sessions import LINK_US, SessionManager
+from kilocam.fleet.accounts import Credentials, OidcClient, Passkeys, UserDirectory, user_id
+from kilocam.fleet.accounts.sessions import LINK_US, SessionManager
 from kilocam.api.authentication import CallerAuthenticator, client_address, set_private_cookie
 from kilocam.api.endpoints.accounts.account import PasskeyAnswer, Secret
-from kilocam.api.rate_limit import GuessLimit
+from kilocam.fleet.access.rate_limit import GuessLimit
 from kilocam.api.routes.sign_in import SignedIn
 from kilocam.core import KilocamError, now_us
 from kilocam.core.types.api_model import ApiModel

@@ -20,7 +20,7 @@ from kilocam.core.languages import (
 )
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.events.types import Event
-from kilocam.visual_search.picture_checks.types import ActionCaption, ActionRequest
+from kilocam.events.visual_search.picture_checks.types import ActionCaption, ActionRequest
 
 _PROBLEMS = {
     "missing": translatable("Without a vision model, I can't tell what is being done."),

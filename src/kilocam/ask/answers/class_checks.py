@@ -31,7 +31,7 @@ from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.query_parser import labels_of_class, stored_labels
 from kilocam.events.types import Event
-from kilocam.visual_search.picture_checks.types import PictureModels, PictureResult
+from kilocam.events.visual_search.picture_checks.types import PictureModels, PictureResult
 
 _MAX_RANKED, _MAX_UNRANKED = 200, 4
 """Pictures of one check, with and without a text-image model that sorts most of them out."""

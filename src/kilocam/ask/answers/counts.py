@@ -15,7 +15,7 @@ from kilocam.core.types.event_attributes import STATE
 from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.types import EventFilter
-from kilocam.reports.digest.daily_digest import EventCounts
+from kilocam.events.reports.digest.daily_digest import EventCounts
 
 _MAX_HIT_READS = 40
 _SEEN_AS = {**CAMERA_GROUPS, "motion": tuple(KIND_OF)}

@@ -23,8 +23,8 @@ from kilocam.events.errors import EventsError, InvalidEventRequest
 from kilocam.events.search import lexicon
 from kilocam.events.search.place_words import is_place
 from kilocam.events.search.vocabulary import COLOURS, SOUND_WORDS, word_set
-from kilocam.llm import TextPrompt
-from kilocam.llm.rewording import KNOWN_QUESTION, REWORDING
+from kilocam.core.llm import TextPrompt
+from kilocam.core.llm.rewording import KNOWN_QUESTION, REWORDING
 
 _CHARACTERS_PER_TOKEN = 3
 _SENTENCE = re.compile(r"(?:[^\W_]|[ ,?!'\"&-]|[.:/](?![^\W\d]|/)){3,200}")

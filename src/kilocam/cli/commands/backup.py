@@ -8,8 +8,8 @@ from kilocam.cli.backup import make_backup
 from kilocam.cli.options import config_option, data_option
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.database import HOME, redact_url
-from kilocam.installation.installation import Installation
+from kilocam.core.database import HOME, redact_url
+from kilocam.run.installation.installation import Installation
 
 
 @click.command(epilog="\b\nExample:\n  kilocam backup /mnt/nas/monday --config kilocam.toml")

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import click
 
-from kilocam.bench.record import measure_record
+from kilocam.cli.bench.record import measure_record
 from kilocam.cli.options import default_option, json_option
 from kilocam.core.types.accelerators import ACCELERATORS, Accelerator
 
@@ -57,16 +57,16 @@ def analyse(
     from kilocam.analysis import cache_directory, models_directory
     from kilocam.analysis.detection.default_detector import configured_detector
     from kilocam.analysis.models.manifest import YOLOX_MODEL
-    from kilocam.bench.analyse import measure_analyse, scenes
+    from kilocam.cli.bench.analyse import measure_analyse, scenes
 
     if labels and not quality:
         raise click.UsageError("--labels says what --quality is judged by; give both")
     models = models_directory()
     detector = detector or configured_detector(YOLOX_MODEL, models)
     if quality:
-        from kilocam.bench.quality.result_table import as_json as as_object
-        from kilocam.bench.quality.result_table import table
-        from kilocam.bench.quality.run import LABELS, measure_quality
+        from kilocam.cli.bench.quality.result_table import as_json as as_object
+        from kilocam.cli.bench.quality.result_table import table
+        from kilocam.cli.bench.quality.run import LABELS, measure_quality
 
         judged = measure_quality(labels or LABELS, cache_directory(), models, detector, accelerator)
         click.echo(json.dumps(as_object(judged)) if as_json else table(judged))
@@ -96,8 +96,8 @@ def search(
     as_json: bool,
 ) -> None:
     """Measure searches in four weeks of generated events."""
-    from kilocam.bench.search.measure import measure_search
-    from kilocam.bench.search.synthetic_events import SyntheticFleet
+    from kilocam.cli.bench.search.measure import measure_search
+    from kilocam.cli.bench.search.synthetic_events import SyntheticFleet
 
     fleet = SyntheticFleet(events=events, vectors=vectors, cameras=cameras, tenants=tenants)
     figures = measure_search(fleet, data, questions, lambda line: click.echo(line, err=True))
@@ -113,7 +113,7 @@ def sight(*, folder: Path, as_json: bool) -> None:
     FOLDER has a folder for each set, with its pictures and their labels.json.
     """
     from kilocam.analysis import models_directory
-    from kilocam.bench.sight.run import format_figures, measure_sight
+    from kilocam.cli.bench.sight.run import format_figures, measure_sight
 
     results = measure_sight(folder, models_directory())
     if as_json:
@@ -134,9 +134,9 @@ def visits(*, folder: Path, only: str, as_files: bool, uncut: bool, as_json: boo
 
     FOLDER has the films and their labels.json. They are played in real time to a temporary Kilocam.
     """
-    from kilocam.bench.visits.imported import measure_imported_visits
-    from kilocam.bench.visits.programme import Pace
-    from kilocam.bench.visits.run import measure_visits
+    from kilocam.cli.bench.visits.imported import measure_imported_visits
+    from kilocam.cli.bench.visits.programme import Pace
+    from kilocam.cli.bench.visits.run import measure_visits
 
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # stops the temporary Kilocam too
     names = [name.strip() for name in only.split(",") if name.strip()]

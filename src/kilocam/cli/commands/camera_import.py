@@ -16,7 +16,7 @@ from kilocam.cli.options import client_options, tenant_option
 from kilocam.core import ConfigError, format_duration, parse_duration, redact_camera_url
 
 if TYPE_CHECKING:
-    from kilocam.camera_setup.frigate.conversion import FrigateCamera
+    from kilocam.cameras.setup.frigate.conversion import FrigateCamera
 
 _FILE = click.Path(dir_okay=False, path_type=Path)
 _CAMERAS_KEY = re.compile(rb'^cameras:|"cameras"\s*:', re.MULTILINE)
@@ -129,7 +129,7 @@ class _Importer:
         _print_left_out(report["ignored_columns"])
 
     def import_frigate(self, data: bytes, environment: Mapping[str, str]) -> None:
-        from kilocam.camera_setup.frigate.conversion import convert_settings  # loads OpenCV
+        from kilocam.cameras.setup.frigate.conversion import convert_settings  # loads OpenCV
 
         cameras, left_out = convert_settings(data, environment)
         existing = self._client.pages("/v1/cameras", tenant=self._tenant)
@@ -159,8 +159,8 @@ class _Importer:
 
     def _import_plates(self, data: bytes) -> None:
         """Add the known plates that the list lacks; its other entries stay."""
-        from kilocam.camera_setup.frigate.known_plates import convert_known_plates
-        from kilocam.camera_setup.frigate.settings_file import read_settings
+        from kilocam.cameras.setup.frigate.known_plates import convert_known_plates
+        from kilocam.cameras.setup.frigate.settings_file import read_settings
         from kilocam.core.types.plates import plate_key
 
         entries, notes = convert_known_plates(read_settings(data))

@@ -12,9 +12,9 @@ from kilocam.cli.startup import ROLES, Startup, choose_address, listen_address
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.installation.installation import Installation
-from kilocam.simulate.demo_cameras import DemoFootage, demo_cameras
-from kilocam.supervisor.child_spec import ChildTimeouts, RoleChild
+from kilocam.run.installation.installation import Installation
+from kilocam.cameras.simulate.demo_cameras import DemoFootage, demo_cameras
+from kilocam.run.supervisor.child_spec import ChildTimeouts, RoleChild
 
 
 @click.command(epilog="\b\nExample:\n  kilocam demo --cameras 8")
@@ -69,7 +69,7 @@ def simulator_child(cameras: int, port: int, cache: Path) -> RoleChild:
     return RoleChild(
         name="simulator",
         role="simulator",
-        entry="kilocam.roles.simulator:main",
+        entry="kilocam.run.roles.simulator:main",
         config={"cameras": cameras, "port": port, "cache": str(cache)},
         # The first start encodes the footage.
         limits=ChildTimeouts(start_s=300.0, boot_wait_s=120.0),

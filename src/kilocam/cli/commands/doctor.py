@@ -8,7 +8,7 @@ from kilocam.cli.doctor import run_checks
 from kilocam.cli.options import config_option, data_option
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.installation.installation import Installation
+from kilocam.run.installation.installation import Installation
 
 
 @click.command(epilog="\b\nExample:\n  kilocam doctor --config kilocam.toml")

@@ -26,11 +26,11 @@ from kilocam.core import (
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.core.types.sub_streams import camera_of, describe_stream, is_sub_stream, sub_stream_key
-from kilocam.installation.archives import open_archive
-from kilocam.installation.installation import Installation
-from kilocam.playback import ExportResult, FootageCache, FootageRange, NotPlayable, playable_tracks
-from kilocam.playback import export as write_mp4
-from kilocam.record import (
+from kilocam.run.installation.archives import open_archive
+from kilocam.run.installation.installation import Installation
+from kilocam.recording.playback import ExportResult, FootageCache, FootageRange, NotPlayable, playable_tracks
+from kilocam.recording.playback import export as write_mp4
+from kilocam.recording.log import (
     Archive,
     Damage,
     FileOk,
@@ -231,7 +231,7 @@ def verify(
     damaged = records = wanted = 0
     results = verify_files(chosen, key, from_us, to_us)
     if not (files or local) and (storage := load_settings(config).storage).cold:
-        from kilocam.object_store import StoreVerifier
+        from kilocam.recording.object_store import StoreVerifier
 
         results = chain(results, StoreVerifier.from_settings(storage).run(key, from_us, to_us))
     for result in results:

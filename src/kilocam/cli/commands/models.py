@@ -12,9 +12,9 @@ from kilocam.cli.options import json_option
 from kilocam.cli.progress_line import ProgressLine
 from kilocam.core.types.model_states import CatalogueStatus
 from kilocam.core.units import format_size
-from kilocam.model_catalogue.entries import CATALOGUE
-from kilocam.model_catalogue.installer import ModelInstaller
-from kilocam.model_catalogue.status import catalogue_status, entry_status
+from kilocam.analysis.model_catalogue.entries import CATALOGUE
+from kilocam.analysis.model_catalogue.installer import ModelInstaller
+from kilocam.analysis.model_catalogue.status import catalogue_status, entry_status
 
 _FORMER_NAMES = {each.replaces: each.name for each in CATALOGUE.values() if each.replaces}
 _name = click.argument(

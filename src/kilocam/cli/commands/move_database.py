@@ -10,13 +10,13 @@ from kilocam.cli.options import config_option, data_option
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.database import ADMIN, redact_url
-from kilocam.database.dump_export import export_dump, read_directory
-from kilocam.database.dump_import import import_dump
-from kilocam.engines.postgres import EmbeddedPostgres
-from kilocam.engines.postgres_backup import running_database
-from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
-from kilocam.supervisor.status import DataLock
+from kilocam.core.database import ADMIN, redact_url
+from kilocam.core.database.dump_export import export_dump, read_directory
+from kilocam.core.database.dump_import import import_dump
+from kilocam.run.engines.postgres import EmbeddedPostgres
+from kilocam.run.engines.postgres_backup import running_database
+from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
+from kilocam.run.supervisor.status import DataLock
 
 
 @click.command(

@@ -11,7 +11,7 @@ import click
 from kilocam.cli.options import data_option
 from kilocam.core import KilocamError
 from kilocam.core.data_dir import DataDir
-from kilocam.supervisor.status import read_readiness
+from kilocam.run.supervisor.status import read_readiness
 
 _TIMEOUT_S = 10.0
 

@@ -8,8 +8,8 @@ from kilocam.cli.options import config_option, data_option
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.installation.installation import Installation
-from kilocam.supervisor.status import running_supervisor
+from kilocam.run.installation.installation import Installation
+from kilocam.run.supervisor.status import running_supervisor
 
 
 @click.command(epilog="\b\nExample:\n  kilocam rekey --data data")

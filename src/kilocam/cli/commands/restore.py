@@ -10,8 +10,8 @@ from kilocam.cli.shard_backup import restore_shard
 from kilocam.core import format_time
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.database import HOME, redact_url
-from kilocam.installation.installation import Installation
+from kilocam.core.database import HOME, redact_url
+from kilocam.run.installation.installation import Installation
 
 
 @click.command(epilog="\b\nExample:\n  kilocam restore /mnt/nas/monday --config kilocam.toml")

@@ -14,9 +14,9 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.progress_line import ProgressLine
-from kilocam.model_catalogue.entries import CATALOGUE, CatalogueEntry
-from kilocam.model_catalogue.installer import ModelInstaller
-from kilocam.model_catalogue.progress import SetupProgress, ShowProgress
+from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry
+from kilocam.analysis.model_catalogue.installer import ModelInstaller
+from kilocam.analysis.model_catalogue.progress import SetupProgress, ShowProgress
 
 
 @click.command(epilog="\b\nExample:\n  kilocam setup --no-footage")

@@ -38,7 +38,7 @@ def shift(
     """
     from kilocam.cli.operation_progress import wait_for_operation
     from kilocam.cli.video_import.transfer import CameraImport
-    from kilocam.importing.start_times import parse_start
+    from kilocam.cameras.importing.start_times import parse_start
 
     if (by is None) == (start is None):
         raise click.UsageError("give either --by or --start")

@@ -8,15 +8,15 @@ import click
 import uvloop
 
 from kilocam.cli.options import default_option
-from kilocam.media import PatternSpec, open_media
-from kilocam.media.file_transcoder import ENCODINGS
-from kilocam.simulate import PASSWORD_VARIABLE, Simulator, run_simulator, run_until_signal
-from kilocam.simulate.faults import Faults
-from kilocam.simulate.onvif.fleet import OnvifOptions
-from kilocam.simulate.packetiser import as_latm
-from kilocam.simulate.run import fleet_from_files, read_credentials
-from kilocam.simulate.transports import TRANSPORT_NAMES, SimulatedTransports, SrtpMode
-from kilocam.supervisor.open_file_limit import raise_file_limit
+from kilocam.media.codecs import PatternSpec, open_media
+from kilocam.media.codecs.file_transcoder import ENCODINGS
+from kilocam.cameras.simulate import PASSWORD_VARIABLE, Simulator, run_simulator, run_until_signal
+from kilocam.cameras.simulate.faults import Faults
+from kilocam.cameras.simulate.onvif.fleet import OnvifOptions
+from kilocam.cameras.simulate.packetiser import as_latm
+from kilocam.cameras.simulate.run import fleet_from_files, read_credentials
+from kilocam.cameras.simulate.transports import TRANSPORT_NAMES, SimulatedTransports, SrtpMode
+from kilocam.run.supervisor.open_file_limit import raise_file_limit
 
 _SHARE = click.FloatRange(0, 1, max_open=True)
 

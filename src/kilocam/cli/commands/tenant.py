@@ -13,15 +13,15 @@ from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.core.units import format_size
-from kilocam.database import SYSTEM, ControlDatabase, DatabaseError, TenantDatabase
-from kilocam.database.moves.tenant_rows import estimate_sizes
-from kilocam.database.shard_survey import choose_shard
+from kilocam.core.database import SYSTEM, ControlDatabase, DatabaseError, TenantDatabase
+from kilocam.core.database.moves.tenant_rows import estimate_sizes
+from kilocam.core.database.shard_survey import choose_shard
 from kilocam.fleet import Fleet, KeyFolder
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.tenant_moves import TenantMoves
-from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
-from kilocam.operations import OperationRecord, OperationStore
-from kilocam.supervisor.status import running_supervisor
+from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
+from kilocam.core.operations import OperationRecord, OperationStore
+from kilocam.run.supervisor.status import running_supervisor
 
 
 @click.group()

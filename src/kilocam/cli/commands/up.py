@@ -10,9 +10,9 @@ from kilocam.cli.startup import EDGE_ROLES, ROLES, Startup, choose_address, list
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings, load_settings
-from kilocam.installation.installation import Installation
-from kilocam.installation.local_machine import is_machine_name
-from kilocam.supervisor.logging_setup import use_json_log
+from kilocam.run.installation.installation import Installation
+from kilocam.run.installation.local_machine import is_machine_name
+from kilocam.run.supervisor.logging_setup import use_json_log
 
 
 def parse_roles(text: str, *, is_site: bool = False) -> tuple[str, ...]:

@@ -4,7 +4,7 @@ import math
 from dataclasses import dataclass
 from functools import lru_cache
 
-from kilocam.bus import DIVIDE_ABOVE
+from kilocam.core.bus import DIVIDE_ABOVE
 from kilocam.cli.planning import costs
 from kilocam.cli.planning.costs import LOAD
 from kilocam.cli.planning.workload import Demand, Workload, enough

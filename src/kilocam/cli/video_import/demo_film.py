@@ -15,7 +15,7 @@ from kilocam.cli.video_import.transfer import ImportTransfer
 from kilocam.core import KilocamError
 from kilocam.core.files import write_atomic
 from kilocam.core.units import find_timezone
-from kilocam.installation.installation import Installation
+from kilocam.run.installation.installation import Installation
 
 _BROWSER_VARIABLES = ("DISPLAY", "WAYLAND_DISPLAY", "BROWSER")
 """Without any of them, Python would start a text browser in Kilocam's terminal."""

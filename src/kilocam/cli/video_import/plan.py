@@ -15,10 +15,10 @@ from kilocam.cli.progress_line import ProgressLine
 from kilocam.core import ConfigError, KilocamError, check_id, now_us
 from kilocam.core.units import MINUTE_US, SECOND_US, format_size
 from kilocam.fleet.camera_details import convert_id
-from kilocam.importing.camera_names import suggest_camera
-from kilocam.importing.folders import find_videos, frigate_camera
-from kilocam.importing.start_times import StartCandidate, find_start, format_start, parse_start
-from kilocam.media import VideoFileError, describe_video_file
+from kilocam.cameras.importing.camera_names import suggest_camera
+from kilocam.cameras.importing.folders import find_videos, frigate_camera
+from kilocam.cameras.importing.start_times import StartCandidate, find_start, format_start, parse_start
+from kilocam.media.codecs import VideoFileError, describe_video_file
 
 _MAX_LINES = 20
 """Files of one camera that are listed."""

@@ -8,13 +8,13 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable
 
 from kilocam.core import CameraKey, ConfigError, Window
-from kilocam.database import (
+from kilocam.core.database import (
     RowRejected,
     TenantDatabase,
     TenantUnavailable,
     UnknownTenant,
 )
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database.named_queries import load_queries
 from kilocam.events.search.query_parser import (
     OBJECT_CLASSES,
     explain_unknown_class,

@@ -7,8 +7,8 @@ analysed. Recent times are found to the second. Older ones come from the counts 
 from collections.abc import Sequence
 
 from kilocam.core import Span
-from kilocam.database import Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import Transaction
+from kilocam.core.database.named_queries import load_queries
 
 _SQL = load_queries("kilocam.events.backfill")
 

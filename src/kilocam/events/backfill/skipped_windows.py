@@ -11,8 +11,8 @@ from kilocam.core.types.analysis_results import (
     SkippedWindow,
     WindowResult,
 )
-from kilocam.database import Row, Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import Row, Transaction
+from kilocam.core.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.hits import LoadRules, apply_rules

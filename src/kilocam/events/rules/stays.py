@@ -7,8 +7,8 @@ from datetime import tzinfo
 
 from kilocam.core.schedules.weekly import ActiveTimes
 from kilocam.core.units import MINUTE_US, SECOND_US
-from kilocam.database import Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import Transaction
+from kilocam.core.database.named_queries import load_queries
 
 _SQL = load_queries("kilocam.events.rules")
 

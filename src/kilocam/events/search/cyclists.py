@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from kilocam.database import Transaction
+from kilocam.core.database import Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.types import Event
 

@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, tzinfo
 
-from kilocam.database import Row, Transaction
+from kilocam.core.database import Row, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.search.match_scope import MatchScope
 from kilocam.events.search.phrase_search import longest_phrase

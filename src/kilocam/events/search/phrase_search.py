@@ -3,7 +3,7 @@
 Full-text search finds candidates; a regular expression then decides.
 """
 
-from kilocam.database import Row, Transaction
+from kilocam.core.database import Row, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.phrases import Phrase
 from kilocam.events.search.query_parser import SearchQuery

@@ -9,7 +9,7 @@ import asyncio
 import logging
 from uuid import UUID
 
-from kilocam.database import SYSTEM, DatabaseError, TenantDatabase
+from kilocam.core.database import SYSTEM, DatabaseError, TenantDatabase
 from kilocam.events.columns import load_event_queries
 from kilocam.events.search.query_parser import SearchQuery
 from kilocam.events.search.ranking import fetch_events, rank_events

@@ -1,7 +1,7 @@
 """Deletes the boxes of removed cameras, because their examples are pictures."""
 
-from kilocam.database import ControlDatabase, load_fenced_tenants
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import ControlDatabase, load_fenced_tenants
+from kilocam.core.database.named_queries import load_queries
 
 _SQL = load_queries("kilocam.events.state_boxes", "expiry.sql")
 

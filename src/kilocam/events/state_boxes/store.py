@@ -16,8 +16,8 @@ from kilocam.core.types.state_boxes import (
     StateWords,
     TaughtBox,
 )
-from kilocam.database import Row, TenantDatabase, Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import Row, TenantDatabase, Transaction
+from kilocam.core.database.named_queries import load_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.transactions import event_transaction
 

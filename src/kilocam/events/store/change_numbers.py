@@ -7,7 +7,7 @@ the server's transaction ids, which start again on another server.
 import logging
 
 from kilocam.core import RetryDelay
-from kilocam.database import ControlDatabase
+from kilocam.core.database import ControlDatabase
 from kilocam.events.columns import load_event_queries
 
 _SQL = load_event_queries()

@@ -14,7 +14,7 @@ from kilocam.core.types.stored_analysis import (
     StoredAnalysis,
     StoredEvent,
 )
-from kilocam.database import (
+from kilocam.core.database import (
     SYSTEM,
     Row,
     TenantDatabase,

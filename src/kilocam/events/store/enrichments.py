@@ -23,8 +23,8 @@ from kilocam.core.types.analysis_results import (
 )
 from kilocam.core.types.event_attributes import MAX_EVENT_TAGS, format_boxes
 from kilocam.core.types.geometry import Box
-from kilocam.database import DatabaseError, Row, TenantDatabase
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import DatabaseError, Row, TenantDatabase
+from kilocam.core.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.store.contributions import (

@@ -15,7 +15,7 @@ from kilocam.core.types.event_attributes import (
 )
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.known_names import PERSON_KIND
-from kilocam.database import TenantDatabase, Transaction
+from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.store.contributions import publish_changes

@@ -18,7 +18,7 @@ from kilocam.core.types.analysis_results import (
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.types.reported_events import EventSource, ReportedEvent
 from kilocam.core.units import DAY_US
-from kilocam.database import (
+from kilocam.core.database import (
     NoPartition,
     RowRejected,
     TenantDatabase,
@@ -26,7 +26,7 @@ from kilocam.database import (
     UnknownShard,
     UnknownTenant,
 )
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us, valid_day
 from kilocam.events.store.contributions import ContributionKind, add_contributions

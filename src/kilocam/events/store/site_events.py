@@ -15,7 +15,7 @@ from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT, Contributio
 from kilocam.core.types.event_attributes import STATE
 from kilocam.core.types.reported_status import CameraFault
 from kilocam.core.units import DAY_US
-from kilocam.database import NoPartition, TenantDatabase, Transaction
+from kilocam.core.database import NoPartition, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import InvalidEventRequest, map_event_errors
 from kilocam.events.imported_ranges import ImportedRange, ImportedRanges, load_last_imports

@@ -2,8 +2,8 @@
 
 from collections.abc import Sequence
 
-from kilocam.database import TenantDatabase
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import TenantDatabase
+from kilocam.core.database.named_queries import load_queries
 from kilocam.events.transactions import event_transaction
 
 _SQL = load_queries("kilocam.events.store", "stored_classes.sql")

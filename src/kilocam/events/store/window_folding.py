@@ -16,14 +16,14 @@ from datetime import date
 
 from kilocam.core.types.analysis_results import OfferedWindow
 from kilocam.core.units import HOUR_US
-from kilocam.database import (
+from kilocam.core.database import (
     ControlDatabase,
     SchemaLocation,
     StatementTimeout,
     Transaction,
     load_fenced_tenants,
 )
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import DROP_WAIT_MS
 

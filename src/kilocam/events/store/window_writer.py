@@ -15,7 +15,7 @@ from datetime import date
 from operator import attrgetter
 from typing import TypeVar
 
-from kilocam.bus import StreamPosition
+from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Clock, ConfigError, SystemClock, Window, check_id
 from kilocam.core.ids import subpartitions_of, whole_partition
 from kilocam.core.types.analysis_results import (
@@ -29,7 +29,7 @@ from kilocam.core.types.analysis_results import (
     WindowResult,
 )
 from kilocam.core.units import DAY_US, MINUTE_US
-from kilocam.database import (
+from kilocam.core.database import (
     SYSTEM,
     DatabaseError,
     DatabaseUnavailable,

@@ -4,8 +4,8 @@ import asyncio
 import logging
 from collections.abc import Collection, Mapping
 
-from kilocam.database import ControlDatabase
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import ControlDatabase
+from kilocam.core.database.named_queries import load_queries
 from kilocam.fleet.keys.footage_keys import KeyFolder
 
 _SQL = load_queries("kilocam.fleet", "erasure.sql")

@@ -7,8 +7,8 @@ from dataclasses import astuple
 
 from kilocam.core.cache import Cache
 from kilocam.core.types.known_names import name_key
-from kilocam.database import TenantDatabase, Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import TenantDatabase, Transaction
+from kilocam.core.database.named_queries import load_queries
 from kilocam.fleet.documents import (
     DocumentStore,
     change_document,

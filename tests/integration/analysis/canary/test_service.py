@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from bench.harness.nats import Server
+from testlib.nats import Server
 from tests.fakes.candidates import (
     Damage,
     install,
@@ -35,7 +35,7 @@ from kilocam.analysis import (
     worker_command,
 )
 from kilocam.analysis.pictures import StoredPieces
-from kilocam.bus import Bus
+from kilocam.core.bus import Bus
 from kilocam.core import CameraKey, SystemClock, Window
 
 pytestmark = pytest.mark.asyncio

@@ -18,7 +18,7 @@ from kilocam.core.types.accelerators import (
     split_accelerator,
     with_accelerator,
 )
-from kilocam.roles.analyst.worker import analysis_worker_command
+from kilocam.run.roles.analyst.worker import analysis_worker_command
 
 needs_plain_runtime = pytest.mark.skipif(
     "OpenVINOExecutionProvider" in onnxruntime.get_available_providers(),

@@ -15,10 +15,10 @@ from kilocam.analysis.detection.detector import SsdliteDetector
 from kilocam.analysis.detection.pipeline import AnalysisTask, DetectionState, WindowAnalyser
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core import CameraKey, CameraSession, GopRef, Piece, SystemClock, Window
-from kilocam.ingest import CameraSpec, ConnectionManager, TcpDialler
-from kilocam.ingest.probe import play_camera
-from kilocam.record.gop_tracker import GopTracker
-from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
+from kilocam.cameras.ingest import CameraSpec, ConnectionManager, TcpDialler
+from kilocam.cameras.ingest.probe import play_camera
+from kilocam.recording.log.gop_tracker import GopTracker
+from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 
 KEY = CameraKey("default", "gate")
 

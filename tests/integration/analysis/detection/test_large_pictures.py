@@ -11,7 +11,7 @@ from kilocam.analysis.detection.footage_analyser import FootageAnalyser
 from kilocam.analysis.detection.pipeline import AnalysisTask, DetectionState
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core import Window
-from kilocam.media import DecodeError, open_video_decoder
+from kilocam.media.codecs import DecodeError, open_video_decoder
 
 S = 1_000_000
 SIZE = 1280, 720

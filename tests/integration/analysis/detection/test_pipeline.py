@@ -21,7 +21,7 @@ from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core import Window
 from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import Contribution, StageCount
-from kilocam.media import PictureArray
+from kilocam.media.codecs import PictureArray
 
 S = 1_000_000
 

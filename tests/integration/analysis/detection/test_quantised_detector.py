@@ -16,12 +16,12 @@ from kilocam.analysis.models.manifest import (
     load_model,
     models_directory,
 )
-from kilocam.model_catalogue.conversion.quantisation import (
+from kilocam.analysis.model_catalogue.conversion.quantisation import (
     quantise_model,
     read_ranges,
     round_weights,
 )
-from kilocam.model_catalogue.conversion.tfjs_to_onnx import arrays_digest
+from kilocam.analysis.model_catalogue.conversion.tfjs_to_onnx import arrays_digest
 
 
 @pytest.fixture(scope="module")

@@ -8,8 +8,8 @@ from av.video.frame import VideoFrame
 from tests.fakes.encoded_footage import pictures_of
 
 from kilocam.analysis import RedactionDetector, models_directory
-from kilocam.bench.quality.labels import read_labels
-from kilocam.bench.quality.run import LABELS
+from kilocam.cli.bench.quality.labels import read_labels
+from kilocam.cli.bench.quality.run import LABELS
 
 
 @pytest.mark.parametrize("hides", ["heads", "people"])

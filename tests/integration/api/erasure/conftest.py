@@ -2,7 +2,7 @@
 
 import pytest
 
-from kilocam.installation.installation import Installation
+from kilocam.run.installation.installation import Installation
 
 
 @pytest.fixture(autouse=True)
@@ -10,6 +10,6 @@ def machines(monkeypatch):
     listed = []
     monkeypatch.setattr(Installation, "footage_machines", lambda _: listed)
     monkeypatch.setattr("kilocam.api.endpoints.erasure.steps._POLL_S", 0.02)
-    monkeypatch.setattr("kilocam.operations.worker.POLL_S", 0.02)
-    monkeypatch.setattr("kilocam.api.sites.regions.SILENT_S", 60)
+    monkeypatch.setattr("kilocam.core.operations.worker.POLL_S", 0.02)
+    monkeypatch.setattr("kilocam.sites.calls.region_calls.SILENT_S", 60)
     return listed

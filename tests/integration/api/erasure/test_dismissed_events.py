@@ -1,7 +1,7 @@
 """An undo brings back nothing that an erasure has taken from a dismissed event."""
 
 import pytest
-from bench.harness.sample_windows import make_contribution
+from testlib.sample_windows import make_contribution
 from tests.fakes.erasing import enrich, erase, tables_with, write
 from tests.fakes.whole_api import ok
 

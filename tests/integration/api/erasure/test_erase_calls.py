@@ -8,7 +8,7 @@ from tests.fakes.erasing import ASYNC, erase, span
 from tests.fakes.linked_sites import until
 from tests.fakes.whole_api import ok, refused_field
 
-from kilocam.bus.errors import BusUnavailable
+from kilocam.core.bus.errors import BusUnavailable
 from kilocam.core.machine_list import KnownMachine
 
 pytestmark = pytest.mark.asyncio
@@ -113,7 +113,7 @@ async def test_call_answers_while_the_queue_is_away(api, monkeypatch):
     async def fail(*_):
         raise BusUnavailable("the queue is away")
 
-    monkeypatch.setattr("kilocam.operations.run._FIRST_RETRY_S", 0.01)
-    monkeypatch.setattr("kilocam.retention.erased_rows.tables.erase_messages", fail)
+    monkeypatch.setattr("kilocam.core.operations.run._FIRST_RETRY_S", 0.01)
+    monkeypatch.setattr("kilocam.events.retention.erased_rows.tables.erase_messages", fail)
     answer = await erase(api)
     assert (answer.is_server_error, "goes on by itself" in answer.text) == (True, True)

@@ -8,8 +8,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from bench.harness.nats import Server
-from bench.harness.sample_windows import GATE, T0, S, make_contribution, window_at
+from testlib.nats import Server
+from testlib.sample_windows import GATE, T0, S, make_contribution, window_at
 from tests.fakes.erasing import (
     ASYNC,
     WORD,
@@ -24,7 +24,7 @@ from tests.fakes.erasing import (
 from tests.fakes.whole_api import YARD, ok
 
 import kilocam
-from kilocam.bus import EVENTS_STREAM, Bus
+from kilocam.core.bus import EVENTS_STREAM, Bus
 from kilocam.core import Span
 from kilocam.core.types.erasures import Erasure
 from kilocam.events import EventChange
@@ -34,10 +34,10 @@ from kilocam.events.types import ChangeKind
 from kilocam.fleet import Document, InvalidField
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.fleet.people.types import PhotoOrigin
-from kilocam.installation.message_schemas import SCHEMAS, event_subject
-from kilocam.operations import OperationRun
-from kilocam.operations.errors import OperationInterrupted
-from kilocam.retention.erased_rows.messages import erase_messages
+from kilocam.run.installation.message_schemas import SCHEMAS, event_subject
+from kilocam.core.operations import OperationRun
+from kilocam.core.operations.errors import OperationInterrupted
+from kilocam.events.retention.erased_rows.messages import erase_messages
 
 pytestmark = pytest.mark.asyncio
 
@@ -117,8 +117,8 @@ async def test_planted_word_is_in_no_row_and_cannot_return(api):
 
 async def test_events_that_overlap_lose_only_that_time(api, monkeypatch):
     """Also with the smallest batches, and if each step is done twice."""
-    monkeypatch.setattr("kilocam.retention.erased_rows.events.BATCH_EVENTS", 1)
-    monkeypatch.setattr("kilocam.retention.erased_rows.events.BATCH_ROWS", 1)
+    monkeypatch.setattr("kilocam.events.retention.erased_rows.events.BATCH_EVENTS", 1)
+    monkeypatch.setattr("kilocam.events.retention.erased_rows.events.BATCH_ROWS", 1)
     end_step, calls = OperationRun.end_step, []
 
     async def lose_every_second(run, outcome):

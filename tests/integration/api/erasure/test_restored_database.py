@@ -5,7 +5,7 @@ from dataclasses import replace
 from uuid import uuid4
 
 import pytest
-from bench.harness.sample_windows import T0
+from testlib.sample_windows import T0
 from tests.fakes.disk_erasures import erasure
 from tests.fakes.erasing import erase, plant, span, tables_with
 from tests.fakes.linked_sites import until

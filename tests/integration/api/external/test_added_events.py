@@ -7,9 +7,9 @@ from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import SPAN, T0, S, ok, refused_field
 
 from kilocam.core import format_time, now_us
-from kilocam.outputs.interfaces import BEGINNING
-from kilocam.outputs.sources import EventChangeSource
-from kilocam.roles.edge import SiteEventSource
+from kilocam.alerts.outputs.interfaces import BEGINNING
+from kilocam.alerts.outputs.sources import EventChangeSource
+from kilocam.run.roles.edge import SiteEventSource
 
 pytestmark = pytest.mark.asyncio
 TILL = {"camera": "gate", "class": "till", "start": SPAN["from"], "text": "Refund\nreceipt 4711"}

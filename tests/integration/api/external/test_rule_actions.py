@@ -13,7 +13,7 @@ from kilocam.api.endpoints.alerts import rule_actions
 from kilocam.core import format_time, now_us
 from kilocam.core.types.reported_events import EventSource, ReportedEvent
 from kilocam.events import ReportedEventStore
-from kilocam.notifications import NotificationRule
+from kilocam.alerts.notifications import NotificationRule
 
 pytestmark = pytest.mark.asyncio
 RULE = "/v1/notification-rules/bell"

@@ -5,7 +5,7 @@ import io
 from dataclasses import replace
 
 import pytest
-from bench.harness.page_user import SIZES, Person, launch_chromium
+from testlib.page_user import SIZES, Person, launch_chromium
 from PIL import Image, ImageDraw
 from playwright.sync_api import expect
 from tests.fakes.known_people import SAMPLE, find_sample_everywhere, pass_by
@@ -14,8 +14,8 @@ from tests.fakes.whole_api import T0
 
 from kilocam.core import format_time
 from kilocam.core.types.faces import FaceRefused
-from kilocam.roles.api import face_worker
-from kilocam.roles.api.face_worker import FaceWorker
+from kilocam.run.roles.api import face_worker
+from kilocam.run.roles.api.face_worker import FaceWorker
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.needs("chromium")]
 NAME = "Zoë <b>Müller</b>"

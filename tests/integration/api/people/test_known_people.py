@@ -27,8 +27,8 @@ from kilocam.events.store import faces
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import DecryptionFailed, Keyring, Role
 from kilocam.fleet.people.store import PeopleStore
-from kilocam.outputs.interfaces import BEGINNING
-from kilocam.outputs.sources import EventChangeSource
+from kilocam.alerts.outputs.interfaces import BEGINNING
+from kilocam.alerts.outputs.sources import EventChangeSource
 
 pytestmark = pytest.mark.asyncio
 ANNA = "Anna Müller"

@@ -1,7 +1,7 @@
 """People are enrolled at the central server; sites get ids and vectors, and lose them again."""
 
 import pytest
-from bench.harness.clock import FakeClock
+from testlib.clock import FakeClock
 from tests.fakes.known_people import (
     SAMPLE,
     enrol,
@@ -17,12 +17,13 @@ from tests.fakes.whole_api import GATE, YARD, ok
 
 from kilocam.api.endpoints.people import site_copies
 from kilocam.api.endpoints.people.central_link import GONE_US, CentralLinkWatch
-from kilocam.api.sites import links, regions
+from kilocam.sites.calls import links
+from kilocam.sites.calls import region_calls as regions
 from kilocam.core.settings import EdgeSettings
 from kilocam.fleet import CameraInput
 from kilocam.fleet.people.store import PeopleStore
-from kilocam.outputs.interfaces import BEGINNING
-from kilocam.roles.edge import SiteEventSource
+from kilocam.alerts.outputs.interfaces import BEGINNING
+from kilocam.run.roles.edge import SiteEventSource
 
 pytestmark = pytest.mark.asyncio
 

@@ -3,7 +3,7 @@
 import pytest
 from tests.fakes.whole_api import PASSWORD, SPAN, ok
 
-from kilocam.accounts import user_id
+from kilocam.fleet.accounts import user_id
 from kilocam.core import now_us
 from kilocam.core.units import HOUR_US
 from kilocam.fleet import Fleet

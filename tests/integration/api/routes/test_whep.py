@@ -12,12 +12,12 @@ from av.video.frame import VideoFrame
 from tests.integration.api.conftest import GatewayFixture
 from tests.integration.api.test_masks import NUMBER, check
 
-from kilocam.api import mask_access
+from kilocam.events.visibility import mask_access
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.fleet import Role
-from kilocam.media import Pixels
-from kilocam.playback import webrtc_sessions
-from kilocam.playback.webrtc_sessions import MAX_WEBRTC_SESSIONS
+from kilocam.media.codecs import Pixels
+from kilocam.recording.playback import webrtc_sessions
+from kilocam.recording.playback.webrtc_sessions import MAX_WEBRTC_SESSIONS
 
 pytestmark = pytest.mark.asyncio
 SDP = {"Content-Type": "application/sdp"}

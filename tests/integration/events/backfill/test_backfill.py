@@ -6,9 +6,9 @@ from uuid import uuid4
 
 import pytest
 import pytest_asyncio
-from bench.harness.clock import FakeClock
-from bench.harness.postgres import Installation
-from bench.harness.sample_windows import (
+from testlib.clock import FakeClock
+from testlib.postgres import Installation
+from testlib.sample_windows import (
     GATE,
     NOW_US,
     T0,
@@ -23,7 +23,7 @@ from kilocam.analysis import StageCount
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import BackfillRange
 from kilocam.core.types.analysis_results import BackfillResult as Found
-from kilocam.database import MigrationPackage
+from kilocam.core.database import MigrationPackage
 from kilocam.events import (
     BackfillQueue,
     BackfillRequestStore,
@@ -35,8 +35,8 @@ from kilocam.events import (
 )
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.requests import DisabledClassSpan
-from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.operations import OperationNotFound, OperationState, OperationStore
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.core.operations import OperationNotFound, OperationState, OperationStore
 
 pytestmark = pytest.mark.asyncio
 YARD, VAULT = CameraKey("default", "yard"), CameraKey("other", "vault")

@@ -1,7 +1,7 @@
 """Times for which no window is stored."""
 
 import pytest
-from bench.harness.sample_windows import NOW_US, T0, S, make_skipped_window
+from testlib.sample_windows import NOW_US, T0, S, make_skipped_window
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.events import BackfillRequestStore

@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from bench.harness.postgres import Installation, PostgresServer
-from bench.harness.sample_windows import (
+from testlib.postgres import Installation, PostgresServer
+from testlib.sample_windows import (
     GATE,
     NOW_US,
     T0,
@@ -22,9 +22,9 @@ from tests.integration.events.conftest import EventsFixture
 from kilocam.analysis import Contribution, TimedBox, WindowResult
 from kilocam.core import CameraKey
 from kilocam.core.types.camera_rules import Rule, parse_rule
-from kilocam.database import SchemaLocation, Transaction
-from kilocam.database.credentials import MIGRATE
-from kilocam.database.migration_runner import migrate
+from kilocam.core.database import SchemaLocation, Transaction
+from kilocam.core.database.credentials import MIGRATE
+from kilocam.core.database.migration_runner import migrate
 from kilocam.events import (
     EnrichmentStore,
     EventFilter,
@@ -36,7 +36,7 @@ from kilocam.events import (
     drop_partitions,
 )
 from kilocam.events.partitions import day_of
-from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
 HALL = {"kind": "zone", "polygon": [[0.25, 0.5], [0.75, 0.5], [0.75, 1], [0.25, 1]]}

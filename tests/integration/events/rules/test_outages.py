@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import GATE, T0, VERSION, S, make_result, window_at
+from testlib.sample_windows import GATE, T0, VERSION, S, make_result, window_at
 from tests.integration.events.conftest import EventsFixture
 from tests.integration.events.rules.test_hits import HALL, LINE, STAY, RuleList, at, kept
 

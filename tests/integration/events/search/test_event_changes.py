@@ -1,7 +1,7 @@
 """Changes and withdrawals of events, for outputs that keep a copy."""
 
 import pytest
-from bench.harness.sample_windows import GATE, T0, make_contribution, make_result
+from testlib.sample_windows import GATE, T0, make_contribution, make_result
 from tests.fakes.saved_sentences import save_sentence
 from tests.integration.events.conftest import EventsFixture
 

@@ -4,11 +4,11 @@ import asyncio
 from collections.abc import AsyncGenerator
 
 import pytest
-from bench.harness.sample_windows import GATE, T0, S, make_contribution, make_result
+from testlib.sample_windows import GATE, T0, S, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.core import CameraKey
-from kilocam.database import OutboxMessage
+from kilocam.core.database import OutboxMessage
 from kilocam.events import (
     ChangeCursor,
     ChangeFeed,

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Sequence
 
 import pytest
-from bench.harness.sample_windows import NOW_US, make_contribution, make_result
+from testlib.sample_windows import NOW_US, make_contribution, make_result
 from tests.fakes.sql_injection import run_as_admin
 from tests.integration.events.conftest import EventsFixture
 

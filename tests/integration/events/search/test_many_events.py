@@ -4,7 +4,7 @@ from dataclasses import replace
 from uuid import UUID, uuid5
 
 import pytest
-from bench.harness.sample_windows import (
+from testlib.sample_windows import (
     GATE,
     NOW_US,
     T0,

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import T0, S, make_contribution, make_result
+from testlib.sample_windows import T0, S, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.core import CameraKey, format_time

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import make_contribution, make_result
+from testlib.sample_windows import make_contribution, make_result
 from tests.fakes.saved_sentences import save_sentence
 
 from kilocam.alerts.saved_searches import SavedSearchStore

@@ -6,13 +6,13 @@ from dataclasses import replace
 from datetime import UTC
 
 import pytest
-from bench.harness.postgres import Installation, PostgresServer, open_directory, running_postgres
-from bench.harness.sample_windows import T0, VERSION, make_contribution, make_result
+from testlib.postgres import Installation, PostgresServer, open_directory, running_postgres
+from testlib.sample_windows import T0, VERSION, make_contribution, make_result
 from tests.fakes.sql_injection import run_as_admin
 
-from kilocam.database import ADMIN, repeat_on_primary
+from kilocam.core.database import ADMIN, repeat_on_primary
 from kilocam.events import EventFilter, EventQueries, WindowWriter
-from kilocam.reports.digest.daily_digest import DigestService
+from kilocam.events.reports.digest.daily_digest import DigestService
 
 pytestmark = pytest.mark.asyncio
 

@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from bench.harness.postgres import SECRETS, Installation, PostgresServer
-from bench.harness.sample_windows import (
+from testlib.postgres import SECRETS, Installation, PostgresServer
+from testlib.sample_windows import (
     GATE,
     NOW_US,
     T0,
@@ -23,7 +23,7 @@ from tests.integration.events.conftest import MIGRATIONS, EventsFixture
 from kilocam.analysis import Contribution, ObjectEmbedding
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import EmbeddingOutcome, ResultDeferred, ResultRejected
-from kilocam.database import ADMIN, bootstrap
+from kilocam.core.database import ADMIN, bootstrap
 from kilocam.events import (
     EventFilter,
     EventsNotFound,

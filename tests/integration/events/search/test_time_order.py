@@ -4,13 +4,13 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import T0, make_contribution, make_result
+from testlib.sample_windows import T0, make_contribution, make_result
 from tests.fakes.saved_sentences import save_sentence
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import Contribution, TimedBox
-from kilocam.database import Transaction
+from kilocam.core.database import Transaction
 from kilocam.events import Event, EventFilter
 
 pytestmark = pytest.mark.asyncio

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import make_contribution, make_result
+from testlib.sample_windows import make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.core.types.analysis_results import Contribution

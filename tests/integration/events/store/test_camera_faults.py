@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import GATE, NOW_US, T0, S
+from testlib.sample_windows import GATE, NOW_US, T0, S
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.core.types.reported_events import FaultVerdict

@@ -4,13 +4,13 @@ import asyncio
 from datetime import date, timedelta
 
 import pytest
-from bench.harness.sample_windows import GATE, make_contribution, make_result, window_at
+from testlib.sample_windows import GATE, make_contribution, make_result, window_at
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import CaptionReservation, ResultRejected
-from kilocam.database import OutboxMessage
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import OutboxMessage
+from kilocam.core.database.named_queries import load_queries
 from kilocam.events import EnrichmentStore, Event, EventChange, EventFilter
 from kilocam.events.store.contributions import ContributionKind, replace_contributions
 from kilocam.events.types import ChangeKind

@@ -3,15 +3,15 @@
 import asyncio
 
 import pytest
-from bench.harness.clock import FakeClock
-from bench.harness.sample_windows import T0, VERSION, S, make_result, make_skipped_window
+from testlib.clock import FakeClock
+from testlib.sample_windows import T0, VERSION, S, make_result, make_skipped_window
 from tests.fakes.shard_outage import refusing_connections
 
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import ResultAway, ResultDeferred, SkipReason
 from kilocam.events import EventQueries, WindowWriter
 from kilocam.events.store.parked_windows import deliver_parked_windows
-from kilocam.retention.event_times import DatabaseEventTimes
+from kilocam.events.retention.event_times import DatabaseEventTimes
 
 TILL = CameraKey("shop", "till")
 

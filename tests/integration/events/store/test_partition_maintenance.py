@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from bench.harness.sample_windows import (
+from testlib.sample_windows import (
     GATE,
     NOW_US,
     T0,
@@ -26,7 +26,7 @@ from kilocam.events import EventFilter, PartitionMaintenance, SimilarEvent, Simi
 from kilocam.events.partitions import day_of
 from kilocam.events.store import partition_maintenance
 from kilocam.events.store.partition_maintenance import MIN_INDEXED_VECTORS, index_name
-from kilocam.visual_search.embeddings.stored_vectors import read_vectors
+from kilocam.events.visual_search.embeddings.stored_vectors import read_vectors
 
 pytestmark = pytest.mark.asyncio
 DAY = 86_400 * S

@@ -4,13 +4,13 @@ import asyncio
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import GATE, T0, S, make_result
+from testlib.sample_windows import GATE, T0, S, make_result
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
 from kilocam.core.types.reported_events import EventSource, ReportedEvent
 from kilocam.events import EventFilter, ReportedEventStore
-from kilocam.retention.event_times import DatabaseEventTimes
+from kilocam.events.retention.event_times import DatabaseEventTimes
 
 pytestmark = pytest.mark.asyncio
 

@@ -4,7 +4,7 @@ import random
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import GATE, T0, S, make_contribution, make_result
+from testlib.sample_windows import GATE, T0, S, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.core.types.analysis_results import TimedBox

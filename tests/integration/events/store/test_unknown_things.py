@@ -5,13 +5,13 @@ from dataclasses import replace
 from itertools import permutations
 
 import pytest
-from bench.harness.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
+from testlib.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
 
 from kilocam.core.types.camera_rules import parse_rule
 from kilocam.core.types.object_classes import final_label
 from kilocam.events import EventFilter, RuleHitStore, WindowWriter
-from kilocam.outputs.sources import EventChangeSource
-from kilocam.retention.event_times import DatabaseEventTimes
+from kilocam.alerts.outputs.sources import EventChangeSource
+from kilocam.events.retention.event_times import DatabaseEventTimes
 
 pytestmark = pytest.mark.asyncio
 LINE = {"kind": "line", "line": [[0.4, 1], [0.4, 0]]}

@@ -6,24 +6,24 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from bench.harness.day_of_windows import random_outcome, random_windows, write_windows
-from bench.harness.postgres import SECRETS, Installation
-from bench.harness.sample_windows import GATE, NOW_US, S
+from testlib.day_of_windows import random_outcome, random_windows, write_windows
+from testlib.postgres import SECRETS, Installation
+from testlib.sample_windows import GATE, NOW_US, S
 from tests.integration.events.conftest import MIGRATIONS, EventsFixture
 
 from kilocam.analysis import StageCount, WindowResult
 from kilocam.core import CameraKey
 from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US
-from kilocam.database import ADMIN, DatabaseError, MigrationPackage, SchemaLocation
-from kilocam.database.dump_export import export_dump
-from kilocam.database.dump_import import import_dump
-from kilocam.database.moves.tenant_rows import list_tables
-from kilocam.database.named_queries import load_queries
+from kilocam.core.database import ADMIN, DatabaseError, MigrationPackage, SchemaLocation
+from kilocam.core.database.dump_export import export_dump
+from kilocam.core.database.dump_import import import_dump
+from kilocam.core.database.moves.tenant_rows import list_tables
+from kilocam.core.database.named_queries import load_queries
 from kilocam.events import PartitionMaintenance
 from kilocam.events.backfill.missing_windows import find_missing_windows
 from kilocam.events.partitions import day_of
 from kilocam.fleet.erasure import TenantErasure
-from kilocam.retention.event_times import DatabaseEventTimes
+from kilocam.events.retention.event_times import DatabaseEventTimes
 
 pytestmark = pytest.mark.asyncio
 BACKFILL = load_queries("kilocam.events.backfill")

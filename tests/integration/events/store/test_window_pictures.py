@@ -4,7 +4,7 @@ import random
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import GATE, NOW_US, T0, S, make_result, make_skipped_window
+from testlib.sample_windows import GATE, NOW_US, T0, S, make_result, make_skipped_window
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.analysis import SkipReason, StageCount
@@ -17,7 +17,7 @@ from kilocam.events.partitions import drop_old_pictures
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.events.store.window_pictures import MAX_BOXES
 from kilocam.fleet.erasure import TenantErasure
-from kilocam.reports.timeline.event_timeline import EventTimeline
+from kilocam.events.reports.timeline.event_timeline import EventTimeline
 
 pytestmark = pytest.mark.asyncio
 BOX = (0.1, 0.2, 0.25, 0.5)

@@ -9,9 +9,9 @@ from datetime import UTC, datetime
 from typing import TypeVar, cast
 
 import pytest
-from bench.harness.clock import FakeClock
-from bench.harness.postgres import SECRETS
-from bench.harness.sample_windows import (
+from testlib.clock import FakeClock
+from testlib.postgres import SECRETS
+from testlib.sample_windows import (
     GATE,
     NOW_US,
     T0,
@@ -24,7 +24,7 @@ from bench.harness.sample_windows import (
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.analysis import SkippedWindow, SkipReason
-from kilocam.bus import StreamPosition
+from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.analysis_results import (
     ResultDeferred,
@@ -33,7 +33,7 @@ from kilocam.core.types.analysis_results import (
     WindowResult,
 )
 from kilocam.core.units import DAY_US
-from kilocam.database import DatabaseUnavailable, OutboxMessage, TenantDatabase, Transaction
+from kilocam.core.database import DatabaseUnavailable, OutboxMessage, TenantDatabase, Transaction
 from kilocam.events import (
     EventFilter,
     WindowWriter,

@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 
 import pytest
-from bench.harness.clock import FakeClock
+from testlib.clock import FakeClock
 from tests.fakes import pieces as made
 
 from kilocam.analysis.canary.comparison import ComparisonOutcome, ComparisonTask, DetectorOutput

@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from bench.harness.sample_windows import make_contribution, window_at
+from testlib.sample_windows import make_contribution, window_at
 
 from kilocam.analysis.detection.appearance import measure_quality
 from kilocam.analysis.detection.detector import select_detections

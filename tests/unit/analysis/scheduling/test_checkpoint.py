@@ -2,7 +2,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kilocam.analysis.scheduling.checkpoint import CheckpointTracker
-from kilocam.bus import StreamPosition
+from kilocam.core.bus import StreamPosition
 
 
 def _at(sequence: int) -> StreamPosition:

@@ -6,7 +6,7 @@ import pytest
 
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
-from kilocam.bus import StreamPosition
+from kilocam.core.bus import StreamPosition
 from kilocam.core import GopRef
 
 S = 1_000_000

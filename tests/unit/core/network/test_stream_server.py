@@ -9,7 +9,7 @@ from contextlib import suppress
 import pytest
 from tests.fakes.listening import listening
 
-from kilocam.footage_server.network import MachineTls
+from kilocam.recording.footage_server.network import MachineTls
 
 TLS = MachineTls(b"1" * 32)
 

@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Grey
 from kilocam.analysis.pictures import Picture
-from kilocam.media.grey import reduce_luma
+from kilocam.media.codecs.grey import reduce_luma
 
 MIN_PIXELS = 1280 * 720
 """Smaller key frames cost hardly more than the check."""

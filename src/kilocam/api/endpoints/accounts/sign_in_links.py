@@ -1,6 +1,6 @@
 """The endpoint that creates one-time sign-in links."""
 
-from kilocam.accounts.sessions import LINK_US, SessionManager
+from kilocam.fleet.accounts.sessions import LINK_US, SessionManager
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core import format_time, now_us
 from kilocam.core.types.api_model import ApiModel, Nothing

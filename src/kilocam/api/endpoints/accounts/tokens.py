@@ -4,8 +4,8 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.accounts.sessions import SessionManager
-from kilocam.accounts.token_revocations import RevocationUnstored, TokenRevoker
+from kilocam.fleet.accounts.sessions import SessionManager
+from kilocam.fleet.accounts.token_revocations import RevocationUnstored, TokenRevoker
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core import format_time, now_us, parse_duration
 from kilocam.core.types.api_model import ApiModel, Nothing

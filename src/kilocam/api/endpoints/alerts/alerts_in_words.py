@@ -18,9 +18,9 @@ from kilocam.api.endpoints.alerts.saved_searches import (
     saved_out,
 )
 from kilocam.api.endpoints.typed_times import TypedTimes
-from kilocam.api.regions.sent_conditions import RegionConditions
-from kilocam.api.regions.zones import AllZones, check_zones_known
-from kilocam.api.sites.regions import Regions
+from kilocam.sites.regions.sent_conditions import RegionConditions
+from kilocam.sites.regions.zones import AllZones, check_zones_known
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.ask import Question
 from kilocam.ask.public_plan import Plan
 from kilocam.core import now_us
@@ -30,8 +30,8 @@ from kilocam.events import InvalidEventRequest
 from kilocam.fleet import DisplayName, InvalidFleetRequest, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.rules import CameraRuleStore
-from kilocam.notifications import NotificationService
-from kilocam.notifications.rule_targets import find_zone_obstacle
+from kilocam.alerts.notifications import NotificationService
+from kilocam.alerts.notifications.rule_targets import find_zone_obstacle
 
 
 class CreateAlert(TypedTimes):

@@ -4,7 +4,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.sounds import SOUNDS

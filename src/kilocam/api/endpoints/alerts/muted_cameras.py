@@ -11,7 +11,7 @@ from kilocam.core import format_time, now_us
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Fleet, InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.notifications.muted_cameras import NO_END_US, load_muted_cameras, set_muted
+from kilocam.alerts.notifications.muted_cameras import NO_END_US, load_muted_cameras, set_muted
 
 
 class MuteCamera(OneCamera):

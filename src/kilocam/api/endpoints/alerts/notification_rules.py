@@ -10,23 +10,23 @@ from pydantic import AfterValidator, Field
 from kilocam.alerts.absence.evidence import AbsenceEvidence
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.visibility import visible_searches
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets, check_places
 from kilocam.api.endpoints.alerts.rule_actions import ActionChanges, RuleActions
 from kilocam.api.endpoints.cameras.layouts import ChosenId
 from kilocam.api.endpoints.footage.footage import Moment
-from kilocam.api.regions.condition_plans import RegionPlan
-from kilocam.api.regions.rule_previews import RulePreviews
-from kilocam.api.regions.sent_conditions import RegionConditions
-from kilocam.api.sites.regions import Regions
+from kilocam.sites.regions.condition_plans import RegionPlan
+from kilocam.sites.regions.rule_previews import RulePreviews
+from kilocam.sites.regions.sent_conditions import RegionConditions
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import ENGLISH, language_codes, use_language
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import InvalidField, Principal, Role, missing_document
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
-from kilocam.notifications import (
+from kilocam.alerts.notifications import (
     Notification,
     NotificationRule,
     NotificationService,
@@ -34,10 +34,10 @@ from kilocam.notifications import (
     RuleConditions,
     check_service_url,
 )
-from kilocam.notifications.absences import AbsenceWatcher
-from kilocam.notifications.rule_targets import Obstacle, RuleTargets
-from kilocam.notifications.rules import PresetTurn, RuleLanguage
-from kilocam.notifications.stored_rules import owns_search
+from kilocam.alerts.notifications.absences import AbsenceWatcher
+from kilocam.alerts.notifications.rule_targets import Obstacle, RuleTargets
+from kilocam.alerts.notifications.rules import PresetTurn, RuleLanguage
+from kilocam.alerts.notifications.stored_rules import owns_search
 
 
 def _check_language(code: str) -> str:

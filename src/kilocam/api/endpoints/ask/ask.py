@@ -23,11 +23,11 @@ from kilocam.api.endpoints.ask.shared_reads import SharedReads
 from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.endpoints.typed_times import TypedTimes, ZoneOf
 from kilocam.api.problems import ProblemTranslator
-from kilocam.api.rate_limit import RateLimit
-from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
-from kilocam.api.regions.questions.queries import SharedQueries
-from kilocam.api.regions.zones import AllZones
-from kilocam.api.sites.regions import Regions
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.sites.regions.questions.inquiries import Inquiry, InquirySubject
+from kilocam.sites.regions.questions.queries import SharedQueries
+from kilocam.sites.regions.zones import AllZones
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.ask import (
     AlertReading,
     AskService,
@@ -49,7 +49,7 @@ from kilocam.events.search.back_translation import translate_back
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.reports.story.public_story import StoryOut, story_out
+from kilocam.events.reports.story.public_story import StoryOut, story_out
 
 MAX_QUESTIONS, MAX_QUESTIONS_PER_CALLER = 8, 2
 """Largest number of questions at once, of all callers and of one."""

@@ -14,17 +14,17 @@ from pydantic import BaseModel
 
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.types import Alert
-from kilocam.api.camera_lookup import access_filter
+from kilocam.events.visibility.camera_lookup import access_filter
 from kilocam.api.catalogue import Endpoint
 from kilocam.api.endpoints.alerts.notification_rules import PreviewNotificationRule, RulePreviewOut
 from kilocam.api.endpoints.ask.reads import AnswerSources, LocalReads
 from kilocam.api.endpoints.cameras.cameras import UNREPORTED
 from kilocam.api.endpoints.search.similarity import RouteOf, SimilarTo
 from kilocam.api.input_checks import check_time_order
-from kilocam.api.mask_access import redact_urls_for
+from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.api.problems import ProblemTranslator
-from kilocam.api.rate_limit import RateLimit
-from kilocam.api.regions.zones import AllZones
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.sites.regions.zones import AllZones
 from kilocam.ask import (
     PAGE_SIZE,
     AnalysisCoverage,
@@ -60,10 +60,10 @@ from kilocam.events.rules.stays import ZoneVisits
 from kilocam.fleet import Camera, Role
 from kilocam.fleet.access.caller import Caller, role_allows
 from kilocam.fleet.rules import CameraZone
-from kilocam.notifications.rules import RuleConditions
-from kilocam.reports.digest.daily_digest import Digest, EventCounts
-from kilocam.reports.story.facts import ObjectPath
-from kilocam.visual_search.picture_checks.types import (
+from kilocam.alerts.notifications.rules import RuleConditions
+from kilocam.events.reports.digest.daily_digest import Digest, EventCounts
+from kilocam.events.reports.story.facts import ObjectPath
+from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
     PictureModels,

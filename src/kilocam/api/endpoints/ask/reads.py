@@ -8,14 +8,14 @@ from kilocam.alerts.abilities import CameraAbility
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert
 from kilocam.alerts.visibility import visible_alerts
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.cameras.cameras import CameraStatusSource
 from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
-from kilocam.api.picture_checks import PictureChecks
-from kilocam.api.regions.imported_times import ImportedTimes
-from kilocam.api.regions.object_paths import PathLookup
-from kilocam.api.regions.questions.inquiries import Inquiry
+from kilocam.events.visibility.picture_checks import PictureChecks
+from kilocam.sites.regions.imported_times import ImportedTimes
+from kilocam.sites.regions.object_paths import PathLookup
+from kilocam.sites.regions.questions.inquiries import Inquiry
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
 from kilocam.core import CameraKey, GapCause, now_us
 from kilocam.core.types.state_boxes import StateBox
@@ -34,9 +34,9 @@ from kilocam.events.search.event_search import EventSearch
 from kilocam.fleet import Fleet
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.rules import load_rule_titles
-from kilocam.playback import Playback
-from kilocam.reports.digest.daily_digest import EventCounts
-from kilocam.visual_search.picture_checks.types import (
+from kilocam.recording.playback import Playback
+from kilocam.events.reports.digest.daily_digest import EventCounts
+from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
     PictureModels,

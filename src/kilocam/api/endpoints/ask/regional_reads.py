@@ -19,9 +19,9 @@ from kilocam.api.endpoints.ask.shared_reads import (
     RuleInTime,
     SharedReads,
 )
-from kilocam.api.regions.camera_split import CameraSplit
-from kilocam.api.regions.questions.inquiries import Inquiry, join_problems
-from kilocam.api.sites.regions import CENTRAL
+from kilocam.sites.regions.camera_split import CameraSplit
+from kilocam.sites.regions.questions.inquiries import Inquiry, join_problems
+from kilocam.sites.calls.region_calls import CENTRAL
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
 from kilocam.ask.coverage import MAX_CAMERAS
 from kilocam.core.languages import translate
@@ -31,8 +31,8 @@ from kilocam.events.rules.stays import ZoneVisits
 from kilocam.events.search.event_search import EventSearch
 from kilocam.events.search.merging import merge_zone_names
 from kilocam.fleet.access.problem import Problem
-from kilocam.reports.digest.daily_digest import EventCounts
-from kilocam.visual_search.picture_checks.types import (
+from kilocam.events.reports.digest.daily_digest import EventCounts
+from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
     PictureModels,

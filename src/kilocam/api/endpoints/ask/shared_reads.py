@@ -10,8 +10,8 @@ from pydantic import Field
 
 from kilocam.alerts.types import Alert
 from kilocam.api.endpoints.ask.reads import AnswerSources, LocalReads
-from kilocam.api.gap_causes import SharedFootage
-from kilocam.api.sites.regions import Regions
+from kilocam.sites.regions.gap_causes import SharedFootage
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.ask import AnalysisCoverage, CameraRule
 from kilocam.ask.service import ASK_TIMEOUT_S
 from kilocam.core import KilocamError
@@ -21,8 +21,8 @@ from kilocam.events import Event, EventFilter, HitCount, ResultPage, RuleHit
 from kilocam.events.rules.stays import Stay
 from kilocam.fleet import FleetNotFound
 from kilocam.fleet.access.caller import Caller
-from kilocam.reports.digest.daily_digest import EventCounts
-from kilocam.visual_search.picture_checks.types import (
+from kilocam.events.reports.digest.daily_digest import EventCounts
+from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
     PictureModels,

@@ -12,7 +12,7 @@ from typing import Annotated, Literal, get_origin
 
 from pydantic import BaseModel, Field
 
-from kilocam.accounts import UserDirectory
+from kilocam.fleet.accounts import UserDirectory
 from kilocam.api.catalogue import BinaryAnswer, Body, Catalogue, EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import (
     AddCamera,
@@ -50,7 +50,7 @@ from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.camera_csv import COLUMNS, NAME_COLUMNS, CsvCameras
 from kilocam.fleet.csv_values import is_placeholder, read_keep, read_number, read_switch
-from kilocam.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
+from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 
 _Result = Literal["added", "changed", "unchanged", "refused"]
 _Cells = Mapping[str, str]

@@ -11,8 +11,8 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraAddress, OneCamera, SetupSite
-from kilocam.api.tenant_reach import NetworkGuard, address_check
-from kilocam.camera_setup.brands import known_brands
+from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
+from kilocam.cameras.setup.brands import known_brands
 from kilocam.core import format_duration, redact_camera_url
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.api_model import ApiModel, Nothing
@@ -29,7 +29,7 @@ from kilocam.fleet import (
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.camera_logins import address_with_login
-from kilocam.retention.rule_store import StorageDefaults, load_defaults
+from kilocam.events.retention.rule_store import StorageDefaults, load_defaults
 
 _MAX_PROBES = 4
 

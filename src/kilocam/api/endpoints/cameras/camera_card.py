@@ -6,7 +6,7 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import OneCamera
-from kilocam.api.gap_causes import ReleasedGapCause
+from kilocam.sites.regions.gap_causes import ReleasedGapCause
 from kilocam.core import CameraKey, format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.card_fills import CardFill, FillState

@@ -14,9 +14,9 @@ from kilocam.core import CameraKey, KilocamError, check_id
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.onvif import OnvifError, OnvifUnsupportedError
-from kilocam.onvif.controls import MAX_MOVE_S, CameraControls
-from kilocam.onvif.ptz import MAX_NAME_CHARS, NoSuchPresetError, Preset, Velocity
+from kilocam.cameras.onvif import OnvifError, OnvifUnsupportedError
+from kilocam.cameras.onvif.controls import MAX_MOVE_S, CameraControls
+from kilocam.cameras.onvif.ptz import MAX_NAME_CHARS, NoSuchPresetError, Preset, Velocity
 
 CONTROL_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     OnvifError: (502, "camera"),

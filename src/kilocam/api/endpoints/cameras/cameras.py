@@ -7,13 +7,13 @@ from typing import Annotated, Protocol
 
 from pydantic import AfterValidator, Field
 
-from kilocam.accounts import UserDirectory
+from kilocam.fleet.accounts import UserDirectory
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.input_checks import parse_duration_field
-from kilocam.api.mask_access import redact_urls_for, sees_unmasked
-from kilocam.api.regions.imported_times import ImportedTimes
-from kilocam.api.tenant_reach import NetworkGuard, address_check
-from kilocam.camera_setup.brands import brand_url
+from kilocam.events.visibility.mask_access import redact_urls_for, sees_unmasked
+from kilocam.sites.regions.imported_times import ImportedTimes
+from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
+from kilocam.cameras.setup.brands import brand_url
 from kilocam.core import CameraKey, format_duration, format_time
 from kilocam.core.settings import MAX_WEIGHT, MIN_WEIGHT
 from kilocam.core.types.api_model import ApiModel, Nothing
@@ -39,7 +39,7 @@ from kilocam.fleet import (
     with_login,
 )
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.notifications.muted_cameras import set_muted
+from kilocam.alerts.notifications.muted_cameras import set_muted
 
 CameraId = Annotated[str, Field(description="Id of the camera, unique in its tenant.")]
 DetectUrl = Annotated[

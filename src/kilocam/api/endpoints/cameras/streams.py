@@ -7,8 +7,8 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraStatusSource, OneCamera
-from kilocam.api.mask_access import redact_urls_for
-from kilocam.api.stream_choice import (
+from kilocam.events.visibility.mask_access import redact_urls_for
+from kilocam.events.visibility.stream_choice import (
     STORED_AFTER_US,
     StreamFigures,
     StreamReportSource,

@@ -12,7 +12,7 @@ from kilocam.api.endpoints.alerts.notification_rules import Language
 from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
-from kilocam.evidence import Case, KeptClip
+from kilocam.recording.evidence import Case, KeptClip
 from kilocam.fleet import DisplayName, OptionalName
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 
-from kilocam.accounts import UserDirectory, hash_password
+from kilocam.fleet.accounts import UserDirectory, hash_password
 from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
 from kilocam.api.endpoints.cases.case_schemas import (
     AddNote,
@@ -36,7 +36,7 @@ from kilocam.core.types.api_model import Nothing
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import EventQueries
 from kilocam.events.public_event import event_title
-from kilocam.evidence import (
+from kilocam.recording.evidence import (
     Case,
     CaseEvent,
     CaseExporter,
@@ -56,7 +56,7 @@ from kilocam.fleet import (
     random_id,
 )
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.operations import NewOperation
+from kilocam.core.operations import NewOperation
 
 _MAX_CLIP_US = HOUR_US
 _MAX_LINK_US = 365 * DAY_US

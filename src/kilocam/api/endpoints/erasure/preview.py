@@ -6,9 +6,9 @@ from kilocam.api.endpoints.erasure.schemas import ErasurePreview, HoldingCase, l
 from kilocam.core import CameraKey, format_time
 from kilocam.core.types.erasures import Erasure
 from kilocam.core.units import SECOND_US
-from kilocam.outputs import OutputStatusReader
-from kilocam.playback import Playback
-from kilocam.retention.erased_rows.tables import RowEraser
+from kilocam.alerts.outputs import OutputStatusReader
+from kilocam.recording.playback import Playback
+from kilocam.events.retention.erased_rows.tables import RowEraser
 from kilocam.sites.erasure_deliveries import RemainingCopy
 
 ALWAYS_UNREACHABLE = {

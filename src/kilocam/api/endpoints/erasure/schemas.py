@@ -10,7 +10,7 @@ from kilocam.api.endpoints.sites.site_messages import SiteMessage
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.erasures import ERASE_KIND, Erasure
 from kilocam.fleet.access.problem import Problem
-from kilocam.operations import NewOperation
+from kilocam.core.operations import NewOperation
 from kilocam.sites.erasure_deliveries import PassedErasure, RemainingCopy
 
 _MAX_NAMED = 10

@@ -34,10 +34,10 @@ from kilocam.fleet import CameraChange, Fleet, FleetNotFound, InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.rules import RuleTitle, load_rule_titles
-from kilocam.importing.client import ImportClient
-from kilocam.importing.errors import NoRoomForImport
-from kilocam.importing.messages import HostRequest, ImportReport
-from kilocam.operations import (
+from kilocam.cameras.importing.client import ImportClient
+from kilocam.cameras.importing.errors import NoRoomForImport
+from kilocam.cameras.importing.messages import HostRequest, ImportReport
+from kilocam.core.operations import (
     Finished,
     NewOperation,
     NextStep,
@@ -45,9 +45,9 @@ from kilocam.operations import (
     OperationKind,
     OperationRun,
 )
-from kilocam.playback import Playback
-from kilocam.retention.erased_rows.tables import find_holding_cases
-from kilocam.retention.rule_store import StoredRetentionRule
+from kilocam.recording.playback import Playback
+from kilocam.events.retention.erased_rows.tables import find_holding_cases
+from kilocam.events.retention.rule_store import StoredRetentionRule
 
 _CLEARANCE_US = 2 * SECOND_US
 """Between old and new footage; an erasure reaches a little beyond its time."""

@@ -28,11 +28,11 @@ from kilocam.core.machine_list import KnownMachine
 from kilocam.core.settings import EdgeSettings
 from kilocam.core.types.erasures import ERASE_KIND, Erasure
 from kilocam.core.units import SECOND_US
-from kilocam.evidence import ClipFiles
+from kilocam.recording.evidence import ClipFiles
 from kilocam.fleet import AuditEntry, DocumentStore
 from kilocam.fleet.audit_log import insert_audit_entry
 from kilocam.fleet.documents import put_document
-from kilocam.operations import (
+from kilocam.core.operations import (
     Finished,
     NewOperation,
     NextStep,
@@ -40,16 +40,16 @@ from kilocam.operations import (
     OperationKind,
     OperationRun,
 )
-from kilocam.retention.erased_rows.events import (
+from kilocam.events.retention.erased_rows.events import (
     FIRST_EVENT,
     EventCursor,
 )
-from kilocam.retention.erased_rows.tables import (
+from kilocam.events.retention.erased_rows.tables import (
     RowEraser,
     find_holding_cases,
     hold_writers,
 )
-from kilocam.retention.erasures import add_erasure, erasure_progress, list_erasures
+from kilocam.events.retention.erasures import add_erasure, erasure_progress, list_erasures
 from kilocam.sites.erasure_deliveries import (
     ErasureDelivery,
     PassedErasure,

@@ -9,7 +9,7 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.footage.footage import Moment
-from kilocam.api.sites.regions import Regions
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import CameraKey, check_id, format_time, now_us
 from kilocam.core.types.analysis_results import ResultDeferred
 from kilocam.core.types.api_model import ApiModel, Ids, Micro

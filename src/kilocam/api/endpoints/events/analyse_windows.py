@@ -17,7 +17,7 @@ from kilocam.fleet import Camera, Fleet, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.pagination import read_all_pages
-from kilocam.operations import NewOperation
+from kilocam.core.operations import NewOperation
 
 _MAX_DAYS = 31
 

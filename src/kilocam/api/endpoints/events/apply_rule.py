@@ -16,7 +16,7 @@ from kilocam.fleet import Fleet, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.rules import load_rule_titles
-from kilocam.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
+from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 
 _KIND = "apply_rule"
 _MAX_DAYS = 366

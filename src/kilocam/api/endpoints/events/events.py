@@ -8,16 +8,16 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.name_filters import narrow_to_faces, narrow_to_name
 from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.input_checks import REPEATABLE, check_time_order
-from kilocam.api.regions.event_feed import MAX_WAIT_S, RegionalFeed
-from kilocam.api.regions.event_list import RegionalEventList
-from kilocam.api.regions.event_lookup import EventLookup
-from kilocam.api.regions.zones import AllZones
-from kilocam.api.sites.regions import Regions
+from kilocam.sites.regions.event_feed import MAX_WAIT_S, RegionalFeed
+from kilocam.sites.regions.event_list import RegionalEventList
+from kilocam.sites.regions.event_lookup import EventLookup
+from kilocam.sites.regions.zones import AllZones
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import KilocamError, format_time
 from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected, TimedBox
 from kilocam.core.types.api_model import ApiModel

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.api.mask_access import sees_unmasked
+from kilocam.events.visibility.mask_access import sees_unmasked
 from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_NOT_SEEN, FACE_STRANGER
 from kilocam.core.types.known_names import KnownNames
 from kilocam.core.types.plates import PlateFilter

@@ -35,7 +35,7 @@ from kilocam.fleet.plates.lists import (
     PlateList,
     check_plate,
 )
-from kilocam.notifications import NotificationRule
+from kilocam.alerts.notifications import NotificationRule
 
 _EXAMPLE_COUNT = 3
 

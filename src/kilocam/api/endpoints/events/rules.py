@@ -7,7 +7,7 @@ from urllib.parse import quote
 
 from pydantic import Field
 
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.events.events import Limit, refuse_unknown_cameras

@@ -17,10 +17,10 @@ from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.fleet import Camera, Fleet, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.importing.client import ImportClient
-from kilocam.importing.errors import ImportingError, NoRoomForImport, VideoRefused
-from kilocam.importing.messages import ImportReport, UploadedFile
-from kilocam.operations import (
+from kilocam.cameras.importing.client import ImportClient
+from kilocam.cameras.importing.errors import ImportingError, NoRoomForImport, VideoRefused
+from kilocam.cameras.importing.messages import ImportReport, UploadedFile
+from kilocam.core.operations import (
     Finished,
     NewOperation,
     NextStep,

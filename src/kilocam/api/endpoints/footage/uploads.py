@@ -13,18 +13,18 @@ from kilocam.core.units import DAY_US, format_size
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
-from kilocam.importing.camera_names import suggest_camera
-from kilocam.importing.client import ImportClient
-from kilocam.importing.errors import (
+from kilocam.cameras.importing.camera_names import suggest_camera
+from kilocam.cameras.importing.client import ImportClient
+from kilocam.cameras.importing.errors import (
     ImportUnavailable,
     NoRoomForImport,
     UploadNotFound,
     VideoRefused,
 )
-from kilocam.importing.folders import frigate_camera
-from kilocam.importing.messages import UploadedFile, VideoFacts
-from kilocam.importing.start_times import find_start
-from kilocam.importing.uploads import UPLOAD_KEEP_US
+from kilocam.cameras.importing.folders import frigate_camera
+from kilocam.cameras.importing.messages import UploadedFile, VideoFacts
+from kilocam.cameras.importing.start_times import find_start
+from kilocam.cameras.importing.uploads import UPLOAD_KEEP_US
 
 MAX_UPLOAD_BYTES = 64_000_000_000
 MAX_IMPORT_FILES = 10_000

@@ -20,7 +20,7 @@ from kilocam.core.types.reported_status import (
 from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.events import CameraWindowCounts, EventQueries
 from kilocam.fleet import Fleet, FleetUnavailable
-from kilocam.notifications.problems.findings import (
+from kilocam.alerts.notifications.problems.findings import (
     OFF,
     UNCHECKED,
     Audience,

@@ -12,7 +12,7 @@ from kilocam.core import KilocamError
 from kilocam.core.types.analysis_effort import Effort, EffortCause, EffortReports, describe_effort
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet.access.caller import Caller
-from kilocam.notifications.problems.findings import HealthFinding
+from kilocam.alerts.notifications.problems.findings import HealthFinding
 
 
 class CameraEffortOut(ApiModel):

@@ -9,8 +9,8 @@ from kilocam.api.endpoints.system.machines import MachineSource
 from kilocam.core import Clock
 from kilocam.core.failures import FailureReport
 from kilocam.core.units import SECOND_US
-from kilocam.machines import MachineError
-from kilocam.notifications.problems.findings import (
+from kilocam.fleet.machines import MachineError
+from kilocam.alerts.notifications.problems.findings import (
     Audience,
     HealthFinding,
 )

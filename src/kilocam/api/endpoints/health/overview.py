@@ -18,7 +18,7 @@ from kilocam.api.endpoints.health.checks import HealthCheck
 from kilocam.api.endpoints.health.failure_checks import FailureChecks
 from kilocam.api.endpoints.health.problem_starts import ProblemStarts
 from kilocam.api.endpoints.health.shared_results import SharedResults
-from kilocam.api.mask_access import redact_urls_for
+from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.core import Clock, KilocamError, RetryDelay, format_time
 from kilocam.core.languages import ENGLISH, parse_language, use_language
 from kilocam.core.problem_kinds import PROBLEM_KINDS, describe_problem
@@ -27,15 +27,15 @@ from kilocam.core.units import SECOND_US
 from kilocam.fleet import SYSTEM, Fleet, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.reports import ReportReader
-from kilocam.notifications.problems.findings import (
+from kilocam.alerts.notifications.problems.findings import (
     OFF,
     UNCHECKED,
     Audience,
     HealthFinding,
     HealthReport,
 )
-from kilocam.notifications.problems.published import PublishedProblems
-from kilocam.retention.storage_reports import StorageReport
+from kilocam.alerts.notifications.problems.published import PublishedProblems
+from kilocam.events.retention.storage_reports import StorageReport
 
 _CHECK_S = 6.0
 _WATCH_EVERY_S = 30.0

@@ -6,7 +6,7 @@ from dataclasses import replace
 from kilocam.core import Clock
 from kilocam.core.units import MINUTE_US
 from kilocam.fleet import Document, DocumentStore
-from kilocam.notifications.problems.findings import (
+from kilocam.alerts.notifications.problems.findings import (
     UNCHECKED,
     HealthFinding,
 )

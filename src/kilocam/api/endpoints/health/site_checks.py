@@ -9,13 +9,13 @@ from pydantic import BaseModel, Field
 
 from kilocam.api.endpoints.health.checks import HealthCheck
 from kilocam.api.endpoints.health.overview import HealthIn, HealthOut
-from kilocam.api.sites.links import LinkedSite
-from kilocam.api.sites.regions import Regions
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import KilocamError
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
-from kilocam.notifications.problems.findings import (
+from kilocam.alerts.notifications.problems.findings import (
     OFF,
     Audience,
     HealthFinding,

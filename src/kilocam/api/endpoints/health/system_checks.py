@@ -14,16 +14,16 @@ from kilocam.api.endpoints.system.machines import MachineSource
 from kilocam.api.endpoints.system.model_catalogue import ModelSource
 from kilocam.api.endpoints.system.models import ModelList
 from kilocam.fleet.reports import ReportReader
-from kilocam.machines import MachineError
-from kilocam.notifications.problems.findings import (
+from kilocam.fleet.machines import MachineError
+from kilocam.alerts.notifications.problems.findings import (
     OFF,
     UNCHECKED,
     Audience,
     HealthFinding,
 )
-from kilocam.outputs import OutputStatus
-from kilocam.retention.storage_reports import StorageReport
-from kilocam.retention.store_reports import StoreReport
+from kilocam.alerts.outputs import OutputStatus
+from kilocam.events.retention.storage_reports import StorageReport
+from kilocam.events.retention.store_reports import StoreReport
 
 _BUILT_IN_DETECTOR = re.compile(r"\S+ detects objects in place of \S+ it is not installed;[^;]*")
 """The notice for an owner who has not added the larger detector. That is a choice, not a fault."""

@@ -8,13 +8,13 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraStatusSource, OneCamera
 from kilocam.api.endpoints.health.shared_results import SharedResults
-from kilocam.api.regions.camera_split import split_cameras
-from kilocam.api.sites.regions import Regions
-from kilocam.api.stream_choice import StreamRequest
+from kilocam.sites.regions.camera_split import split_cameras
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.events.visibility.stream_choice import StreamRequest
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.machine.resources import machine_cores
 from kilocam.core.types.api_model import Nothing
@@ -24,7 +24,7 @@ from kilocam.events.store.active_cameras import ActiveCamera
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.playback import Jpeg, NoFootage, Playback
+from kilocam.recording.playback import Jpeg, NoFootage, Playback
 
 _FRESH_US = 2 * SECOND_US
 _ACTIVE_US = 15 * SECOND_US

@@ -11,7 +11,7 @@ from pydantic import Field, ValidationError
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.outputs.outputs import StreamOut, stream_out
 from kilocam.api.input_checks import parse_duration_field
-from kilocam.api.tenant_reach import NetworkGuard
+from kilocam.fleet.access.tenant_reach import NetworkGuard
 from kilocam.core import ConfigError, format_duration
 from kilocam.core.data_dir import DataDir
 from kilocam.core.network.network_rule import AddressClosed
@@ -22,9 +22,9 @@ from kilocam.core.units import DAY_US, SECOND_US
 from kilocam.fleet import AddressCipher, Fleet, InvalidField, Keyring, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.errors import DecryptionFailed
-from kilocam.outputs import OutputStatusReader, check_outputs, cursor_name
-from kilocam.outputs.output_config import RESTRICTABLE_KINDS
-from kilocam.outputs.stored_outputs import StoredOutput, parquet_folder, shown_target
+from kilocam.alerts.outputs import OutputStatusReader, check_outputs, cursor_name
+from kilocam.alerts.outputs.output_config import RESTRICTABLE_KINDS
+from kilocam.alerts.outputs.stored_outputs import StoredOutput, parquet_folder, shown_target
 
 _Kind = Literal["webhook", "mqtt", "kafka", "parquet"]
 _Classes = Annotated[

@@ -10,8 +10,8 @@ from kilocam.core import KilocamError, format_time
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller
-from kilocam.operations import NewOperation
-from kilocam.outputs import (
+from kilocam.core.operations import NewOperation
+from kilocam.alerts.outputs import (
     OutputDeadLetter,
     OutputNotFound,
     OutputState,
@@ -19,7 +19,7 @@ from kilocam.outputs import (
     OutputStatusReader,
     OutputStatusUnavailable,
 )
-from kilocam.outputs.resend import RESEND_KIND
+from kilocam.alerts.outputs.resend import RESEND_KIND
 
 OUTPUT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     OutputNotFound: (404, "not-found"),

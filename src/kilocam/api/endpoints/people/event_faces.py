@@ -7,10 +7,10 @@ from typing import Annotated, Protocol
 
 from pydantic import Field
 
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.people.site_copies import FaceNumbers, PersonId
-from kilocam.api.mask_access import MaskAccess
-from kilocam.api.sites.regions import Regions
+from kilocam.events.visibility.mask_access import MaskAccess
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import CameraKey, KilocamError
 from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.camera_rules import Redactions

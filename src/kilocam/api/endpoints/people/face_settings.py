@@ -6,7 +6,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import permitted_cameras
 from kilocam.api.endpoints.people.site_copies import SitePeople

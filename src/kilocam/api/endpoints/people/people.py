@@ -16,7 +16,7 @@ from kilocam.api.endpoints.events.events import OneEvent
 from kilocam.api.endpoints.people.event_faces import EventFaces, FaceSampler
 from kilocam.api.endpoints.people.face_settings import InLanguage
 from kilocam.api.endpoints.people.site_copies import PeopleStores, PersonId, SitePeople
-from kilocam.api.regions.event_lookup import EventLookup
+from kilocam.sites.regions.event_lookup import EventLookup
 from kilocam.core.languages import current_language, use_language
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.faces import MAX_PHOTO_BYTES, FaceSample

@@ -17,8 +17,8 @@ from typing import Annotated
 
 from pydantic import Field, FiniteFloat
 
-from kilocam.api.sites.links import LinkedSite
-from kilocam.api.sites.regions import Regions
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import KilocamError, RetryDelay, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.errors import skip_partial_outage

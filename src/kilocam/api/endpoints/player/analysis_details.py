@@ -5,7 +5,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import SightOut
 from kilocam.api.endpoints.footage.footage import RangeIn
@@ -21,7 +21,7 @@ from kilocam.events.store.window_pictures import ANALYSED, StoredWindow
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.reports.timeline.event_timeline import EventTimeline, ObjectTrack
+from kilocam.events.reports.timeline.event_timeline import EventTimeline, ObjectTrack
 
 _MAX_MINUTES = 2
 REMOVED = "removed"

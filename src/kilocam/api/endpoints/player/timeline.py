@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import Limit, Restricted, event_filter, permitted_cameras
 from kilocam.api.endpoints.footage.footage import (
@@ -16,9 +16,9 @@ from kilocam.api.endpoints.footage.footage import (
     check_range,
 )
 from kilocam.api.input_checks import REPEATABLE
-from kilocam.api.regions.camera_split import split_cameras
-from kilocam.api.regions.event_lookup import RegionEvent
-from kilocam.api.sites.regions import Regions
+from kilocam.sites.regions.camera_split import split_cameras
+from kilocam.sites.regions.event_lookup import RegionEvent
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import Span, format_time
 from kilocam.core.languages import translate
 from kilocam.core.types.api_model import ApiModel
@@ -28,7 +28,7 @@ from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.reports.timeline.event_timeline import EventTimeline
+from kilocam.events.reports.timeline.event_timeline import EventTimeline
 
 _MAX_CAMERAS = 9
 

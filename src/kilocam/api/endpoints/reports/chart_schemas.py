@@ -13,7 +13,7 @@ from kilocam.api.endpoints.reports.digest import Day
 from kilocam.api.endpoints.typed_times import TypedTimes
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
-from kilocam.reports.charts.hours import ChartHour, HourState
+from kilocam.events.reports.charts.hours import ChartHour, HourState
 
 _Name = Annotated[str, Field(max_length=200)]
 

@@ -11,9 +11,9 @@ from zoneinfo import ZoneInfo
 
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
-from kilocam.api.sites.regions import Regions
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import Clock, format_time
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import ApiModel
@@ -23,15 +23,15 @@ from kilocam.events.search.silent_regions import describe_silent_regions
 from kilocam.fleet import Fleet, Role
 from kilocam.fleet.access.caller import NO_CAMERA, Caller
 from kilocam.fleet.access.problem import Problem
-from kilocam.reports.digest.anomalies import describe_anomaly
-from kilocam.reports.digest.daily_digest import (
+from kilocam.events.reports.digest.anomalies import describe_anomaly
+from kilocam.events.reports.digest.daily_digest import (
     FIRST_DAY,
     CameraDay,
     Digest,
     DigestAnomaly,
     DigestService,
 )
-from kilocam.reports.digest.merging import merge_digests
+from kilocam.events.reports.digest.merging import merge_digests
 
 MAX_CAMERAS = 50
 """Largest number in each list; the totals include all cameras."""

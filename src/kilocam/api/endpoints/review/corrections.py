@@ -6,8 +6,8 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.accounts import UserDirectory
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.events.events import Limit
@@ -27,7 +27,7 @@ from kilocam.events.corrections.store import (
 from kilocam.events.public_event import Box, box_out
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.playback import Playback, PlaybackError
+from kilocam.recording.playback import Playback, PlaybackError
 
 _PATH = "/v1/cameras/{id}/corrections"
 _RIGHT_CLASSES = sorted(DETECTOR_LABELS)

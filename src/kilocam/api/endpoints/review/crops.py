@@ -5,17 +5,17 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.footage.footage import Moment, parse_picture_part
-from kilocam.api.stream_choice import STORED_AFTER_US
+from kilocam.events.visibility.stream_choice import STORED_AFTER_US
 from kilocam.core import now_us
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.playback import Playback
+from kilocam.recording.playback import Playback
 
 _MAX_WIDTH = 640
 _CACHE_BYTES = 16 << 20

@@ -13,8 +13,8 @@ from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Micro
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
 from kilocam.fleet.access.caller import Caller
-from kilocam.reports.digest.daily_digest import Digest
-from kilocam.reports.review.ranges import CameraRange
+from kilocam.events.reports.digest.daily_digest import Digest
+from kilocam.events.reports.review.ranges import CameraRange
 
 _MIN_SKIPPED = 0.1
 """With fewer missed windows, an object is still found in the next one."""

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, tzinfo
 from functools import partial
 
-from kilocam.api.camera_lookup import CameraLookup, access_filter
+from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import (
     check_labels,
@@ -28,10 +28,10 @@ from kilocam.api.endpoints.search.word_schemas import (
 )
 from kilocam.api.endpoints.typed_times import ZoneOf
 from kilocam.api.input_checks import check_time_order
-from kilocam.api.regions.questions.descriptions import SharedDescriptions
-from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
-from kilocam.api.regions.questions.queries import SharedQueries
-from kilocam.api.sites.regions import Regions
+from kilocam.sites.regions.questions.descriptions import SharedDescriptions
+from kilocam.sites.regions.questions.inquiries import Inquiry, InquirySubject
+from kilocam.sites.regions.questions.queries import SharedQueries
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.ask import describe_search_limits, describe_unapplied
 from kilocam.ask.question_language import translate_question
 from kilocam.ask.text_format import join_parts

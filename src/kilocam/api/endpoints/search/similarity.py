@@ -11,7 +11,7 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.camera_lookup import CameraLookup, access_filter
+from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
 from kilocam.api.catalogue import Body, EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import (
     Limit,
@@ -28,15 +28,15 @@ from kilocam.api.endpoints.search.picture_matches import (
     progress_out,
 )
 from kilocam.api.input_checks import REPEATABLE, check_time_order
-from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
-from kilocam.api.regions.questions.queries import SharedQueries
-from kilocam.api.regions.questions.similar_events import (
+from kilocam.sites.regions.questions.inquiries import Inquiry, InquirySubject
+from kilocam.sites.regions.questions.queries import SharedQueries
+from kilocam.sites.regions.questions.similar_events import (
     PictureUpload,
     SimilarEventSearch,
     SimilaritySources,
     SimilarRequest,
 )
-from kilocam.api.sites.regions import Regions
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.geometry import WHOLE_PICTURE
@@ -57,8 +57,8 @@ from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.documents import DocumentStore
-from kilocam.visual_search.embeddings.routes import Reason, Sighting, choose_sightings
-from kilocam.visual_search.embeddings.same_object import SameObjects, SameObjectSearch
+from kilocam.events.visual_search.embeddings.routes import Reason, Sighting, choose_sightings
+from kilocam.events.visual_search.embeddings.same_object import SameObjects, SameObjectSearch
 
 MAX_UPLOAD_BYTES = 8 << 20
 MAX_UPLOADS = 16

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Protocol
 from uuid import UUID
 
-from kilocam.api.peers import ApiPeers
+from kilocam.fleet.access.peers import ApiPeers
 from kilocam.core import CameraKey
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.fleet.access.problem import Problem

@@ -31,7 +31,7 @@ from kilocam.api.endpoints.sites.site_messages import (
     TaggedSiteEvents,
 )
 from kilocam.api.endpoints.sites.site_sharing import SiteSharing, SiteTurn, hash_masks
-from kilocam.api.peers import ApiPeers
+from kilocam.fleet.access.peers import ApiPeers
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, format_time, now_us
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.api_model import Nothing
@@ -46,7 +46,7 @@ from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.fleet.site_cameras import SiteCameraNames
-from kilocam.record import FormatError, tolerated_ahead_us
+from kilocam.recording.log import FormatError, tolerated_ahead_us
 from kilocam.sites.link_health import note_clock
 from kilocam.sites.state_reports import ReportedStates
 

@@ -6,14 +6,14 @@ from typing import Annotated
 
 from pydantic import BeforeValidator, Field
 
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.events.events import permitted_cameras, split_names
 from kilocam.api.endpoints.states.schemas import BOX_PATH, BOXES_PATH, OneStateBox, StateBoxRange
 from kilocam.api.input_checks import REPEATABLE
-from kilocam.api.regions.state_boxes import StateBoxLookup
-from kilocam.api.sites.links import SiteLinks
+from kilocam.sites.regions.state_boxes import StateBoxLookup
+from kilocam.sites.calls.links import SiteLinks
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import touches_mask

@@ -17,7 +17,7 @@ from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.operations import NewOperation, OperationConflict, OperationRecord, OperationState
+from kilocam.core.operations import NewOperation, OperationConflict, OperationRecord, OperationState
 
 _DAYS, _MAX_DAYS = 2, 31
 """Two days include all of yesterday."""

@@ -23,14 +23,14 @@ from kilocam.fleet import SYSTEM, Fleet, FleetConflict, InvalidField, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.reports import ReportReader
-from kilocam.retention.rule_store import (
+from kilocam.events.retention.rule_store import (
     CHOSEN_RULE_ID,
     StorageDefaults,
     StoredRetentionRule,
     load_defaults,
     size_in_settings,
 )
-from kilocam.retention.storage_reports import StorageReport
+from kilocam.events.retention.storage_reports import StorageReport
 
 _BUILT_IN = StorageSettings()
 

@@ -25,15 +25,15 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.reports import ReportReader
-from kilocam.retention.rule_store import (
+from kilocam.events.retention.rule_store import (
     RULE_FIELDS,
     CameraRetention,
     RetentionValues,
     StoredRetentionRule,
     load_defaults,
 )
-from kilocam.retention.storage_reports import StorageReport
-from kilocam.retention.store_reports import StoreReport, store_problems, store_summary
+from kilocam.events.retention.storage_reports import StorageReport
+from kilocam.events.retention.store_reports import StoreReport, store_problems, store_summary
 
 _Duration = Annotated[str | None, Field(max_length=30)]
 

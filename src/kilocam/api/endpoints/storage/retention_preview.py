@@ -17,10 +17,10 @@ from kilocam.core.types.retention_rule import LostAges, RetentionRule, lost_ages
 from kilocam.core.units import format_size
 from kilocam.fleet import CameraDetails, Fleet, Role, Tags
 from kilocam.fleet.access.caller import Caller
-from kilocam.playback.errors import PlaybackError
-from kilocam.playback.service import Playback
-from kilocam.retention.forecast import ASSUMED_SHARES
-from kilocam.retention.rule_store import CameraRetention, RetentionValues
+from kilocam.recording.playback.errors import PlaybackError
+from kilocam.recording.playback.service import Playback
+from kilocam.events.retention.forecast import ASSUMED_SHARES
+from kilocam.events.retention.rule_store import CameraRetention, RetentionValues
 
 _MEASURE_S = 10.0
 """After this time the remaining cameras count as if they had recorded without a gap."""

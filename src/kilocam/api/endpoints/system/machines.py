@@ -10,7 +10,7 @@ from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import SYSTEM, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
-from kilocam.machines import (
+from kilocam.fleet.machines import (
     MachineConflict,
     MachineError,
     MachineNotFound,

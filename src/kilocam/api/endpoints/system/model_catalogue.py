@@ -22,7 +22,7 @@ from kilocam.core.types.model_states import (
 from kilocam.fleet import SYSTEM, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
-from kilocam.operations import (
+from kilocam.core.operations import (
     Finished,
     NewOperation,
     NextStep,

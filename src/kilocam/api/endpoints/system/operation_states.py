@@ -16,8 +16,8 @@ from kilocam.events.backfill.requests import BACKFILL_KIND
 from kilocam.fleet import SYSTEM, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.operations import OperationNotFound, OperationRecord, OperationsUnavailable
-from kilocam.operations.store import missing_operation
+from kilocam.core.operations import OperationNotFound, OperationRecord, OperationsUnavailable
+from kilocam.core.operations.store import missing_operation
 
 _MAX_FOLLOWERS = 50
 """Each of them queries the database twice a second."""

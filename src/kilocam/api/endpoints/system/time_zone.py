@@ -4,7 +4,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.accounts import UserDirectory
+from kilocam.fleet.accounts import UserDirectory
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core import ConfigError
 from kilocam.core.types.api_model import ApiModel, Nothing

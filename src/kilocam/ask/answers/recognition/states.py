@@ -26,7 +26,7 @@ from kilocam.core.types.event_attributes import STATE
 from kilocam.core.types.state_boxes import STALE_US, StateBox
 from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
 from kilocam.events.types import Event
-from kilocam.visual_search.states.periods import MAX_UNKNOWN_US, is_state_change
+from kilocam.events.visual_search.states.periods import MAX_UNKNOWN_US, is_state_change
 
 _REASONS = {
     state_boxes.COVERED: translatable("Something is in front of it."),

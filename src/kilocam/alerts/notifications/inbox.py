@@ -1,0 +1,157 @@
+"""Stores notifications, groups them, and remembers the events that each user has reviewed."""
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.core.database import Row, TenantDatabase
+from kilocam.core.database.named_queries import load_queries
+from kilocam.fleet import Principal, tenant_transaction
+from kilocam.alerts.notifications.rules import NotificationRule, Occurrence
+
+_SQL = load_queries("kilocam.alerts.notifications")
+
+_BATCH = 200
+"""Occurrences in one transaction, which locks their rules."""
+MAX_GROUP_US = 900_000_000
+"""Steady traffic gives a new message after this time."""
+_MAX_SINGLE_FAULTS = 10
+_FLOOD_QUIET_US = 120_000_000
+"""More faults of one kind at once have one cause. They are one message, whatever the rule says."""
+
+
+RuleMatch = tuple[NotificationRule, Occurrence]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Notification:
+    """The first occurrence of a group, and the state of its delivery."""
+
+    id: int
+    rule: str
+    rule_name: str
+    """Not stored for a rule with `names`, as it may have one: it is read from the rule."""
+    kind: str
+    camera: str
+    label: str
+    event: str
+    at_us: int
+    count: int = 1
+    acknowledged: bool = False
+    attempts: int = 0
+    reached: Sequence[str] = ()
+    problem: str = ""
+    not_checked: bool = False
+    """No model has judged the picture of the alert. Such alerts form groups of their own."""
+    region: str = ""
+    """The region that keeps its event. Then no `label` is stored."""
+    detail: Mapping[str, str] = field(default_factory=dict)
+    """As in `Match`. Each form of it has its own groups."""
+
+    @property
+    def subject(self) -> str:
+        """Its label, or the word in place of one that only a region knows."""
+        if self.label or not self.region:
+            return self.label
+        return "event" if self.kind == "search" else self.kind
+
+
+class Inbox:
+    """The notifications of all users; methods raise `FleetUnavailable` without the database."""
+
+    def __init__(self, database: TenantDatabase) -> None:
+        self._database = database
+
+    async def add(self, tenant: str, found: Sequence[RuleMatch], region: str = "") -> None:
+        """Count each occurrence once for its rule, in a recent notification or in a new one."""
+        prefix = f"{region}/" if region else ""
+        by_key = {(rule.id, prefix + each.key): (rule, each) for rule, each in found}
+        keys = sorted(by_key, key=lambda key: (key[0], by_key[key][1].at_us, key[1]))
+        for at in range(0, len(keys), _BATCH):
+            await self._add(tenant, {key: by_key[key] for key in keys[at : at + _BATCH]}, region)
+
+    async def _add(
+        self, tenant: str, by_key: Mapping[tuple[str, str], RuleMatch], region: str
+    ) -> None:
+        rules, keys = map(list, zip(*by_key, strict=True))
+        async with tenant_transaction(self._database, tenant) as transaction:
+            await transaction.execute(_SQL["hold_rules"], tenant, rules)
+            rows = await transaction.fetch(_SQL["count_once"], tenant, rules, keys)
+            counted = {(row["rule"], row["key"]) for row in rows}
+            new = [each for key, each in by_key.items() if key in counted]
+            faults = Counter((rule.id, e.kind) for rule, e in new if e.event and e.event.is_fault)
+            values = []
+            for rule, each in new:
+                is_flood = faults[rule.id, each.kind] > _MAX_SINGLE_FAULTS
+                quiet_us = max(rule.quiet_s * 1_000_000, _FLOOD_QUIET_US if is_flood else 0)
+                label = each.event.label if each.event else ""
+                title = "" if rule.names else rule.name
+                values.append(
+                    (
+                        tenant,
+                        rule.owner,
+                        rule.id,
+                        title,
+                        each.kind,
+                        each.camera,
+                        "" if region else label,
+                        each.event.id if each.event else "",
+                        each.at_us,
+                        each.not_checked,
+                        region,
+                        {**each.detail},
+                        quiet_us,
+                        MAX_GROUP_US,
+                        rule.per_camera and not is_flood,
+                        rule.topics_of(each),
+                        None if each.match_key else rule.hash_topic(UNKNOWN),
+                    )
+                )
+            await transaction.execute_many(_SQL["add"], values)
+
+    async def cancel(self, tenant: str, rule: str) -> None:
+        """End the attempts to send the notifications of a rule."""
+        await self._run("cancel", tenant, rule)
+
+    async def is_health_check_leased(self, tenant: str) -> bool:
+        """Whether an API server of 0.1.0, which takes no lock, checks the tenant's cameras now."""
+        return bool(await self._run("is_health_check_leased", tenant))
+
+    async def newest(
+        self, tenant: str, user: Principal, before: int | None, limit: int
+    ) -> list[Notification]:
+        """The notifications of a user, of the cameras that the user still may see."""
+        cameras = None if user.cameras is None else list(user.cameras)
+        rows = await self._run("newest", tenant, user.subject, cameras, before, limit)
+        return [Notification(**row) for row in rows]
+
+    async def last_fired(self, tenant: str, rules: Sequence[str]) -> dict[str, int]:
+        """When each of these rules has last notified, within the 30 days that are stored."""
+        return {row["rule"]: row["last"] for row in await self._run("last_fired", tenant, rules)}
+
+    async def acknowledge(self, tenant: str, owner: str, ids: Sequence[int]) -> None:
+        """Mark notifications of a user as seen."""
+        await self._run("acknowledge", tenant, owner, ids)
+
+    async def prune(self, tenant: str) -> None:
+        """Delete notifications after 30 days, and marks of reviewed events after 90."""
+        await self._run("prune", tenant)
+
+    async def clear(self, tenant: str, owner: str) -> None:
+        """Delete the notifications and marks of a user."""
+        await self._run("clear", tenant, owner)
+
+    async def mark_reviewed(
+        self, tenant: str, owner: str, events: Sequence[str], *, reviewed: bool
+    ) -> None:
+        """Set or remove a user's mark on events."""
+        await self._run("mark_reviewed" if reviewed else "unmark_reviewed", tenant, owner, events)
+
+    async def reviewed(self, tenant: str, owner: str, events: Sequence[str]) -> list[str]:
+        """Those of `events` that a user has marked."""
+        return [row["event"] for row in await self._run("reviewed", tenant, owner, events)]
+
+    async def _run(self, query: str, tenant: str, *values: object) -> list[Row]:
+        async with tenant_transaction(self._database, tenant) as transaction:
+            return await transaction.fetch(_SQL[query], tenant, *values)

@@ -1,0 +1,311 @@
+"""Sends notifications to the devices of a user and to the services of a rule."""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from functools import partial
+
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.core import KilocamError, now_us
+from kilocam.core.background import cancel_tasks
+from kilocam.core.failures import TASK_FAILING
+from kilocam.core.languages import use_language
+from kilocam.core.network.network_rule import AddressClosed
+from kilocam.core.retry import backoff
+from kilocam.core.types.analysis_results import SOUND
+from kilocam.core.types.event_attributes import PACKAGE, STATE
+from kilocam.core.types.known_names import KnownNames
+from kilocam.core.types.object_classes import SEEN_LABELS
+from kilocam.core.database import TenantDatabase
+from kilocam.events import Event, stored_labels
+from kilocam.fleet import AddressCipher, DecryptionFailed, DocumentStore, Principal, hash_secret
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
+from kilocam.alerts.notifications.apprise_services import ServiceSender, messages_at_once
+from kilocam.alerts.notifications.delivery.queue import DeliveryQueue
+from kilocam.alerts.notifications.delivery.receivers import Receiver, ReceiverLines
+from kilocam.alerts.notifications.inbox import Inbox, Notification
+from kilocam.alerts.notifications.message import NotificationMessage, compose_message
+from kilocam.alerts.notifications.rules import NotificationRule, delivery_failure
+from kilocam.alerts.notifications.web_push import GONE, PushDevice, PushSender
+from kilocam.events.reports.story.facts import NO_PATH, ObjectPath
+from kilocam.events.reports.story.sentences import join_clauses, tell_in_message
+
+_MAX_ATTEMPTS = 12
+"""They take about an hour."""
+_FAILURE_VALID_S = 3600.0
+"""A rule may have nothing more to send, or be removed through another server."""
+_PATH_WAIT_S = 1.0
+"""Then a message goes out with a shorter story."""
+_DESCRIBED_LABELS = frozenset({*SEEN_LABELS, SOUND, STATE, PACKAGE})
+"""Their messages say more than the class."""
+_log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NotificationSender:
+    """Sends at least once. Each message is a task, and waits only for its own receivers.
+
+    `picture` gives a camera's JPEG of a moment, and `event` a camera's event, as a user may see
+    them. Both ask the region, if the camera has one.
+    """
+
+    database: TenantDatabase
+    documents: DocumentStore
+    users: UserDirectory
+    inbox: Inbox
+    push: PushSender
+    cipher: AddressCipher
+    picture: Callable[[Principal, str, int], Awaitable[bytes]]
+    public_url: str
+    searches: SavedSearchStore
+    known_names: Callable[[Principal], Awaitable[KnownNames]]
+    event: Callable[[Principal, str, str], Awaitable[Event]] | None = None
+    path: Callable[[Principal, Event], Awaitable[ObjectPath]] | None = None
+    """How an object has moved so far."""
+    services: ServiceSender = field(
+        default_factory=lambda: ServiceSender(TenantNetworks({}).service_rule)
+    )
+    actions: Callable[[Principal, NotificationRule, Notification], dict[str, Receiver]] = field(
+        default=lambda *_: {}
+    )
+    """Further receivers by id: the webhook and the camera of a rule."""
+    _lines: ReceiverLines = field(default_factory=ReceiverLines, init=False)
+    _queues: dict[tuple[str, str], DeliveryQueue] = field(default_factory=dict, init=False)
+
+    def seal_service(self, tenant: str, url: str) -> str:
+        """The stored form of a service's URL."""
+        return self.cipher.seal(url, f"{tenant}/notification/service")
+
+    def wake(self, tenant: str, region: str = "") -> None:
+        """Send now, because notifications were stored."""
+        self._queue(tenant, region).news.set()
+
+    async def keep_sending(self, tenant: str, region: str = "") -> None:
+        """One step of a loop: send all that is due, and wait for more."""
+        await self.send_due(tenant, region)
+        await self._queue(tenant, region).wait()
+
+    async def send_due(self, tenant: str, region: str = "") -> None:
+        """Send what is due of this server or a region, or becomes due, until all has ended."""
+        queue, attempts = self._queue(tenant, region), dict[int, asyncio.Task[None]]()
+        try:
+            while True:
+                try:
+                    await self._start_due(tenant, queue, attempts)
+                except KilocamError:
+                    if not queue.sending:  # an attempt that is cut off could be sent twice
+                        raise
+                await cancel_tasks(
+                    [attempts.pop(e) for e in attempts.keys() - queue.sending.keys()]
+                )
+                if queue.is_idle:
+                    return
+                await queue.wait()
+        finally:
+            await cancel_tasks(attempts.values())
+            queue.sending.clear()
+
+    def _queue(self, tenant: str, region: str) -> DeliveryQueue:
+        if (tenant, region) not in self._queues:
+            self._queues[tenant, region] = DeliveryQueue(self.database, tenant, region)
+        return self._queues[tenant, region]
+
+    async def _start_due(
+        self, tenant: str, queue: DeliveryQueue, attempts: dict[int, asyncio.Task[None]]
+    ) -> None:
+        if not (due := await queue.claim_due()):
+            return
+        ids = list({each.rule for each, _ in due})
+        rules = {e.id: e for e in await self.documents.list(tenant, NotificationRule, ids)}
+        owners = list({rule.owner for rule in rules.values()})
+        devices = await self.documents.list_owned(tenant, PushDevice, owners)
+        for stored, corrected in due:
+            rule = rules.get(stored.rule)
+            user = self.users.principal(tenant, rule.user) if rule else None
+            if rule and user and _is_still_wanted(user, rule, stored, corrected):
+                queue.sending[stored.id] = due_now = replace(
+                    stored, label=corrected or stored.label, rule_name=stored.rule_name or rule.name
+                )
+                attempt = self._attempt(queue, user, rule, due_now, _own(user, devices))
+                attempts[stored.id] = asyncio.create_task(attempt)
+            else:
+                queue.settle(replace(stored, problem=""), None)
+
+    async def _attempt(
+        self,
+        queue: DeliveryQueue,
+        user: Principal,
+        rule: NotificationRule,
+        due: Notification,
+        devices: Sequence[PushDevice],
+    ) -> None:
+        try:
+            sent = await self._send(user, rule, due, devices, queue.note_progress)
+        except Exception as error:  # noqa: BLE001 - the edge of a task
+            sent = replace(queue.sending.get(due.id, due), problem=_describe_unexpected(error))
+        has_failed = sent.problem not in ("", GONE)
+        if not due.kind.startswith(TASK_FAILING):  # or a dead receiver would report itself for ever
+            if has_failed:
+                delivery_failure(user.tenant, rule).report(sent.problem, valid_s=_FAILURE_VALID_S)
+            else:
+                delivery_failure(user.tenant, rule).clear()
+        again = has_failed and sent.attempts < _MAX_ATTEMPTS
+        waits_s = [backoff(sent.attempts, 10, 900), *map(self.push.wait_s, devices)]
+        queue.settle(sent, max(waits_s) if again else None)
+
+    async def devices(self, user: Principal) -> list[PushDevice]:
+        """The devices on which a user has turned push on."""
+        return _own(user, await self.documents.list_owned(user.tenant, PushDevice, [user.subject]))
+
+    async def send(
+        self, user: Principal, rule: NotificationRule, notification: Notification
+    ) -> Notification:
+        """Try all receivers once, without the queue; the result has `reached` and `problem`."""
+        return await self._send(user, rule, notification, await self.devices(user), lambda _: None)
+
+    async def _send(
+        self,
+        user: Principal,
+        rule: NotificationRule,
+        notification: Notification,
+        devices: Sequence[PushDevice],
+        on_reached: Callable[[Notification], None],
+    ) -> Notification:
+        details = self.users.cameras(user.tenant).get(notification.camera)
+        camera_name = (details.name if details else "") or notification.camera
+        zone = self.users.zone(user.tenant)
+        sent, event = await self._read_event(user, notification)
+        if sent.event and await self._tells_hidden_face(user, rule, sent.camera, event):
+            return replace(sent, problem="")
+        language = rule.other_language or rule.language
+        story = await self._tell_story(user, event, language) if event else ""
+        message = compose_message(sent, camera_name, language, zone, event, story=story)
+
+        async def send_to(id_: str, receiver: Receiver) -> str:
+            nonlocal sent
+            try:
+                problem = await self._lines.send(user.tenant, receiver, message)
+            except Exception as error:  # noqa: BLE001 - it must not end the other receivers
+                return f"{receiver.name}: {_describe_unexpected(error)}"
+            if not problem:
+                on_reached(sent := replace(sent, reached=[*sent.reached, id_]))
+            return problem
+
+        receivers = self._receivers(user, rule, sent, devices).items()
+        problems = await asyncio.gather(
+            *(send_to(id_, each) for id_, each in receivers if id_ not in notification.reached)
+        )
+        return replace(sent, problem="; ".join(sorted(set(problems) - {""})))
+
+    async def _tells_hidden_face(
+        self, user: Principal, rule: NotificationRule, camera: str, event: Event | None
+    ) -> bool:
+        """The title of a message tells who was there, and a permission may have ended meanwhile."""
+        searches = await self.searches.list_searches(user.tenant) if rule.search else ()
+        rule = next((rule.for_search(e.condition) for e in searches if e.name == rule.search), rule)
+        if not rule.asks_who:
+            return False
+        if event is not None:
+            return not rule.accepts_name(event)
+        known = await self.known_names(user)  # the event's region is away
+        if rule.faces:
+            return camera not in known.people.cameras
+        here = replace(known, people=known.people.only_at(frozenset([camera])))
+        return not any(map(here.find, rule.names))
+
+    def _receivers(
+        self,
+        user: Principal,
+        rule: NotificationRule,
+        notification: Notification,
+        devices: Sequence[PushDevice],
+    ) -> dict[str, Receiver]:
+        tenant = user.tenant
+        found = {
+            e.id: Receiver("the push service", e.endpoint, partial(self._to_device, tenant, e))
+            for e in devices
+        }
+        for sealed, name in zip(rule.services, rule.service_names, strict=True):
+            url = ""
+            with suppress(DecryptionFailed):
+                url = self.cipher.unseal(sealed, f"{tenant}/notification/service")
+            send = partial(self._to_service, user, notification, url, name)
+            found[hash_secret(sealed)[:16]] = Receiver(name, url, send, messages_at_once(tenant))
+        return found | self.actions(user, rule, notification)
+
+    async def _read_event(
+        self, user: Principal, stored: Notification
+    ) -> tuple[Notification, Event | None]:
+        """The notification with its label, and its event: no plate or name is stored with it."""
+        if self.event is not None and (stored.region or stored.label in _DESCRIBED_LABELS):
+            with suppress(KilocamError):  # an intruder may have cut the line: do not wait for it
+                event = await self.event(user, stored.camera, stored.event)
+                return replace(stored, label=stored.label or event.label), event
+        return replace(stored, label=stored.subject), None
+
+    async def _tell_story(self, user: Principal, event: Event, language: str) -> str:
+        path = NO_PATH
+        if self.path is not None and event.shows_object:
+            with suppress(KilocamError, TimeoutError):
+                async with asyncio.timeout(_PATH_WAIT_S):
+                    path = await self.path(user, event)
+        with use_language(language):
+            return join_clauses(tell_in_message(event, path, now_us()))
+
+    async def _to_device(
+        self, tenant: str, device: PushDevice, message: NotificationMessage
+    ) -> str:
+        problem = await self.push.send(device, message)
+        if problem == GONE:
+            await self.documents.remove(tenant, PushDevice, device.id)
+        return problem
+
+    async def _to_service(
+        self,
+        user: Principal,
+        about: Notification,
+        url: str,
+        name: str,
+        message: NotificationMessage,
+    ) -> str:
+        link = f"\n{self.public_url.rstrip('/')}{message.link}" if self.public_url else ""
+        picture = b""
+        if about.event:
+            with suppress(KilocamError):  # a message without a picture is better than none
+                picture = await self.picture(user, about.camera, about.at_us)
+        with suppress(OSError):  # also the timeout
+            try:
+                if url and await self.services.send(
+                    user.tenant, url, message.title, message.body + link, picture
+                ):
+                    return ""
+            except AddressClosed as error:
+                return f"{name}: {error}"
+        return f"{name} did not take the message: check its address in the rule"
+
+
+def _own(user: Principal, devices: Sequence[PushDevice]) -> list[PushDevice]:
+    return [each for each in devices if (each.owner, each.stamp) == (user.subject, user.stamp)]
+
+
+def _is_still_wanted(
+    user: Principal, rule: NotificationRule, stored: Notification, corrected: str | None
+) -> bool:
+    """Permissions may have changed, and so may the class of the event. A saved search may not."""
+    if corrected == "" or (stored.camera and not user.sees(stored.camera)):
+        return False
+    if corrected in (None, stored.label):
+        return True
+    is_chosen = not rule.wanted_classes or corrected in stored_labels(rule.wanted_classes)
+    is_excluded = corrected in stored_labels(rule.excluded_classes)
+    return rule.trigger == "event" and is_chosen and not is_excluded
+
+
+def _describe_unexpected(error: Exception) -> str:
+    if isinstance(error, KilocamError):
+        return str(error)
+    _log.error("sending a notification failed", exc_info=error)
+    return f"{type(error).__name__}; the log has the traceback"

@@ -1,0 +1,267 @@
+"""Applies the rules of all users to new events, to alerts of saved searches, and to faults."""
+
+import asyncio
+import logging
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
+
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.alerts.abilities import AbilityReader
+from kilocam.alerts.match import Watches
+from kilocam.alerts.past import PastMatcher
+from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.alerts.types import Alert
+from kilocam.core import Clock, SystemClock
+from kilocam.core.background import wait_for_event
+from kilocam.core.languages import ENGLISH
+from kilocam.core.retry import RetryDelay
+from kilocam.core.types.geometry import Box
+from kilocam.core.types.known_names import KnownNames
+from kilocam.core.units import HOUR_US
+from kilocam.core.database.exclusive_work import ExclusiveLock
+from kilocam.events import ChangeCursor, ChangeFeed, Event, EventQueries
+from kilocam.fleet import (
+    DocumentStore,
+    InvalidField,
+    Principal,
+)
+from kilocam.alerts.notifications.inbox import Inbox, RuleMatch
+from kilocam.alerts.notifications.muted_cameras import load_muted_cameras
+from kilocam.alerts.notifications.problems.notifier import ProblemNotifier
+from kilocam.alerts.notifications.rules import (
+    NotificationRule,
+    Occurrence,
+    Presence,
+    alert_occurrence,
+    fault_occurrences,
+    match_occurrence,
+    may_know,
+)
+from kilocam.alerts.notifications.sender import NotificationSender
+from kilocam.alerts.notifications.stored_rules import RuleCursor, RuleWatch, StoredRules
+
+_BATCH = 500
+MAX_AGE_US = 6 * HOUR_US
+"""Older events, such as those of a backfill, are no news."""
+_APPLY_S = 2
+"""Changed events wake the rules. Only a picture check that is late ends without one."""
+_APPLYING, _SENDING = "applying notification rules", "sending notifications"
+_Step = Callable[[str], Awaitable[None]]
+_log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NotificationService:
+    """Fills the inboxes; `visible` removes the events that a user may not see.
+
+    Any number of API servers may run it. They then share a `health_lock`, and its holder looks for
+    faults: servers that see a camera differently would report and forget its fault in turns.
+    """
+
+    documents: DocumentStore
+    users: UserDirectory
+    events: EventQueries
+    feed: ChangeFeed
+    searches: SavedSearchStore
+    rules: StoredRules
+    past: PastMatcher
+    problems: ProblemNotifier
+    inbox: Inbox
+    sender: NotificationSender
+    visible: Callable[[Principal, Sequence[Event]], Awaitable[Sequence[Event]]]
+    shows_picture: Callable[[Principal, str, Box], Awaitable[bool]]
+    """Whether a user may see an object of a camera, and its surroundings."""
+    known_names: Callable[[Principal], Awaitable[KnownNames]]
+    """The people and plates that a user may be told of."""
+    abilities: AbilityReader
+    language: str = ENGLISH
+    """Of rules that name none."""
+    health_lock: ExclusiveLock | None = None
+    clock: Clock = field(default_factory=SystemClock)
+    further_steps: dict[str, tuple[_Step, float]] = field(default_factory=dict)
+    """By name, with their pauses in seconds; `run` repeats them for each tenant."""
+    _news: dict[tuple[str, str], asyncio.Event] = field(default_factory=dict, init=False)
+    """By tenant and step; ends the pause before the step."""
+
+    async def run(self) -> None:
+        """Work until cancelled. Each tenant has its own tasks, so that none holds up another."""
+        steps = {
+            _APPLYING: (self.check_events, _APPLY_S),
+            "waiting for events to notify of": (self._wake_on_changes, 1),
+            "notifying of problems": (self.check_health, 10),
+            _SENDING: (self.sender.keep_sending, 0),
+            "deleting old notifications": (self.inbox.prune, 3600),
+            **self.further_steps,
+        }
+        started: dict[str, list[asyncio.Task[None]]] = {}
+        async with asyncio.TaskGroup() as tasks:
+            if self.health_lock is not None:
+                tasks.create_task(self.health_lock.run())
+            while True:
+                tenants = set(self.users.tenants())
+                for tenant in started.keys() - tenants:  # it has no users any more, or was erased
+                    for task in started.pop(tenant):
+                        task.cancel()
+                for tenant in tenants - started.keys():
+                    started[tenant] = []
+                    for name, (step, every_s) in steps.items():
+                        work = self._repeat(tenant, name, step, every_s)
+                        started[tenant].append(tasks.create_task(work))
+                await asyncio.sleep(1)
+
+    async def run_sender(self, tenant: str, region: str) -> None:
+        """Send the notifications of a region until cancelled; no others wait for its pictures."""
+        step = partial(self.sender.keep_sending, region=region)
+        await self._repeat(tenant, f"{_SENDING} of region {region}", step, 0)
+
+    async def _repeat(self, tenant: str, name: str, step: _Step, every_s: float) -> None:
+        news = self._news[tenant, name] = asyncio.Event()
+
+        async def step_and_pause() -> None:
+            news.clear()
+            await step(tenant)
+            await wait_for_event(news, every_s)
+
+        retry = RetryDelay(_log, f"tenant {tenant}: {name}", first_s=1, longest_s=10, tenant=tenant)
+        try:
+            await retry.repeat(step_and_pause, every_s=0)
+        finally:
+            if self._news.get((tenant, name)) is news:
+                del self._news[tenant, name]
+
+    async def _wake_on_changes(self, tenant: str) -> None:
+        cursor = await self.feed.latest_cursor(tenant)
+        while not self.feed.stopped:
+            if events := await self.feed.next(tenant, cursor, 60):
+                cursor = events[-1].changed
+                self.wake(tenant)
+
+    def wake(self, tenant: str) -> None:
+        """Apply the rules of a tenant now, because it has a changed event or a new alert."""
+        if news := self._news.get((tenant, _APPLYING)):
+            news.set()
+
+    def receiver(self, tenant: str, user_id: str) -> Principal:
+        """The user whom a rule is for; raises `InvalidField` unless that is a person."""
+        user = self.users.principal(tenant, user_id)
+        if user is None or user.live_only:
+            raise InvalidField("user", "notifications need a person: sign in as one, or name one")
+        return user
+
+    async def check_events(self, tenant: str) -> None:
+        """Apply the rules to everything since the last call."""
+        while (rules := await self.rules.load(tenant)).all:
+            cursor = await self.documents.get(tenant, RuleCursor, "cursor")
+            events = await self.events.changes(
+                tenant, ChangeCursor.parse(cursor.events), limit=_BATCH
+            )
+            await self.deliver(tenant, await self._match(tenant, rules, events))
+            alerts, last_alert = await self.searches.alerts(tenant, cursor.alerts, limit=_BATCH)
+            await self.apply(tenant, [*fault_occurrences(events), *map(alert_occurrence, alerts)])
+            checked: Sequence[Alert] = ()
+            last_checked = cursor.checked
+            if any(each.condition.description for each in rules.all):
+                store = self.searches.of_rules
+                checked, last_checked = await store.alerts(tenant, cursor.checked, limit=_BATCH)
+                await self.deliver_checked(tenant, checked)
+            moved = RuleCursor(
+                events=str(events[-1].changed) if events else cursor.events,
+                alerts=last_alert,
+                checked=last_checked,
+            )
+            if moved != cursor:
+                await self.documents.put(tenant, moved)
+            if len(events) + len(alerts) + len(checked) < _BATCH:
+                return
+
+    async def _match(
+        self, tenant: str, rules: Watches[RuleWatch], events: Sequence[Event]
+    ) -> list[RuleMatch]:
+        oldest_us = self.clock.wall_us() - MAX_AGE_US
+        matches = await self.searches.matcher.match(tenant, rules, events, from_us=oldest_us)
+        return [(rules.by_name[e.watch.name].condition, match_occurrence(e)) for e in matches]
+
+    async def checks_health(self, tenant: str) -> bool:
+        """Whether this API server is the one that looks for the faults of a tenant now."""
+        if self.health_lock is None:
+            return True
+        return self.health_lock.is_held and not await self.inbox.is_health_check_leased(tenant)
+
+    async def check_health(self, tenant: str) -> None:
+        """Apply the rules to the present problems."""
+        await self.problems.check(tenant, self.clock.wall_us(), self.checks_health)
+
+    async def apply(self, tenant: str, found: Sequence[Occurrence], region: str = "") -> None:
+        """Give faults and the alerts of saved searches to the rules for them."""
+        if not found:
+            return
+        oldest_us = self.clock.wall_us() - MAX_AGE_US
+        await self.problems.add_faults(tenant, [e for e in found if e.at_us > oldest_us])
+        by_search = defaultdict[str, list[NotificationRule]](list)
+        searches = {each.name: each.condition for each in await self.searches.list_searches(tenant)}
+        for watch in (await self.rules.load(tenant)).all:
+            if (name := watch.condition.search) in searches:
+                by_search[name].append(watch.condition.for_search(searches[name]))
+        zone = self.users.zone(tenant)
+        matches = [
+            (rule, each)
+            for each in found
+            for rule in (by_search[each.search] if each.search else ())
+            if rule.wants_alert(each) and rule.is_in_hours(each.at_us, zone)
+            if rule.covers(each.camera, self.users.groups(tenant, each.camera))
+        ]
+        await self.deliver(tenant, matches, region)
+
+    async def deliver_checked(self, tenant: str, alerts: Sequence[Alert], region: str = "") -> None:
+        """Notify of the alerts of the searches that check pictures for rules."""
+        rules = (await self.rules.load(tenant)).by_name
+        matches = [
+            (rules[each.search].condition, replace(alert_occurrence(each), kind="event", search=""))
+            for each in alerts
+            if each.search in rules
+        ]
+        await self.deliver(tenant, matches, region)
+
+    async def deliver(self, tenant: str, matches: Iterable[RuleMatch], region: str = "") -> None:
+        """Notify of matches, as mode, pause and permissions allow; a repeat adds nothing."""
+        oldest_us = self.clock.wall_us() - MAX_AGE_US
+        if not (recent := [(rule, each) for rule, each in matches if each.at_us > oldest_us]):
+            return
+        muted = await load_muted_cameras(self.documents, tenant, oldest_us)
+        presence = await self.documents.get_or(tenant, Presence())
+        by_user = defaultdict[str, list[RuleMatch]](list)
+        for rule, each in recent:
+            is_active = rule.is_active(each.at_us, presence, is_state=each.is_state)
+            if is_active and each.at_us >= muted.get(each.camera, 0):
+                by_user[rule.user].append((rule, each))
+        allowed: list[RuleMatch] = []
+        for user_id, own in by_user.items():
+            if user := self.users.principal(tenant, user_id):
+                allowed += await self.select_visible(user, own)
+        if allowed:
+            await self.inbox.add(tenant, allowed, region)
+            self.sender.wake(tenant, region)
+
+    async def select_visible(
+        self, user: Principal, matches: Sequence[RuleMatch]
+    ) -> list[RuleMatch]:
+        """The matches that a user may know of."""
+        # Two rules may have found one event: one by its plate, which is hidden, and one by class.
+        events = {_view_key(each.event): each.event for _, each in matches if each.event}
+        shown = {_view_key(each): each for each in await self.visible(user, [*events.values()])}
+        return [
+            (rule, each)
+            for rule, each in matches
+            if user.sees(each.camera)
+            and (not each.event or may_know(rule, each.event, shown.get(_view_key(each.event))))
+            and (
+                each.checked_box is None
+                or await self.shows_picture(user, each.camera, each.checked_box)
+            )
+        ]
+
+
+def _view_key(event: Event) -> tuple[str, str]:
+    return event.id, event.plate_match

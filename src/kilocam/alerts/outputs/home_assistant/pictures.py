@@ -1,0 +1,102 @@
+"""Publishes the picture of each camera's last event. No event waits for a picture."""
+
+import asyncio
+import logging
+import time
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass
+
+from kilocam.core import KilocamError
+from kilocam.core.failures import LastingFailure
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.alerts.outputs.home_assistant.interfaces import EventMoments, Home, HomeCamera
+from kilocam.alerts.outputs.interfaces import OutgoingEvent
+
+PAUSE_S = 2.0
+"""Between two pictures of a camera."""
+QUICK_TRIES = 10
+MAX_PAUSE_S = 600.0
+"""Footage of a site may come hours after its event. So later tries go on, ever more rarely."""
+_POLL_S = 0.2
+_FAILURE_VALID_S = 600.0
+_log = logging.getLogger(__name__)
+
+
+@dataclass(slots=True)
+class _CameraPicture:
+    masks: Redactions
+    delivered: EventMoments | None = None
+    """The newest event; a read replica may not have it yet."""
+    shown: EventMoments | None = None
+    is_wanted: bool = True
+    failures: int = 0
+    """Since the last change of an event."""
+    tried_s: float = 0.0
+
+    @property
+    def next_s(self) -> float:
+        """The earliest time for the next try."""
+        doublings = min(max(0, self.failures - QUICK_TRIES), 20)
+        return self.tried_s and self.tried_s + min(MAX_PAUSE_S, PAUSE_S * 2.0**doublings)
+
+
+class LastPictures:
+    """The pictures of one connection; `publish` takes a camera and its JPEG, or none."""
+
+    def __init__(self, home: Home, publish: Callable[[str, bytes], Awaitable[None]]) -> None:
+        self._home = home
+        self._publish = publish
+        self._cameras: dict[str, _CameraPicture] = {}
+
+    def follow(self, cameras: Mapping[str, HomeCamera]) -> None:
+        """Begin again for each camera that is new or has other masks."""
+        before, self._cameras = self._cameras, {}
+        for id_, camera in cameras.items():
+            is_same = id_ in before and before[id_].masks == camera.masks
+            self._cameras[id_] = before[id_] if is_same else _CameraPicture(camera.masks)
+
+    def update(self, item: OutgoingEvent) -> None:
+        """Apply a new version of an event."""
+        if picture := self._cameras.get(item.camera):
+            picture.is_wanted, picture.failures = True, 0
+            if item.withdrawn:
+                picture.delivered = None
+            elif picture.delivered is None or item.start_us >= picture.delivered.start_us:
+                picture.delivered = EventMoments(item.start_us, item.best_us)
+
+    async def run(self) -> None:
+        """Work until cancelled, for half of the time at most."""
+        while True:
+            for id_, picture in self._cameras.items():
+                if picture.is_wanted and picture.next_s <= (begun_s := time.monotonic()):
+                    await self._renew(id_, picture)
+                    picture.tried_s = begun_s
+                    await asyncio.sleep(time.monotonic() - begun_s)
+            await asyncio.sleep(_POLL_S)
+
+    async def remove_all(self) -> None:
+        """Take the pictures off the broker."""
+        shown = [id_ for id_, picture in self._cameras.items() if picture.shown]
+        await asyncio.gather(*(self._publish(id_, b"") for id_ in shown))
+
+    async def _renew(self, id_: str, picture: _CameraPicture) -> None:
+        picture.is_wanted = False
+        try:
+            known = filter(None, (await self._home.last_event(id_), picture.delivered))
+            event = max(known, key=lambda each: each.start_us, default=None)
+            if event and event == picture.shown:
+                return
+            jpeg = await self._home.picture(id_, event.best_us) if event else b""
+        except Exception as error:  # noqa: BLE001 - one camera must not end the task of all
+            level = logging.DEBUG if isinstance(error, KilocamError) else logging.WARNING
+            _log.log(level, "camera %s: no picture for Home Assistant: %s", id_, error)
+            if level == logging.WARNING:
+                failure = LastingFailure("task_failing", "outputs", "pictures for Home Assistant")
+                failure.report(f"{type(error).__name__}; see the log", valid_s=_FAILURE_VALID_S)
+            picture.is_wanted, picture.failures = True, picture.failures + 1
+            # The broker's picture is of another event, or lacks a new mask.
+            event, jpeg = None, b""
+        is_first = not picture.tried_s
+        if self._cameras.get(id_) is picture and (jpeg or picture.shown or is_first):
+            picture.shown = event
+            await self._publish(id_, jpeg)

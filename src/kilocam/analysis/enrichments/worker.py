@@ -1,0 +1,167 @@
+"""The worker process of an enrichment; `analysis/workers/worker.py` serves its tasks."""
+
+import sys
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any
+
+from kilocam.analysis.models.manifest import (
+    EMBEDDING_MODEL,
+    OCR_MODEL,
+    load_model,
+    sound_model_name,
+)
+from kilocam.analysis.workers.worker import NICENESS, prepare_process, serve_tasks
+from kilocam.core.machine.heap import returning_memory
+from kilocam.core.machine.resources import die_first_without_memory
+from kilocam.core.types.faces import FACE_MODEL
+from kilocam.core.types.model_states import VISION_MODEL
+
+_KEEP_BUFFERS_S = 1.0
+AWAITED_NICENESS = 2
+"""After recording (0), but before the analyst (5) and its detectors (10), which can catch up."""
+_AWAITED = frozenset({"embed_text", "embed_picture", "embed_asked", "enrol", "vision", "language"})
+"""The kinds for which somebody waits. The API starts them: only root may lower a niceness."""
+
+
+def enrichment_command(models: Path, kind: str, *names: str) -> tuple[str, ...]:
+    """Command that starts a worker of one kind with models from a folder."""
+    return (sys.executable, "-m", "kilocam.analysis.enrichments.worker", kind, str(models), *names)
+
+
+def _load_ocr(models: Path) -> Callable[[Any], object]:
+    from kilocam.analysis.models.onnx_session import flush_denormals
+    from kilocam.analysis.picture_reader import PictureReader
+    from kilocam.analysis.enrichments.ocr.engine import OcrEngine
+    from kilocam.analysis.enrichments.plates.reader import PlateReader
+
+    flush_denormals()  # a tenth of the text detector's weights are denormal
+    pictures = PictureReader()
+    return PlateReader(OcrEngine(load_model(OCR_MODEL, models), pictures), pictures).do
+
+
+def _load_audio(models: Path, model: str = "") -> Callable[[Any], object]:
+    from kilocam.analysis.models.speech_models import SpeechModelChoice
+    from kilocam.analysis.enrichments.audio.speech_recognition import Transcriber
+
+    return Transcriber(SpeechModelChoice(models, model)).process
+
+
+def _load_sounds(models: Path) -> Callable[[Any], object]:
+    from kilocam.analysis.enrichments.audio.sound_recognition import SoundRecogniser
+
+    return SoundRecogniser(load_model(sound_model_name(models), models)).process
+
+
+def _load_loudness(_models: Path) -> Callable[[Any], object]:
+    from kilocam.analysis.enrichments.audio.loud_parts import find_loud_part
+
+    return find_loud_part
+
+
+def _load_strong_look(models: Path) -> Callable[[Any], object]:
+    from kilocam.analysis.enrichments.strong_look.engine import StrongLookEngine
+
+    return StrongLookEngine.load(models).look
+
+
+def _load_grey(_models: Path) -> Callable[[Any], object]:
+    from kilocam.analysis.picture_reader import PictureReader
+    from kilocam.analysis.enrichments.lasting_changes.stored_pictures import reduce_key_frame
+
+    pictures = PictureReader()
+    return lambda task: reduce_key_frame(pictures, task)
+
+
+def _load_crop(_models: Path) -> Callable[[Any], object]:
+    from kilocam.analysis.picture_reader import PictureReader
+    from kilocam.analysis.enrichments.captions.crop import ObjectCropper
+
+    return ObjectCropper(PictureReader()).cut
+
+
+def _load_embed(models: Path, model: str = EMBEDDING_MODEL) -> Callable[[Any], object]:
+    from kilocam.analysis.picture_reader import PictureReader
+    from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder
+    from kilocam.analysis.enrichments.states.engine import BoxViewer, BoxViewTask
+
+    pictures = PictureReader()
+    embedder = ObjectEmbedder(load_model(model, models), pictures)
+    boxes = BoxViewer(embedder, pictures)
+    return lambda task: boxes.view(task) if isinstance(task, BoxViewTask) else embedder.embed(task)
+
+
+def _load_embed_picture(models: Path, model: str) -> Callable[[Any], object]:
+    from kilocam.analysis.enrichments.embeddings.image_model import UploadedImageEmbedder
+
+    return UploadedImageEmbedder(load_model(model, models)).embed
+
+
+def _load_embed_text(models: Path, model: str) -> Callable[[Any], object]:
+    from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
+
+    return TextEmbedder(load_model(model, models)).embed
+
+
+def _load_vision(models: Path) -> Callable[[Any], object]:
+    from kilocam.analysis.enrichments.vision_language.engine import VisionEngine
+
+    return VisionEngine(load_model(VISION_MODEL, models)).do
+
+
+def _load_language(models: Path) -> Callable[[Any], object]:
+    from kilocam.analysis.enrichments.language.engine import LanguageEngine
+
+    die_first_without_memory()
+    return LanguageEngine.load(models).complete
+
+
+def _load_faces(models: Path) -> Callable[[Any], object]:
+    from kilocam.analysis.picture_reader import PictureReader
+    from kilocam.analysis.enrichments.faces.engine import FaceEngine
+
+    return FaceEngine(load_model(FACE_MODEL, models), PictureReader()).do
+
+
+def _load_tag(models: Path, plugin: str) -> Callable[[Any], object]:
+    from kilocam.analysis.picture_reader import PictureReader
+    from kilocam.analysis.enrichments.tags.engine import TagEngine
+
+    return TagEngine(plugin, models, PictureReader()).do
+
+
+TaskLoader = Callable[..., Callable[[Any], object]]
+_TASK_LOADERS: Mapping[str, TaskLoader] = {
+    "read": _load_ocr,
+    "listen": _load_audio,
+    "sounds": _load_sounds,
+    "stored_sounds": _load_sounds,
+    "loudness": _load_loudness,
+    "cut": _load_crop,
+    "grey": _load_grey,
+    "strong_look": _load_strong_look,
+    "embed": _load_embed,
+    "embed_asked": _load_embed,
+    "embed_picture": _load_embed_picture,
+    "embed_text": _load_embed_text,
+    "vision": _load_vision,
+    "language": _load_language,
+    "faces": _load_faces,
+    "enrol": _load_faces,
+    "tag": _load_tag,
+}
+"""Each function imports only what it needs. Its arguments are the models folder and the references
+of the models."""
+
+
+def main() -> None:
+    """`python -m kilocam.analysis.enrichments.worker KIND MODELS_DIRECTORY [MODEL...]`."""
+    _, kind, directory, *names = sys.argv
+    is_urgent = kind in _AWAITED or kind == "sounds"  # an alarm must not wait for speech
+    pipes = prepare_process(kind, niceness=AWAITED_NICENESS if is_urgent else NICENESS)
+    load = _TASK_LOADERS[kind]
+    serve_tasks(lambda: returning_memory(load(Path(directory), *names), _KEEP_BUFFERS_S), *pipes)
+
+
+if __name__ == "__main__":
+    main()

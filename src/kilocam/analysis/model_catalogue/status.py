@@ -1,0 +1,71 @@
+"""The state of each model of the catalogue in a folder of models."""
+
+import json
+import os
+from pathlib import Path
+
+from kilocam.analysis.errors import ModelError
+from kilocam.analysis.models.install_state import InstallFiles, install_problem
+from kilocam.analysis.models.manifest import is_installed, load_manifest, repair_hint
+from kilocam.core.types.model_states import CatalogueStatus, InstallState
+from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry
+from kilocam.analysis.model_catalogue.progress import SetupProgress
+
+
+def catalogue_status(directory: Path) -> list[CatalogueStatus]:
+    """The state of every entry. It reads no weights, so it does not notice changed ones."""
+    statuses = (entry_status(entry, directory) for entry in CATALOGUE.values())
+    return [e for e in statuses if e.state != "available" or not CATALOGUE[e.name].is_retired]
+
+
+def entry_status(entry: CatalogueEntry, directory: Path) -> CatalogueStatus:
+    """The state of one entry."""
+    files = InstallFiles(entry.name, directory)
+    source, version, problem = entry.source, entry.version, ""
+    progress = SetupProgress(entry.name, "")
+    state: InstallState
+    if files.is_locked():
+        state, progress, problem = "installing", _read_progress(files), files.read("earlier")
+    elif is_installed(entry.name, directory):
+        try:
+            source, version = _installed_source(entry.name, directory)
+        except ModelError as error:
+            problem = str(error)
+        state = "failed" if problem else "installed"
+    else:
+        problem = install_problem(entry.name, directory)
+        state = "failed" if problem else "available"
+    return CatalogueStatus(
+        name=entry.name,
+        purpose=entry.purpose,
+        licence=entry.licence,
+        source=source,
+        version=version,
+        download_bytes=entry.download_bytes,
+        installed_bytes=entry.installed_bytes,
+        state=state,
+        step=progress.step,
+        done_bytes=progress.done_bytes,
+        problem=problem,
+    )
+
+
+def is_writable(directory: Path) -> bool:
+    """Whether this process may add models to a folder, which need not exist yet."""
+    existing = next(filter(os.path.exists, (directory, *directory.absolute().parents)))
+    return os.access(existing, os.W_OK)
+
+
+def _installed_source(name: str, directory: Path) -> tuple[str, str]:
+    manifest = load_manifest(name, directory)
+    for file in (manifest.file, *manifest.others):
+        if not os.path.isfile(directory / file):  # noqa: PTH113 - never raises
+            raise ModelError(f"model {name}: {file} is missing; {repair_hint(name, 'add it')}")
+    return manifest.source, manifest.version
+
+
+def _read_progress(files: InstallFiles) -> SetupProgress:
+    try:
+        return SetupProgress(*json.loads(files.read("progress")))
+    except (ValueError, TypeError):  # it has not been written yet
+        return SetupProgress(files.name, "checking")

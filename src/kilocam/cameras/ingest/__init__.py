@@ -1,0 +1,35 @@
+"""Camera connections: reads packets and passes them on as pieces.
+
+It knows neither files nor the message queue, and decodes nothing. Start reading at
+`connection_manager.py`, then the hot path: `poll_wheel.py`, `rtsp_session.py`,
+`packet_scanner.py` and `piece_stamper.py`.
+"""
+
+from kilocam.cameras.ingest.camera_status import CameraSpec, CameraState, CameraStatus
+from kilocam.cameras.ingest.compiled_loop import scanner_name
+from kilocam.cameras.ingest.connect import CameraConnection, Dialler, PipelineHandle, TcpDialler, connect
+from kilocam.cameras.ingest.connection_manager import ConnectionManager
+from kilocam.cameras.ingest.errors import ConnectFailed
+from kilocam.cameras.ingest.gstreamer_source import connect_camera
+from kilocam.cameras.ingest.probe import TrackReport, advise_on_track
+from kilocam.cameras.ingest.transport.certificate_pins import CertificatePins
+from kilocam.cameras.ingest.transport.choice import TransportChoice
+
+__all__ = [
+    "CameraConnection",
+    "CameraSpec",
+    "CameraState",
+    "CameraStatus",
+    "CertificatePins",
+    "ConnectFailed",
+    "ConnectionManager",
+    "Dialler",
+    "PipelineHandle",
+    "TcpDialler",
+    "TrackReport",
+    "TransportChoice",
+    "advise_on_track",
+    "connect",
+    "connect_camera",
+    "scanner_name",
+]

@@ -1,0 +1,195 @@
+"""The network rule of each further tenant: its allowed networks, without the cameras of others."""
+
+import asyncio
+import math
+import socket
+import time
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager, suppress
+from functools import lru_cache, partial
+from typing import TypeAlias
+
+import psutil
+
+from kilocam.core import CameraKey
+from kilocam.core.network.network_rule import DEFAULT_NETWORKS, NetworkRule, plain_address
+from kilocam.core.types.camera_address import CameraHosts
+from kilocam.core.types.sub_streams import camera_of
+from kilocam.cameras.ingest.connect import TcpDialler, limit_connections
+from kilocam.cameras.ingest.transport.dns import Address, DnsResolver, system_lookup
+
+_CACHED_HOSTS = 32_768
+_LOAD_EVERY_S = 5.0
+_RESOLVE_EVERY_S = 30.0
+_NEW_NAMES_S = 1.0
+"""How long a connection waits for the addresses of cameras whose names are new."""
+_Holders: TypeAlias = dict[str, set[str]]
+
+
+class TenantNetworks:
+    """Knows which tenant has a camera at which address. It works only when a rule is asked for.
+
+    Args:
+        allowed: the setting `security.tenant_networks`.
+        load: gives the cameras of all tenants; without it, call `set_cameras`.
+        names: resolves host names.
+    """
+
+    def __init__(
+        self,
+        allowed: Mapping[str, Sequence[str]],
+        load: Callable[[], Awaitable[Iterable[CameraHosts]]] | None = None,
+        names: DnsResolver | None = None,
+    ) -> None:
+        self._allowed = allowed
+        self._load = load
+        self._names = names or DnsResolver()
+        self._cameras: dict[CameraKey, CameraHosts] = {}
+        self._updating = asyncio.Lock()
+        self._loaded_s = self._resolved_s = -math.inf
+        self._changed_tenants: set[str] = set()
+        self._resolved: dict[str, tuple[str, ...]] = {}
+        self._resolving: asyncio.Task[None] | None = None
+        self._is_stale = True
+        self._holders: _Holders = {}
+        self._trusted: set[str] = set()
+        """The addresses that the owner has given, and those of this machine."""
+
+    def set_cameras(self, cameras: Iterable[CameraHosts]) -> None:
+        """Replace the cameras of all tenants."""
+        found = {each.key: each for each in cameras}
+        self._is_stale |= found != self._cameras
+        self._cameras = found
+
+    def note_change(self, tenant: str) -> None:
+        """A camera of this tenant has changed, so the rules of the others load them again."""
+        self._changed_tenants.add(tenant)
+
+    def dialler_for(self, stream: CameraKey) -> TcpDialler | None:
+        """The dialler for a stream of a restricted camera; None for all others."""
+        camera = self._cameras.get(camera_of(stream))
+        if camera is None or not camera.restricted:
+            return None
+        return TcpDialler(self._names, partial(self.rule, stream.tenant))
+
+    def limit(self, tenant: str, *, restricted: bool) -> AbstractContextManager[None]:
+        """If `restricted`, apply a tenant's rule to the connections and the tasks made inside."""
+        return limit_connections(partial(self.rule, tenant) if restricted else None)
+
+    async def check_host(self, tenant: str, host: str) -> None:
+        """Raise `AddressClosed` if a host has no open address now; an unknown name passes."""
+        rule, addresses = await self.rule(tenant), await self._addresses(host)
+        if addresses and not any(map(rule.allows, addresses)):
+            rule.check(addresses[0])
+
+    async def service_address(self, tenant: str, host: str) -> str:
+        """An address of a host that `service_rule` allows; raises `OSError` if there is none."""
+        rule, addresses = await self.service_rule(tenant), await self._addresses(host)
+        if not addresses:
+            raise socket.gaierror("its name cannot be resolved")
+        address = next(filter(rule.allows, addresses), addresses[0])
+        rule.check(address)
+        return address
+
+    async def rule(self, tenant: str) -> NetworkRule:
+        """The present rule for the cameras of a further tenant."""
+        await self._update(tenant)
+        return NetworkRule(tenant, self._networks(tenant), self._holders)
+
+    async def service_rule(self, tenant: str) -> NetworkRule:
+        """The rule for its notifications. No tenant can close a public service by adding it."""
+        await self._update(tenant)
+        holders = {
+            address: tenants
+            for address, tenants in self._holders.items()
+            if address in self._trusted or not _is_public(address)
+        }
+        return NetworkRule(tenant, self._networks(tenant), holders)
+
+    def _networks(self, tenant: str) -> tuple[str, ...]:
+        return tuple(self._allowed.get(tenant, DEFAULT_NETWORKS))
+
+    async def _update(self, tenant: str) -> None:
+        async with self._updating:
+            is_old = time.monotonic() - self._loaded_s > _LOAD_EVERY_S
+            if self._load is not None and (is_old or self._changed_tenants - {tenant}):
+                self._changed_tenants, self._loaded_s = set(), -math.inf  # also if it fails
+                self.set_cameras(await self._load())
+                self._loaded_s = time.monotonic()
+            is_due = time.monotonic() - self._resolved_s > _RESOLVE_EVERY_S
+            if self._is_stale or is_due:
+                await self._look_up_names(is_due=is_due)
+                self._find_holders()
+
+    async def _look_up_names(self, *, is_due: bool) -> None:
+        """Known names are looked up again in the background."""
+        hosts = {host for each in self._cameras.values() for host in each.hosts}
+        names = {host for host in hosts if not _numeric(host)}
+        is_new = not names <= self._resolved.keys()
+        if is_new or is_due:
+            self._resolved = {name: self._resolved.get(name, ()) for name in names}
+            self._resolved_s = time.monotonic()
+            self._resolving = asyncio.create_task(self._resolve(names))
+            if is_new:
+                await asyncio.wait([self._resolving], timeout=_NEW_NAMES_S)
+
+    async def _resolve(self, names: Iterable[str]) -> None:
+        async def resolve(name: str) -> None:
+            if (found := await self._addresses(name)) and found != self._resolved.get(name):
+                self._resolved[name], self._is_stale = found, True
+
+        await asyncio.gather(*map(resolve, names))
+
+    async def _addresses(self, host: str) -> tuple[str, ...]:
+        with suppress(socket.gaierror):
+            return _numeric(host) or _as_text(await self._names.addresses(host))
+        return ()
+
+    def _find_holders(self) -> None:
+        """A tenant can point its own name anywhere, so that takes no address from its holder."""
+        trusted: _Holders = defaultdict(set)
+        firm: _Holders = defaultdict(set)
+        named: _Holders = defaultdict(set)
+        for camera in self._cameras.values():
+            for host in camera.hosts:
+                claims = named if host in self._resolved else firm
+                for address in self._resolved.get(host) or _numeric(host):
+                    (claims if camera.restricted else trusted)[address].add(camera.key.tenant)
+        holders: _Holders = {}
+        for address in {*trusted, *firm, *named}:
+            earlier = named.get(address, set()) & self._holders.get(address, set())
+            sure = trusted.get(address, set()) | firm.get(address, set()) | earlier
+            holders[address] = sure or named[address]
+        own: _Holders = {each: set() for each in own_addresses()}
+        self._holders, self._is_stale = holders | own, False
+        self._trusted = {*trusted, *own}
+
+
+def own_addresses() -> set[str]:
+    """The addresses of this machine's interfaces, without loopback."""
+    found = (
+        plain_address(each.address)
+        for addresses in psutil.net_if_addrs().values()
+        for each in addresses
+        if each.family in (socket.AF_INET, socket.AF_INET6)
+    )
+    return {str(each) for each in found if not each.is_loopback}
+
+
+@lru_cache(_CACHED_HOSTS)
+def _numeric(host: str) -> tuple[str, ...]:
+    """The address that the system reads in a host such as `127.1`; none for a name."""
+    try:
+        return _as_text(system_lookup(host, numeric=True))
+    except socket.gaierror:
+        return ()
+
+
+@lru_cache(_CACHED_HOSTS)
+def _is_public(address: str) -> bool:
+    return NetworkRule("").allows(address)
+
+
+def _as_text(addresses: Iterable[Address]) -> tuple[str, ...]:
+    return tuple(str(plain_address(str(target[0]))) for _, target in addresses)

@@ -1,0 +1,218 @@
+"""A pull point subscription to a camera's notifications (ONVIF Core Specification 9.1).
+
+The camera holds each request until it has a message, so detections arrive at once, and the camera
+never has to connect to this machine.
+"""
+
+import asyncio
+import contextlib
+import time
+from dataclasses import replace
+from datetime import UTC, datetime
+from typing import Self
+from xml.etree.ElementTree import Element
+
+from kilocam.cameras.onvif.addresses import MAX_ADDRESS_LENGTH, without_host
+from kilocam.cameras.onvif.detections import CameraDetection, parse_notification
+from kilocam.cameras.onvif.device import OnvifDevice, ServiceEndpoint
+from kilocam.cameras.onvif.errors import (
+    OnvifAnswerError,
+    OnvifError,
+    OnvifFaultError,
+    OnvifUnreachableError,
+)
+from kilocam.cameras.onvif.xml_values import find_all, find_one, read_text
+
+LIFETIME_S = 60
+"""Cameras have few subscriptions, and one of a killed process stays until it ends."""
+PULL_S = 8
+"""Some cameras close a connection that is silent for 10 s."""
+MAX_MESSAGE_COUNT = 100
+_PAUSE_S, _EMPTY_PAUSE_S = 0.1, 0.5
+"""The least time between two requests, for cameras that flood or never hold a request."""
+_MIN_AGE_S, _MAX_AGE_S = 2, 60
+"""Other ages of a message come from rounding, or from a camera that stamps its local time."""
+_UNSUBSCRIBE_S = 1.0
+_HELD_S = 5.0
+"""A camera that hangs up after holding a request for this long had nothing to report."""
+_QUICK_TRY_COUNT = 2
+_MAX_LIFETIME_S = 600
+STATES_EVERY_S = 15.0
+_MAX_DETECTOR_COUNT = 1024
+
+
+class SubscriptionBackoff:
+    """Spaces out the subscriptions of a camera while they fail. Times are monotonic.
+
+    Attributes:
+        failures: subscriptions in a row that did not work.
+        next_s: the earliest time for the next one.
+    """
+
+    def __init__(self) -> None:
+        self.failures = 0
+        self.next_s = 0.0
+
+    def succeeded(self) -> None:
+        """The present subscription works."""
+        self.failures = 0
+
+    def note_end(self, began_s: float, held_until_s: float) -> None:
+        """A subscription is over; the camera may keep its place until `held_until_s`."""
+        self.failures += 1
+        self.next_s = began_s + min(LIFETIME_S, 2.0 ** min(self.failures - 2, 10))
+        if self.failures > _QUICK_TRY_COUNT:
+            self.next_s = max(self.next_s, held_until_s)
+
+
+class PullPoint:
+    """One subscription; an async context manager. After an `OnvifError`, make a new one.
+
+    Attributes:
+        held_until_s: until this monotonic time it may take one of the camera's places.
+    """
+
+    def __init__(self, device: OnvifDevice) -> None:
+        self.held_until_s = 0.0
+        self._device = device
+        self._endpoint: ServiceEndpoint | None = None
+        self._has_answered = False
+        self._renew_at_s = self._pull_at_s = self._states_at_s = 0.0
+        self._active: set[tuple[str, str]] = set()
+
+    async def __aenter__(self) -> Self:
+        """Subscribe to all topics; filters are what cameras get wrong most often."""
+        wish = {"InitialTerminationTime": f"PT{LIFETIME_S}S"}
+        try:
+            response = await self._device.call_xml("events", "CreatePullPointSubscription", wish)
+        except (OnvifAnswerError, OnvifUnreachableError):  # it may exist all the same
+            self._plan_renewal(None)
+            raise
+        reference = find_one(response, "SubscriptionReference")
+        address = read_text(reference, "Address", MAX_ADDRESS_LENGTH)
+        self._endpoint = ServiceEndpoint(
+            address=address or self._device.named_address("events"),
+            references=find_all(reference, "ReferenceParameters/*")[:8],
+        )
+        self._plan_renewal(response)
+        try:
+            # The standard sends the present states by itself, but some cameras wait to be asked.
+            await self.ask_for_states()
+        except asyncio.CancelledError:
+            await self.__aexit__()
+            raise
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        """Free the subscription, if the camera answers soon."""
+        with contextlib.suppress(OnvifError, TimeoutError):
+            async with asyncio.timeout(_UNSUBSCRIBE_S):
+                await self._call("subscription", "Unsubscribe")
+            self.held_until_s = 0.0
+
+    async def ask_for_states(self) -> None:
+        """Let the camera send its present states again, which replaces an end that was lost."""
+        if time.monotonic() >= self._states_at_s:
+            self._states_at_s = time.monotonic() + STATES_EVERY_S
+            with contextlib.suppress(OnvifError):
+                await self._call("pullpoint", "SetSynchronizationPoint")
+
+    async def pull(self) -> list[CameraDetection]:
+        """Wait for the next detections; after some seconds without any, the list is empty."""
+        await asyncio.sleep(max(0, self._pull_at_s - time.monotonic()))
+        if time.monotonic() >= self._renew_at_s and self._has_answered:
+            await self._renew()
+        started_s = time.monotonic()
+        try:
+            response = await self._pull_patiently()
+        except (OnvifUnreachableError, OnvifAnswerError):
+            if self._has_answered or (response := await self._pull_at_configured_port()) is None:
+                raise
+        self._has_answered = True
+        messages = find_all(response, "NotificationMessage")[: 10 * MAX_MESSAGE_COUNT]
+        self._pull_at_s = started_s + (_PAUSE_S if messages else _EMPTY_PAUSE_S)
+        now = read_text(response, "CurrentTime")
+        parsed = (parse_notification(each, _age_us(each, now)) for each in messages)
+        return [each for found in parsed for each in found if self._note_state(each)]
+
+    def _note_state(self, detection: CameraDetection) -> bool:
+        """False for an active state that was only sent again: some detectors stay so for ever."""
+        key = detection.label, detection.detector
+        if not detection.is_active:
+            self._active.discard(key)
+        elif key in self._active:
+            return not detection.is_initial
+        elif len(self._active) < _MAX_DETECTOR_COUNT:
+            self._active.add(key)
+        return True
+
+    async def _pull_patiently(self) -> Element | None:
+        """One broken connection does not end the subscription."""
+        started_s = time.monotonic()
+        try:
+            return await self._pull_messages()
+        except OnvifUnreachableError as error:
+            has_hung_up = isinstance(error.__cause__, ConnectionResetError)
+            if has_hung_up and time.monotonic() - started_s >= _HELD_S:
+                return None
+        return await self._pull_messages()
+
+    async def _pull_at_configured_port(self) -> Element | None:
+        """For a camera that names a wrong port, or one that a router does not forward."""
+        named = self._endpoint
+        assert named is not None
+        self._endpoint = replace(named, address=without_host(named.address))
+        with contextlib.suppress(OnvifError):
+            return await self._pull_messages()
+        self._endpoint = named
+        return None
+
+    async def _pull_messages(self) -> Element:
+        wait_s = max(1, min(PULL_S, int(self._renew_at_s - time.monotonic())))
+        return await self._call(
+            "pullpoint",
+            "PullMessages",
+            wait_s,
+            Timeout=f"PT{wait_s}S",
+            MessageLimit=MAX_MESSAGE_COUNT,
+        )
+
+    async def _renew(self) -> None:
+        try:
+            response = await self._call("subscription", "Renew", TerminationTime=f"PT{LIFETIME_S}S")
+        except OnvifFaultError:
+            # Renew is optional where pulling extends the time. If it has ended, the pull says so.
+            response = None
+        self._plan_renewal(response)
+
+    def _plan_renewal(self, response: Element | None) -> None:
+        granted_s = _seconds_between(
+            read_text(response, "CurrentTime"), read_text(response, "TerminationTime")
+        )
+        now_s, granted_s = time.monotonic(), granted_s or LIFETIME_S
+        self._renew_at_s = now_s + min(LIFETIME_S, granted_s) / 3
+        self.held_until_s = now_s + min(_MAX_LIFETIME_S, granted_s)
+
+    async def _call(
+        self, service: str, operation: str, wait_s: float = 0, **arguments: object
+    ) -> Element:
+        return await self._device.call_xml(
+            service, operation, arguments, endpoint=self._endpoint, wait_s=wait_s
+        )
+
+
+def _age_us(notification: Element, now: str) -> int:
+    """Both times are by the camera's clock, so it does not matter how wrong that is."""
+    message = find_one(notification, "Message/Message")
+    age_s = 0 if message is None else _seconds_between(message.get("UtcTime", ""), now)
+    return round(age_s * 1e6) if _MIN_AGE_S <= age_s <= _MAX_AGE_S else 0
+
+
+def _seconds_between(earlier: str, later: str) -> float:
+    """0 if a time cannot be read, or if their order is wrong."""
+    try:
+        start, end = (datetime.fromisoformat(text) for text in (earlier, later))
+        span = end.replace(tzinfo=end.tzinfo or UTC) - start.replace(tzinfo=start.tzinfo or UTC)
+    except (ValueError, OverflowError):
+        return 0
+    return max(0, span.total_seconds())

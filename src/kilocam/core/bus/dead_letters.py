@@ -1,0 +1,130 @@
+"""Dead letters: messages that could not be read, stored with the reason."""
+
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from nats.js.api import RawStreamMsg
+from nats.js.errors import NotFoundError
+from nats.js.manager import JetStreamManager
+
+from kilocam.core.bus.connection import BusConnection, map_nats_errors
+from kilocam.core.bus.errors import BusError
+from kilocam.core.bus.jetstream_config import DEAD_LETTERS_STREAM
+from kilocam.core.bus.publisher import ID_HEADER, Publisher
+from kilocam.core.bus.pull_consumer import to_microseconds
+
+_REASON = "Kilocam-Dead-Reason"
+_SUBJECT = "Kilocam-Dead-Subject"
+_HEADERS = "Kilocam-Dead-Headers"
+_REASON_LIMIT = 500
+_HEADERS_LIMIT = 2000
+_OF_THE_SERVER = "nats-"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DeadLetter:
+    """One dead letter."""
+
+    sequence: int
+    reason: str
+    subject: str
+    """The original subject."""
+    headers: Mapping[str, str]
+    body: bytes
+    buried_us: int
+
+
+class DeadLetterQueue:
+    """The stream of dead letters."""
+
+    def __init__(self, connection: BusConnection, publisher: Publisher) -> None:
+        self._connection = connection
+        self._publisher = publisher
+        self.added_count = 0
+
+    async def add(
+        self, *, origin: str, subject: str, headers: Mapping[str, str], body: bytes, reason: str
+    ) -> None:
+        """Store a dead letter; the same `origin` is stored once.
+
+        Raises:
+            BusUnavailable: the server cannot be reached.
+        """
+        short = {k: v for k, v in headers.items() if len(k) + len(v) < _HEADERS_LIMIT}
+        await self._publisher.publish(
+            f"dead.{subject}",
+            {
+                ID_HEADER: f"dead:{origin}",
+                _REASON: reason[:_REASON_LIMIT],
+                _SUBJECT: subject,
+                _HEADERS: json.dumps(short),
+            },
+            body,
+        )
+        self.added_count += 1
+
+    async def list(self, *, after: int = 0, limit: int = 100) -> list[DeadLetter]:
+        """Dead letters after a sequence, the oldest first.
+
+        Raises:
+            BusUnavailable: the server cannot be reached.
+        """
+        found: list[DeadLetter] = []
+        while len(found) < limit:
+            raw = await self._get(after + 1, following=True)
+            if raw is None:
+                break
+            found.append(_letter(raw))
+            after = found[-1].sequence
+        return found
+
+    async def redrive(self, sequence: int) -> None:
+        """Send a dead letter to its original subject again, then delete it.
+
+        Raises:
+            BusError: no dead letter has this sequence.
+            BusUnavailable: the server cannot be reached; try again.
+        """
+        raw = await self._get(sequence, following=False)
+        if raw is None:
+            raise BusError(f"there is no dead letter {sequence}; list them again")
+        letter = _letter(raw)
+        own = {k: v for k, v in letter.headers.items() if not k.lower().startswith(_OF_THE_SERVER)}
+        # A new id, because the stream may drop the old one as a duplicate.
+        again = {**own, ID_HEADER: f"redrive:{sequence}:{letter.buried_us}"}
+        await self._publisher.publish(letter.subject, again, letter.body)
+        await self.discard(sequence)
+
+    async def discard(self, sequence: int) -> None:
+        """Delete a dead letter; does nothing if it does not exist."""
+        with map_nats_errors(self._connection.target.redacted_url):
+            try:
+                manager = JetStreamManager(self._connection.session().client)
+                await manager.delete_msg(DEAD_LETTERS_STREAM, sequence)
+            except NotFoundError:
+                return
+
+    async def _get(self, sequence: int, *, following: bool) -> RawStreamMsg | None:
+        manager = JetStreamManager(self._connection.session().client)
+        with map_nats_errors(self._connection.target.redacted_url):
+            try:
+                if following:
+                    return await manager.get_msg(
+                        DEAD_LETTERS_STREAM, sequence, subject="dead.>", direct=True, next=True
+                    )
+                return await manager.get_msg(DEAD_LETTERS_STREAM, sequence, direct=True)
+            except NotFoundError:
+                return None
+
+
+def _letter(raw: RawStreamMsg) -> DeadLetter:
+    headers = raw.headers or {}
+    return DeadLetter(
+        sequence=raw.seq or 0,
+        reason=headers.get(_REASON, ""),
+        subject=headers.get(_SUBJECT, ""),
+        headers=json.loads(headers.get(_HEADERS, "{}")),
+        body=raw.data or b"",
+        buried_us=to_microseconds(raw.time) if raw.time else 0,
+    )

@@ -1,0 +1,162 @@
+"""Pulls the messages of one consumer, one batch at a time, and continues after reconnections."""
+
+import asyncio
+import json
+import logging
+from collections.abc import AsyncGenerator, Callable
+from contextlib import aclosing, suppress
+from datetime import datetime
+from typing import TypeVar
+
+import nats.errors
+from nats.aio.msg import Msg
+from nats.js.api import ConsumerConfig
+from nats.js.manager import JetStreamManager
+
+from kilocam.core.bus.connection import BusConnection, BusSession, map_nats_errors
+from kilocam.core.bus.errors import BusError, BusUnavailable
+from kilocam.core import RetryDelay
+
+_BATCH = 256
+_EXPIRES_S = 30
+_HEARTBEAT_S = 2
+_SILENCE_S = 5.0
+_NS = 1_000_000_000
+RETRY_S = 0.5
+
+_T = TypeVar("_T")
+_log = logging.getLogger(__name__)
+
+
+async def read_sessions(
+    connection: BusConnection, subject: str, read: Callable[[BusSession], AsyncGenerator[_T, None]]
+) -> AsyncGenerator[_T, None]:
+    """Yield the items that `read` yields over one connection after the other, without end."""
+    retry = RetryDelay(_log, f"reading {subject}", first_s=RETRY_S, longest_s=RETRY_S)
+    while True:
+        try:
+            session = await connection.wait(None)
+            async with aclosing(read(session)) as items:
+                async for item in items:
+                    retry.succeeded()
+                    yield item
+        except BusError as error:
+            if connection.problem:  # `BusConnection` logs it
+                await asyncio.sleep(retry.next_s())
+            else:
+                await retry.wait(error)
+
+
+async def make_consumer(
+    session: BusSession, server: str, stream: str, config: ConsumerConfig
+) -> tuple[str, int]:
+    """Create a consumer; returns its name and number of waiting messages.
+
+    Raises:
+        BusUnavailable: the server cannot be reached.
+    """
+    with map_nats_errors(server):
+        info = await JetStreamManager(session.client).add_consumer(stream, config)
+    return info.name, info.num_pending or 0
+
+
+async def pull_messages(
+    session: BusSession, server: str, stream: str, consumer: str
+) -> AsyncGenerator[Msg, None]:
+    """Yield the messages of a consumer until the connection ends.
+
+    Raises:
+        BusUnavailable: the connection, stream or consumer is lost; continue with a new session.
+    """
+    client = session.client
+    queue = _AnswerQueue(server)
+    lost = asyncio.ensure_future(session.lost.wait())
+    lost.add_done_callback(lambda _: queue.fail("was lost"))
+    with map_nats_errors(server):
+        inbox = client.new_inbox()
+        subscription = await client.subscribe(inbox, cb=queue.put)
+    try:
+        while True:
+            with map_nats_errors(server):
+                await client.publish(
+                    f"$JS.API.CONSUMER.MSG.NEXT.{stream}.{consumer}", _request(), reply=inbox
+                )
+            async for msg in _answers(server, queue):
+                yield msg
+    finally:
+        lost.cancel()
+        queue.close()
+        if not session.lost.is_set():
+            with suppress(OSError, nats.errors.Error):
+                await subscription.unsubscribe()
+
+
+def _request() -> bytes:
+    return json.dumps(
+        {
+            "batch": _BATCH,
+            "expires": _EXPIRES_S * _NS,
+            "idle_heartbeat": _HEARTBEAT_S * _NS,
+        }
+    ).encode()
+
+
+class _AnswerQueue:
+    """The server's answers to a consumer; their number is limited by the batch size of requests.
+
+    One timer watches for silence, because a timeout for each message costs as much as reading it.
+    """
+
+    def __init__(self, server: str) -> None:
+        self._server = server
+        self._loop = asyncio.get_running_loop()
+        self._queue: asyncio.Queue[Msg | str] = asyncio.Queue()
+        self._waiting_since_s: float | None = None
+        self._timer = self._loop.call_later(_SILENCE_S, self._check_silence)
+
+    async def put(self, msg: Msg) -> None:
+        self._queue.put_nowait(msg)
+
+    def fail(self, problem: str) -> None:
+        self._queue.put_nowait(problem)
+
+    def close(self) -> None:
+        self._timer.cancel()
+
+    async def get(self) -> Msg:
+        self._waiting_since_s = self._loop.time()
+        answer = await self._queue.get()
+        self._waiting_since_s = None
+        if isinstance(answer, str):
+            raise BusUnavailable(f"the connection to {self._server} {answer}")
+        return answer
+
+    def _check_silence(self) -> None:
+        since_s = self._waiting_since_s
+        silent_s = 0.0 if since_s is None else self._loop.time() - since_s
+        if silent_s >= _SILENCE_S:
+            self.fail("is silent")
+        else:
+            self._timer = self._loop.call_later(_SILENCE_S - silent_s, self._check_silence)
+
+
+async def _answers(server: str, queue: _AnswerQueue) -> AsyncGenerator[Msg, None]:
+    """The answers to one request: messages, heartbeats, finally a status (ADR-13)."""
+    received = 0
+    while received < _BATCH:
+        msg = await queue.get()
+        status = msg.headers.get("Status") if msg.headers and not msg.data else None
+        if status is None:
+            received += 1
+            yield msg
+        elif status in ("404", "408"):
+            return
+        elif status != "100":
+            text = (msg.headers or {}).get("Description", status)
+            raise BusUnavailable(f"the bus {server} ended a consumer: {text}")
+
+
+def to_microseconds(moment: datetime) -> int:
+    """Microseconds since 1970 UTC, exactly."""
+    whole = int(moment.replace(microsecond=0).timestamp())
+    return whole * 1_000_000 + moment.microsecond

@@ -1,0 +1,39 @@
+"""The queries of Review, and how they read the events in time ranges of single cameras."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from kilocam.core.database import Row, Transaction
+from kilocam.core.database.named_queries import load_queries
+from kilocam.events.columns import event_fragments
+from kilocam.events.search.incidents import STEP_US
+from kilocam.events.reports.review.types import Selection
+
+_PACKAGE = "kilocam.events.reports.review"
+SQL = load_queries(
+    _PACKAGE,
+    "queries.sql",
+    lambda: {**event_fragments(), **load_queries(_PACKAGE, "fragments.sql")},
+)
+
+
+class CameraRange(NamedTuple):
+    """The events of a camera that began from one time until before another."""
+
+    camera: str
+    from_us: int
+    to_us: int
+
+
+async def fetch_in_ranges(
+    transaction: Transaction,
+    query: str,
+    selection: Selection,
+    ranges: Sequence[CameraRange],
+    *more: object,
+) -> list[Row]:
+    """Run a query with the fragment `in_ranges`; `more` are its parameters from $13."""
+    if not ranges:
+        return []
+    columns = zip(*ranges, strict=True)
+    return await transaction.fetch(SQL[query], *selection.parameters, *columns, STEP_US, *more)

@@ -1,0 +1,267 @@
+"""Lists, counts and marks incidents. They are computed from events at each request."""
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from itertools import chain
+
+from kilocam.core import now_us
+from kilocam.core.cache import Cache
+from kilocam.core.units import DAY_US, MINUTE_US
+from kilocam.core.database import Row, TenantDatabase, Transaction
+from kilocam.events.columns import load_event_queries
+from kilocam.events.partitions import earliest_row_us
+from kilocam.events.search.incidents import STEP_US
+from kilocam.events.transactions import custom_plan_transaction
+from kilocam.events.types import Event, event_from_row
+from kilocam.events.weak_classes import is_weak
+from kilocam.events.reports.review.incident_scan import has_events, load_parts, scan_incidents
+from kilocam.events.reports.review.neighbours import join_neighbours
+from kilocam.events.reports.review.ranges import SQL, CameraRange, fetch_in_ranges
+from kilocam.events.reports.review.types import ClassTally, IncidentCard, IncidentPart, Position, Selection
+from kilocam.events.reports.review.unseen_regions import EarlierScan
+from kilocam.events.reports.story.facts import NO_PATH, StoryFacts, load_paths
+
+_EVENT_SQL = load_event_queries()
+_BLINDING_FAULTS = ("offline", "frozen", "black", "covered")
+_MAX_FAULTS = 2000
+_MIN_GAP_US = MINUTE_US
+_PENDING_US = 5 * MINUTE_US
+"""Later windows may still wait for analysis."""
+_MAX_SHORT_HOURS = 50
+"""All their windows are read."""
+_MAX_SCANS = 256
+_SCAN_LIFETIME_US = 5 * MINUTE_US
+"""A zone that is applied to the past does not count as a change of its events."""
+
+
+class ReviewService:
+    """Incidents and their marks; all methods raise `EventsUnavailable` without the database."""
+
+    def __init__(self, database: TenantDatabase) -> None:
+        self._database = database
+        self._scans = Cache[tuple[object, ...], EarlierScan](_MAX_SCANS)
+
+    async def present_state(self, tenant: str, from_us: int) -> tuple[int, list[str]]:
+        """The present `as_of`, and the cameras with windows since a time, removed or not."""
+        async with custom_plan_transaction(self._database, tenant) as transaction:
+            rows = await transaction.fetch(_EVENT_SQL["cameras"], tenant, from_us - DAY_US)
+            return await transaction.fetchval(_EVENT_SQL["now_at"]), [row["camera"] for row in rows]
+
+    async def cards(
+        self, selection: Selection, limit: int, before: Position | None = None
+    ) -> tuple[list[IncidentCard], Position | None]:
+        """A page of incidents, newest first, and where the next one begins."""
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
+            incidents, after = await scan_incidents(transaction, selection, limit, before)
+            return await _load_cards(transaction, selection, incidents), after
+
+    async def card_of(self, selection: Selection, event: Event) -> IncidentCard | None:
+        """The incident of an event, with that event's picture; None if it is not selected."""
+        if (selection.labels and event.label not in selection.labels) or (
+            selection.zones and selection.zones.isdisjoint(event.zones)
+        ):
+            return None
+        cameras = {event.camera, *selection.neighbours.get(event.camera, ())} & selection.cameras
+        at_us = event.start_us
+        ranges = [CameraRange(each, at_us - STEP_US, at_us + STEP_US) for each in cameras]
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
+            parts = await load_parts(transaction, selection, ranges)
+            incidents, _ = join_neighbours(parts, selection.neighbours, len(parts))
+            holding = [each for each in incidents if any(_holds(part, event) for part in each)]
+            cards = await _load_cards(transaction, selection, holding[:1], event)
+        if not cards:
+            return None
+        others = (each for each in cards[0].pictures if each.camera != event.camera)
+        return replace(cards[0], pictures=(event, *others))
+
+    async def count(self, selection: Selection, limit: int) -> tuple[int, bool]:
+        """The number of incidents up to a limit, and whether there are more."""
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
+            undone = await transaction.fetchval(SQL["undone_marks"], selection.tenant)
+            key = (
+                selection.tenant,
+                selection.cameras,
+                selection.from_us,
+                selection.to_us,
+                selection.labels,
+                selection.zones,
+                selection.since,
+                undone,
+            )
+            earlier = self._scans.get(key) if selection.only_unseen else None
+            incidents, after = await scan_incidents(transaction, selection, limit, None, earlier)
+        if selection.only_unseen and not earlier:
+            unseen = [CameraRange(e.camera, e.start_us, e.last_us) for e in chain(*incidents)]
+            scan = EarlierScan(selection.as_of, after[0] + 1 if after else 0, unseen)
+            self._scans.put(key, scan, lifetime_us=_SCAN_LIFETIME_US)
+        return len(incidents), after is not None
+
+    async def has_incidents(self, selection: Selection) -> bool:
+        """Whether a list would show any."""
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
+            found = await has_events(transaction, selection)
+            if found and selection.only_unseen:
+                return bool((await scan_incidents(transaction, selection, 1))[0])
+            return found
+
+    async def events(
+        self, selection: Selection, ranges: Sequence[CameraRange], page: range, *, seen: bool
+    ) -> list[Event]:
+        """Some of an incident's events, in order of time."""
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
+            rows = await fetch_in_ranges(
+                transaction, "events_of_ranges", selection, ranges, seen, page.start, len(page)
+            )
+        return [event_from_row(row) for row in rows]
+
+    async def faults(self, selection: Selection) -> list[tuple[str, CameraRange]]:
+        """Label and time of the faults during which a camera showed nothing, the longest first."""
+        span = selection.tenant, selection.from_us, selection.to_us
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
+            rows = await transaction.fetch(
+                SQL["faults"], *span, list(selection.cameras), _BLINDING_FAULTS, _MAX_FAULTS
+            )
+        return [(e["label"], CameraRange(e["camera"], e["start_us"], e["end_us"])) for e in rows]
+
+    async def short_gaps(
+        self, selection: Selection, added_us: Mapping[str, int]
+    ) -> list[tuple[CameraRange, float]]:
+        """The longest gaps within hours that have windows, since each camera was added.
+
+        Each has its missing share: 1, or that of a site's hour, of which only counts are here.
+        """
+        cameras = sorted(selection.cameras & added_us.keys())
+        span = selection.tenant, selection.from_us, selection.to_us
+        limits = now_us() - _PENDING_US, _MIN_GAP_US, _MAX_SHORT_HOURS
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
+            rows = await transaction.fetch(
+                SQL["short_hours"], *span, cameras, [added_us[each] for each in cameras], *limits
+            )
+        return [
+            (CameraRange(row["camera"], after_us, before_us), share)
+            for row in rows
+            for after_us, before_us, share in row["holes"]
+        ]
+
+    async def mark(
+        self,
+        selection: Selection,
+        ranges: Sequence[CameraRange] | None,
+        actor: str,
+        id_: str,
+        *,
+        seen: bool = True,
+    ) -> None:
+        """Mark the selected events in some ranges, or else all as seen; `id_` is for `undo`."""
+        is_whole = ranges is None
+        if ranges is None:
+            ranges = [CameraRange(e, selection.from_us, selection.to_us) for e in selection.cameras]
+        if ranges:
+            async with custom_plan_transaction(self._database, selection.tenant) as transaction:
+                await transaction.execute(
+                    SQL["put_marks"],
+                    selection.tenant,
+                    id_,
+                    *zip(*ranges, strict=True),
+                    sorted(selection.labels) or None,
+                    sorted(selection.zones) or None,
+                    selection.as_of,
+                    seen or is_whole,
+                    is_whole,
+                    actor,
+                )
+
+    async def mark_events(
+        self,
+        tenant: str,
+        events: Sequence[str],
+        cameras: Sequence[str],
+        actor: str,
+        id_: str,
+        *,
+        seen: bool,
+    ) -> None:
+        """Mark single events, if they are of these cameras (empty: all)."""
+        named = events, earliest_row_us(events), cameras or None
+        async with custom_plan_transaction(self._database, tenant) as transaction:
+            await transaction.execute(SQL["put_event_marks"], tenant, *named, id_, seen, actor)
+
+    async def seen_events(
+        self, tenant: str, events: Sequence[str], cameras: Sequence[str]
+    ) -> dict[str, str]:
+        """The actor for those of some events that are seen, and of these cameras (empty: all)."""
+        named = events, earliest_row_us(events), cameras or None
+        async with custom_plan_transaction(self._database, tenant) as transaction:
+            rows = await transaction.fetch(SQL["seen_events"], tenant, *named)
+        return {row["id"]: row["seen_by"] for row in rows if row["seen_by"]}
+
+    async def undo(self, tenant: str, id_: str, actor: str) -> None:
+        """Take back a mark of this actor. Other marks of the same events stay."""
+        async with custom_plan_transaction(self._database, tenant) as transaction:
+            await transaction.execute(SQL["drop_marks"], tenant, id_, actor)
+
+
+def _holds(part: IncidentPart, event: Event) -> bool:
+    is_within = part.start_us <= event.start_us <= part.last_us
+    return part.camera == event.camera and event.label in part.labels and is_within
+
+
+async def _load_cards(
+    transaction: Transaction,
+    selection: Selection,
+    incidents: Sequence[Sequence[IncidentPart]],
+    main: Event | None = None,
+) -> list[IncidentCard]:
+    """An incident that was marked or withdrawn since the scan is left out."""
+    parts = [part for incident in incidents for part in incident]
+    ranges = [CameraRange(each.camera, each.start_us, each.last_us + 1) for each in parts]
+    seen = [each.is_seen for each in parts]
+    tallies = defaultdict[IncidentPart, list[Row]](list)
+    for row in await fetch_in_ranges(transaction, "tallies", selection, ranges, seen):
+        tallies[parts[row["number"] - 1]].append(row)
+    found = ((each, [row for part in each for row in tallies[part]]) for each in incidents)
+    cards = [(_card(incident, rows), _story(rows, main)) for incident, rows in found if rows]
+    paths = await load_paths(transaction, selection.tenant, [e.events[0] for _, e in cards])
+    return [
+        replace(card, story=replace(story, path=paths.get(story.events[0].id, NO_PATH)))
+        for card, story in cards
+    ]
+
+
+def _story(rows: Sequence[Row], main: Event | None) -> StoryFacts:
+    """It is about `main`, or else about the best picture that is no weak detection."""
+    ranked = map(event_from_row, _by_rank(rows))
+    best = {(main.camera, main.label): main} if main else {}
+    for event in sorted(ranked, key=lambda each: (not each.shows_object, is_weak(each))):
+        best.setdefault((event.camera, event.label), event)
+    several = sorted({row["label"] for row in rows if row["at_once"] > 1})
+    recognised = tuple(event_from_row(row) for row in rows if row["rank"] is None)
+    return StoryFacts(events=tuple(best.values()), several=tuple(several), recognised=recognised)
+
+
+def _by_rank(rows: Sequence[Row]) -> list[Row]:
+    """The rows of classes, the best first."""
+    return sorted((row for row in rows if row["rank"] is not None), key=lambda row: -row["rank"])
+
+
+def _card(parts: Sequence[IncidentPart], rows: Sequence[Row]) -> IncidentCard:
+    by_label = defaultdict[str, list[Row]](list)
+    best: dict[str, Row] = {}
+    for row in _by_rank(rows):
+        by_label[row["label"]].append(row)
+        best.setdefault(row["camera"], row)
+    return IncidentCard(
+        parts=tuple(sorted(parts, key=lambda each: (each.start_us, each.camera))),
+        classes=tuple(
+            ClassTally(
+                label=label,
+                event_count=sum(row["events"] for row in of_label),
+                at_once=max(row["at_once"] for row in of_label),
+            )
+            for label, of_label in by_label.items()
+        ),
+        zones=tuple(sorted({zone for row in rows for zone in row["all_zones"]})),
+        pictures=tuple(map(event_from_row, best.values())),
+        seen_by=rows[0]["seen_by"] or "",
+    )

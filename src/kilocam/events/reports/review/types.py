@@ -1,0 +1,95 @@
+"""Data types of Review."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from kilocam.core.types.analysis_results import TEXT
+from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.events.types import Event
+from kilocam.events.reports.story.facts import StoryFacts
+
+LEFT_OUT = (*FAULT_LABELS, TEXT)
+"""Faults are about cameras. OCR text may lie behind a mask, and a count would tell of it."""
+Position = tuple[int, str]
+"""Start and camera of an event. Incidents are in the order of their last events."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Selection:
+    """The events that a list of incidents is made of."""
+
+    tenant: str
+    cameras: frozenset[str]
+    from_us: int
+    to_us: int
+    as_of: int
+    """Only events that arrived before this transaction."""
+    since: int = 0
+    """Only events that arrived in this transaction or later."""
+    changed_since: int = 0
+    """A scan looks for incidents only around events that changed since this transaction."""
+    labels: frozenset[str] = frozenset()
+    """Empty: all but unknown things, which must not ask for attention."""
+    zones: frozenset[str] = frozenset()
+    only_unseen: bool = False
+    neighbours: Mapping[str, frozenset[str]] = field(default_factory=dict)
+
+    @property
+    def parameters(self) -> tuple[object, ...]:
+        """$1 to $8 of the queries with the fragment `selected`."""
+        left_out = LEFT_OUT if self.labels else (*LEFT_OUT, UNKNOWN)
+        return (
+            self.tenant,
+            self.from_us,
+            self.to_us,
+            sorted(self.labels) or None,
+            sorted(self.zones) or None,
+            self.as_of,
+            self.since,
+            left_out,
+        )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IncidentPart:
+    """An incident at one camera. Seen and unseen events are never in the same one."""
+
+    camera: str
+    start_us: int
+    last_us: int
+    """Start of its last event."""
+    end_us: int
+    labels: frozenset[str]
+    is_seen: bool
+
+    @property
+    def position(self) -> Position:
+        """Its place in a list."""
+        return self.last_us, self.camera
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ClassTally:
+    """The events of one class in an incident."""
+
+    label: str
+    event_count: int
+    at_once: int
+    """The most events of one camera at one time."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IncidentCard:
+    """An incident with all that its card shows."""
+
+    parts: tuple[IncidentPart, ...]
+    """In order of time."""
+    classes: tuple[ClassTally, ...]
+    zones: tuple[str, ...]
+    pictures: tuple[Event, ...]
+    """The best event of each camera, the best of all first."""
+    seen_by: str
+    """An actor as in the audit log; empty if it is unseen."""
+    story: StoryFacts | None = None
+    """None from a region of an earlier release."""

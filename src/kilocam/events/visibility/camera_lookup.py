@@ -1,0 +1,337 @@
+"""Lookup of cameras and their masks, which also works without the database."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from datetime import tzinfo
+from functools import cached_property, partial
+from typing import Any, ClassVar, Protocol, TypeVar
+
+from kilocam.events.visibility.mask_access import MaskAccess, sees_unmasked
+from kilocam.events.visibility.stream_choice import StreamChooser, StreamRequest
+from kilocam.core import CameraKey, check_id
+from kilocam.core.names import NamedCamera
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.geometry import Box, overlaps
+from kilocam.core.types.known_names import NO_PEOPLE, KnownNames, KnownPeople
+from kilocam.core.types.plates import KnownPlates
+from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
+from kilocam.events import (
+    AccessFilter,
+    EditingFilter,
+    Event,
+    QueryContext,
+    SearchMatch,
+    SimilarEvent,
+)
+from kilocam.events.imported_ranges import ImportedRanges
+from kilocam.events.plates.disclosure import (
+    disclose_face,
+    disclose_plate,
+    is_masked,
+    load_for_events,
+)
+from kilocam.fleet import Fleet, FleetNotFound, FleetUnavailable
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.people.directory import PeopleDirectory
+from kilocam.fleet.plates.lists import PlateDirectory
+from kilocam.fleet.rules import CameraRuleStore
+from kilocam.recording.playback import ViewOptions
+
+_Result = TypeVar("_Result", bound="_EventResult")
+_Item = TypeVar("_Item", Event, SearchMatch, SimilarEvent)
+_TEXT = "text"
+_DATABASE_S = 2.0
+"""Live view and snapshots go on without an answer after this time."""
+_HIDE_DIGITS = {"plates", "vehicles"}
+"""If these are blurred, plates are hidden, and all texts with a digit: any of them may be one."""
+
+
+class _EventResult(Protocol):
+    __dataclass_fields__: ClassVar[dict[str, Any]]  # `Any`: as `dataclasses.replace` asks for
+
+    @property
+    def event(self) -> Event: ...
+
+
+class RecordedCameraSource(Protocol):
+    """Cameras that recorders report."""
+
+    async def figures(self) -> Mapping[CameraKey, ReportedCameraStatus]:
+        """The status of each camera."""
+        ...
+
+
+class CameraLookup:
+    """Looks in the recorders' reports first, then in the log, and only then in the database.
+
+    Args:
+        recorded: cameras that recorders report.
+        stored: cameras with footage (blocking).
+        fleet: all cameras.
+        seen: which of a tenant's cameras have events, also removed ones.
+        views: the masks that apply to callers.
+        streams: chooses between main and sub stream; without it only main streams are shown.
+        stored_classes: which of some classes stored events may have.
+        imported: the times of footage from files.
+    """
+
+    def __init__(
+        self,
+        recorded: RecordedCameraSource,
+        stored: Callable[[], Collection[CameraKey]],
+        fleet: Fleet,
+        seen: Callable[[str, Collection[str]], Awaitable[Collection[str]]] | None = None,
+        views: MaskAccess | None = None,
+        *,
+        streams: StreamChooser | None = None,
+        stored_classes: Callable[[Caller, Sequence[str]], Awaitable[Collection[str]]] | None = None,
+        imported: ImportedRanges | None = None,
+    ) -> None:
+        self._imported = imported
+        self._stored_classes = stored_classes
+        self._streams = streams
+        self._views = views or MaskAccess(fleet.rules.masks)
+        self._recorded = recorded
+        self._stored = stored
+        self._fleet = fleet
+        self._seen = seen
+
+    @property
+    def rules(self) -> CameraRuleStore:
+        """The drawn rules of all tenants."""
+        return self._fleet.rules
+
+    @cached_property
+    def plates(self) -> PlateDirectory:
+        """The known plates of all tenants."""
+        return PlateDirectory(self._fleet.documents)
+
+    @cached_property
+    def people(self) -> PeopleDirectory:
+        """The known people of all tenants."""
+        return PeopleDirectory(self._fleet.documents, rules=self._fleet.rules)
+
+    async def known_names(self, caller: Caller) -> KnownNames:
+        """The known plates, and the people and cameras whose faces the caller may be told."""
+        people = await self._permitted_people(caller)
+        hidden = await self._hidden(caller, () if sees_unmasked(caller) else people.cameras)
+        return KnownNames(people.behind(hidden), await self.plates.load(caller.tenant))
+
+    async def _permitted_people(self, caller: Caller) -> KnownPeople:
+        load = self.people.load_for_central if caller.is_forwarded else self.people.load
+        people = NO_PEOPLE if caller.principal.live_only else await load(caller.tenant)
+        seen = filter(caller.principal.sees, people.cameras)
+        return people.only_at(
+            frozenset(e for e in seen if caller.operates(e) or e in people.viewer_cameras)
+        )
+
+    async def _hidden(self, caller: Caller, cameras: Collection[str]) -> dict[str, Redactions]:
+        lookups = [self._views.hidden(caller, CameraKey(caller.tenant, each)) for each in cameras]
+        return dict(zip(cameras, await asyncio.gather(*lookups), strict=True))
+
+    async def find_unknown(self, tenant: str, cameras: Collection[str]) -> tuple[str, ...]:
+        """Those of `cameras` that do not exist and have neither footage nor events.
+
+        Raises:
+            ConfigError: an id is malformed.
+            FleetUnavailable: only the database can know a camera, and it does not answer.
+        """
+        recorded = await self._recorded.figures()
+        keys = [CameraKey(tenant, check_id("camera", camera)) for camera in cameras]
+        keys = [key for key in keys if key not in recorded]
+        if keys:
+            stored = await asyncio.to_thread(self._stored)
+            keys = [key for key in keys if key not in stored]
+        names = [key.camera for key in keys if not await self._in_fleet(key)]
+        if names and self._seen is not None:
+            seen = await self._seen(tenant, names)
+            names = [name for name in names if name not in seen]
+        return tuple(names)
+
+    async def find_unknown_classes(self, caller: Caller, labels: Sequence[str]) -> list[str]:
+        """Those of `labels` that no event has; other systems name their classes freely."""
+        find = self._stored_classes
+        stored = await find(caller, labels) if find and labels else ()
+        return [each for each in labels if each not in stored]
+
+    async def _in_fleet(self, key: CameraKey) -> bool:
+        try:
+            await self._fleet.camera(key.tenant, key.camera)
+        except FleetNotFound:
+            return False
+        return True
+
+    async def without_address(self, tenant: str) -> frozenset[str]:
+        """The cameras that only have imported footage, here or at their site."""
+        figures = (await self._recorded.figures()).items()
+        at_sites = {
+            k.camera for k, e in figures if k.tenant == tenant and e.state == IMPORTED_STATE
+        }
+        return await self._fleet.cameras_without_address(tenant) | at_sites
+
+    async def _lacks_address(self, key: CameraKey) -> bool:
+        if key not in await self._recorded.figures():
+            with suppress(FleetNotFound, FleetUnavailable, TimeoutError):
+                async with asyncio.timeout(_DATABASE_S):
+                    return not (await self._fleet.camera(key.tenant, key.camera)).has_address
+        return False
+
+    async def check_live(self, key: CameraKey) -> None:
+        """Refuse the live view of a camera without an address."""
+        if await self._lacks_address(key):
+            text = f"camera {key.camera!r} has no live view: {IMPORTED_REASON}; play that instead"
+            raise Problem(404, "not-found", text)
+
+    async def cover_moment(self, caller: Caller, key: CameraKey) -> int | None:
+        """The moment whose picture stands for a camera without an address; else None.
+
+        It is in the middle of the last footage, because films often begin and end in black.
+        """
+        if not self._imported or caller.principal.live_only or not await self._lacks_address(key):
+            return None
+        if not (extent := (await self._imported.extents(key.tenant, [key.camera])).get(key.camera)):
+            return None
+        spans = await self._imported.spans(key, extent.last_start_us, extent.end_us)
+        return (spans[-1].start_us + spans[-1].end_us) // 2 if spans else None
+
+    async def query_context(self, caller: Caller, zone: tzinfo | None = None) -> QueryContext:
+        """The names that the caller's searches can contain; those of hidden cameras are words."""
+        cameras = [e for e in await self.camera_names(caller) if caller.principal.sees(e.id)]
+        return QueryContext(cameras=cameras, permitted=caller.principal.cameras, zone=zone)
+
+    async def camera_names(self, caller: Caller) -> Sequence[NamedCamera]:
+        """The names of all cameras of the tenant, also of those that the caller does not see."""
+        with suppress(FleetNotFound):  # a tenant that has footage only
+            return await self._fleet.camera_names(caller.tenant)
+        return ()
+
+    async def view(self, caller: Caller, camera: str) -> tuple[CameraKey, ViewOptions]:
+        """The camera's key and the caller's view of it; raises the errors of `key`."""
+        key = await self.key(caller.tenant, camera)
+        return key, await self._views.view_for(caller, key)
+
+    async def masks_name(self, caller: Caller, key: CameraKey) -> str:
+        """The name of the masks in the caller's view of a known camera."""
+        return (await self._views.view_for(caller, key)).masks
+
+    async def stream(self, request: StreamRequest) -> tuple[CameraKey, ViewOptions]:
+        """The name in the log and the view to play; see `StreamChooser.choose`."""
+        if self._streams is None:
+            return request.key, request.view
+        return await self._streams.choose(request)
+
+    async def redact_events(self, caller: Caller, events: Sequence[Event]) -> tuple[Event, ...]:
+        """The events that the caller may see, without hidden texts, plates, faces and tags."""
+        events = [event for event in events if caller.principal.sees(event.camera)]
+        with_text = {e.camera for e in events if e.text or e.description or e.plate or e.tags}
+        with_face = {each.camera for each in events if each.face}
+        hidden = await self._hidden(caller, with_text | with_face)
+        if with_face:
+            people = (await self._permitted_people(caller)).behind(hidden)
+            events = [disclose_face(each, people) for each in events]
+        known = await load_for_events(self.plates.load, caller.tenant, events)
+        redacted = (_redact_event(event, hidden.get(event.camera, ()), known) for event in events)
+        return tuple(event for event in redacted if event is not None)
+
+    async def redact_event(self, caller: Caller, event: Event) -> Event:
+        """The same for one event; raises if the caller may not see it."""
+        if not caller.principal.sees(event.camera):
+            raise Problem(404, "not-found", f"event {event.id!r} does not exist")
+        visible = await self.redact_events(caller, [event])
+        if not visible:
+            raise Problem(403, "forbidden", "this text is from an area that your role does not see")
+        return visible[0]
+
+    async def redact_results(self, caller: Caller, found: Sequence[_Result]) -> tuple[_Result, ...]:
+        """The same for results, each of which has an event."""
+        # Two alerts may have found one event: one by its plate, which is hidden, and one by class.
+        visible = await self.redact_events(caller, [each.event for each in found])
+        events = {(each.id, each.plate_match): each for each in visible}
+        keys = ((each.event.id, each.event.plate_match) for each in found)
+        return tuple(
+            replace(each, event=events[key])
+            for each, key in zip(found, keys, strict=True)
+            if key in events and not _is_found_by_hidden_tag(each, events[key])
+        )
+
+    async def redact_picture_matches(
+        self, caller: Caller, found: Sequence[SimilarEvent]
+    ) -> tuple[SimilarEvent, ...]:
+        """The same for matches of a description, which would tell what a mask or a blur hides."""
+        found = await self.redact_results(caller, found)
+        hidden = await self._hidden(caller, {each.event.camera for each in found})
+        return tuple(e for e in found if not hides_picture(hidden[e.event.camera], e.event.box))
+
+    async def shows_picture(self, caller: Caller, camera: str, box: Box) -> bool:
+        """Whether the caller may learn what a model sees in and around a box."""
+        hidden = await self._views.hidden(caller, CameraKey(caller.tenant, camera))
+        return not hides_picture(hidden, box)
+
+    def partly_masked_cameras(self, caller: Caller) -> list[str]:
+        """Cameras with masks that apply to the caller."""
+        return self._views.partly_masked_cameras(caller)
+
+    async def check_view(self, caller: Caller, key: CameraKey, view: ViewOptions) -> None:
+        """Raise if the caller's masks have changed since `view` was made."""
+        await self._views.check_view(caller, key, view)
+
+    async def refresh_masks(self, tenant: str, camera: str) -> None:
+        """Read the masks of a camera again, after a change of its rules."""
+        await self._views.refresh(CameraKey(tenant, camera))
+
+    async def key(self, tenant: str, camera: str) -> CameraKey:
+        """The camera's key.
+
+        Raises:
+            ConfigError: the id is malformed.
+            FleetNotFound: the camera does not exist, and has neither footage nor events.
+            FleetUnavailable: only the database can know the camera, and it does not answer.
+        """
+        if await self.find_unknown(tenant, [camera]):
+            raise FleetNotFound(f"camera {camera!r} does not exist in tenant {tenant!r}")
+        return CameraKey(tenant, camera)
+
+
+def access_filter(
+    caller: Caller, redact: Callable[[Caller, Sequence[_Item]], Awaitable[Sequence[_Item]]]
+) -> AccessFilter[_Item]:
+    """The filter for what the caller may see."""
+    for_caller = partial(redact, caller)
+    return EditingFilter(for_caller) if sees_unmasked(caller) else for_caller
+
+
+def _redact_event(event: Event, hidden: Redactions, known: KnownPlates | None) -> Event | None:
+    """The event for a caller who does not see what is `hidden`; None if it is a hidden text.
+
+    Captions are removed, because the caption model sees the whole picture.
+    """
+    if is_masked(event, hidden) or _shows_blurred_digits(event, hidden):
+        if event.label == _TEXT:
+            return None
+        event, known = replace(event, tags=()), None
+    shown = replace(event, description="", described_by="") if hidden else event
+    return disclose_plate(shown, known)
+
+
+def _is_found_by_hidden_tag(result: object, shown: Event) -> bool:
+    """Words match by their stems, so any word but a colour may have matched a tag."""
+    if not isinstance(result, SearchMatch) or result.event.tags == shown.tags:
+        return False
+    return not result.matched.issubset(shown.colours)
+
+
+def hides_picture(hidden: Redactions, box: Box) -> bool:
+    """Whether the square around an object may show something hidden, in a picture of any shape."""
+    x, y, w, h = box
+    margin = max(w, h)
+    around = (x - margin, y - margin, w + 2 * margin, h + 2 * margin)
+    return any(isinstance(each, str) or overlaps(each, around) for each in hidden)
+
+
+def _shows_blurred_digits(event: Event, hidden: Redactions) -> bool:
+    if not any(each in _HIDE_DIGITS for each in hidden):
+        return False
+    return bool(event.plate) or any(map(str.isdigit, "".join((event.text, *event.tags))))

@@ -1,0 +1,132 @@
+"""The picture check on behalf of a caller: models see only what the caller may see."""
+
+import asyncio
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
+
+from kilocam.events.visibility.camera_lookup import CameraLookup, hides_picture
+from kilocam.core import CameraKey, now_us
+from kilocam.core.types.geometry import WHOLE_PICTURE
+from kilocam.core.units import MINUTE_US
+from kilocam.events import Event
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
+from kilocam.media.codecs import ObjectCrop
+from kilocam.recording.playback import UNALTERED_VIEW, Playback, PlaybackError, ViewOptions
+from kilocam.events.visual_search.picture_checks.interfaces import PermittedPictures
+from kilocam.events.visual_search.picture_checks.questions import MIN_CONTRAST
+from kilocam.events.visual_search.picture_checks.service import PictureCheckService
+from kilocam.events.visual_search.picture_checks.types import (
+    ActionCaption,
+    ActionRequest,
+    PictureModels,
+    PictureRequest,
+    PictureResult,
+    ReportProgress,
+)
+
+_MAX_AGE_US = MINUTE_US
+
+
+class PictureChecks:
+    """Judges pictures for questions and alerts. A model's failure or lateness raises nothing."""
+
+    def __init__(
+        self, service: PictureCheckService, cameras: CameraLookup, playback: Playback
+    ) -> None:
+        self._service = service
+        self._cameras = cameras
+        self._playback = playback
+
+    async def models(self) -> PictureModels:
+        """The models that can judge pictures now."""
+        return self._service.models()
+
+    async def keep_loaded(self) -> None:
+        """Have the vision model in memory for the next minutes; it does not wait for that."""
+        self._service.vision.keep_loaded()
+
+    async def check(
+        self, caller: Caller, request: PictureRequest, report: ReportProgress | None = None
+    ) -> PictureResult:
+        """Find the events that fit a description.
+
+        Raises:
+            FleetNotFound: the caller may not see the camera of an event.
+            Problem: the caller's masks have changed meanwhile.
+        """
+        async with self._permitted(caller, request.events) as pictures:
+            return await self._service.check(pictures, request, report)
+
+    async def caption_action(
+        self, caller: Caller, event: Event, request: ActionRequest
+    ) -> ActionCaption:
+        """Let the vision model say what the object of an event is doing; raises like `check`."""
+        async with self._permitted(caller, [event]) as pictures:
+            return await self._service.caption_action(pictures, event, request)
+
+    async def check_event(
+        self, tenant: str, event: Event, description: str, limit_s: float
+    ) -> bool | None:
+        """Whether an event's best picture fits, without masks; None: no model could tell."""
+        pictures = self._pictures(tenant, [event], {})
+        return await self._service.check_event(pictures, event, description, limit_s)
+
+    async def look_now(
+        self, caller: Caller, camera: str, question: str, limit_s: float
+    ) -> tuple[bool | None, int]:
+        """Answer a yes/no question by the newest picture; returns also that picture's time.
+
+        The answer is None if the model could not tell, or if a "no" may be due to a mask.
+
+        Raises:
+            FleetNotFound: the caller has no such camera.
+            Problem: it has no recent picture, or its masks have changed meanwhile.
+        """
+        key, view = await self._cameras.view(caller.for_camera(camera), camera)
+        try:
+            picture, at_us = await self._playback.crop(key, None, WHOLE_PICTURE, view)
+        except PlaybackError:
+            picture, at_us = None, 0
+        if picture is None or now_us() - at_us > _MAX_AGE_US:
+            text = f"camera {camera!r} has no picture of the last minute"
+            raise Problem(404, "no-footage", text, gaps=[])
+        answer = None
+        if picture.contrast >= MIN_CONTRAST:
+            answer = await self._service.ask(picture.jpeg, question, limit_s)
+        await self._cameras.check_view(caller, key, view)
+        return (answer or None) if view.hidden else answer, at_us
+
+    @asynccontextmanager
+    async def _permitted(
+        self, caller: Caller, events: Sequence[Event]
+    ) -> AsyncIterator[PermittedPictures]:
+        cameras = {event.camera for event in events}
+        viewed = [each for each in cameras if not caller.for_camera(each).operates(each)]
+        views = await asyncio.gather(*(self._cameras.view(caller, each) for each in viewed))
+        masked = {key.camera: view for key, view in views if view.hidden}
+        yield self._pictures(caller.tenant, events, masked)
+        await asyncio.gather(*(self._cameras.check_view(caller, *each) for each in views))
+
+    def _pictures(
+        self, tenant: str, events: Sequence[Event], masked: Mapping[str, ViewOptions]
+    ) -> PermittedPictures:
+        """An object far from all masks looks the same to everybody, so its answers are shared."""
+        views = {
+            event.id: view
+            for event in events
+            if (view := masked.get(event.camera)) and hides_picture(view.hidden, event.box)
+        }
+
+        async def crop(event: Event) -> ObjectCrop:
+            key, view = CameraKey(tenant, event.camera), views.get(event.id, UNALTERED_VIEW)
+            return (await self._playback.crop(key, event.best_us, event.box, view))[0]
+
+        async def scene(camera: str, at_us: int) -> ObjectCrop:
+            key, view = CameraKey(tenant, camera), masked.get(camera, UNALTERED_VIEW)
+            return (await self._playback.crop(key, at_us, WHOLE_PICTURE, view))[0]
+
+        masks = {id_: view.masks for id_, view in views.items()}
+        return PermittedPictures(
+            tenant=tenant, crop=crop, scene=scene, masks=masks, masked_cameras=masked
+        )

@@ -1,0 +1,211 @@
+"""The users, camera groups and time zones of all tenants, which every request needs.
+
+They are stored in the database. A copy in memory and in a file lets people sign in while it is
+away. A change applies at once, also on other API servers; without the queue they need up to 30 s.
+"""
+
+import asyncio
+import logging
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
+from datetime import UTC, tzinfo
+from pathlib import Path
+
+from pydantic import BaseModel, TypeAdapter
+
+from kilocam.fleet.accounts.user import User
+from kilocam.core.background import wait_for_event
+from kilocam.core.errors import skip_partial_outage
+from kilocam.core.failures import task_failure
+from kilocam.core.files import write_atomic
+from kilocam.core.retry import RetryDelay
+from kilocam.fleet import (
+    CameraDetails,
+    Fleet,
+    FleetError,
+    FleetNotFound,
+    Principal,
+    Unauthenticated,
+)
+from kilocam.fleet.time_zone import ChosenTimeZone
+
+_REFRESH_S = 30
+_RECHECK_S = 1.0
+_log = logging.getLogger(__name__)
+
+
+class _TenantCopy(BaseModel):
+    users: dict[str, User] = {}
+    cameras: dict[str, CameraDetails] = {}
+    time_zone: ChosenTimeZone = ChosenTimeZone()
+
+
+_FILE = TypeAdapter(dict[str, _TenantCopy])
+_EMPTY = _TenantCopy()
+
+
+class UserDirectory:
+    """Reads from the copy, and writes through to the database; `file` stores the copy.
+
+    Attributes:
+        share: tells other API servers that a tenant has changed; None if there are no others.
+        on_administrator: gets the tenant and the id of each user who becomes an administrator.
+        loaded: set once all tenants have been read.
+        default_zone: the time zone of tenants that have not chosen one.
+    """
+
+    def __init__(self, fleet: Fleet, file: Path, default_zone: tzinfo = UTC) -> None:
+        self.default_zone = default_zone
+        self._fleet = fleet
+        self._documents = fleet.documents
+        self._file = file
+        self._tenants: dict[str, _TenantCopy] = {}
+        self._principals: defaultdict[str, dict[str, Principal]] = defaultdict(dict)
+        self._refreshing = asyncio.Lock()
+        self._is_saved = True
+        self._rechecks: dict[str, asyncio.Task[None]] = {}
+        self._reads: dict[str, asyncio.Event] = {}
+        self.share: Callable[[str], Awaitable[None]] | None = None
+        self.on_administrator: Callable[[str, str], Awaitable[None]] | None = None
+        self.loaded = asyncio.Event()
+        try:
+            with suppress(FileNotFoundError):
+                self._tenants = _FILE.validate_json(file.read_bytes())
+        except (OSError, ValueError):
+            _log.error("%s cannot be read: users can sign in once the database answers", file)
+
+    def tenants(self) -> list[str]:
+        """The tenants that have users."""
+        return [tenant for tenant, copy in self._tenants.items() if copy.users]
+
+    def users(self, tenant: str) -> Mapping[str, User]:
+        """The users of a tenant by id."""
+        return self._tenants.get(tenant, _EMPTY).users
+
+    def cameras(self, tenant: str) -> Mapping[str, CameraDetails]:
+        """Names and groups of the cameras that have any."""
+        return self._tenants.get(tenant, _EMPTY).cameras
+
+    def groups(self, tenant: str, camera: str) -> tuple[str, ...]:
+        """The groups of a camera."""
+        details = self.cameras(tenant).get(camera)
+        return details.groups if details else ()
+
+    def zone(self, tenant: str) -> tzinfo:
+        """The time zone of a tenant."""
+        return self._tenants.get(tenant, _EMPTY).time_zone.zone_or(self.default_zone)
+
+    def principal(self, tenant: str, user_id: str) -> Principal | None:
+        """The present permissions of a user; None if the user is removed or disabled."""
+        user = self.users(tenant).get(user_id)
+        if user is None or not user.enabled:
+            return None
+        known = self._principals[tenant]
+        if user_id not in known:
+            known[user_id] = user.principal(tenant, self.cameras(tenant).values())
+        return known[user_id]
+
+    def admit(self, tenant: str, user_id: str, stamp: str) -> Principal:
+        """The permissions for a session with this stamp; raises `Unauthenticated`."""
+        principal = self.principal(tenant, user_id)
+        if principal is None:
+            raise Unauthenticated("this user is disabled or removed: ask an administrator")
+        if principal.stamp != stamp:
+            raise Unauthenticated("this session was ended: sign in again")
+        return principal
+
+    async def add(self, tenant: str, user: User, *, actor: str) -> None:
+        """Add a user, and the tenant if it is new; raises `FleetConflict`."""
+        await self._fleet.ensure_tenant(tenant, actor=actor)
+        await self._documents.put(tenant, user, replace=False)
+        await self.refresh(tenant)
+        await self._report_administrator(tenant, None, user)
+
+    async def change(self, tenant: str, user_id: str, edit: Callable[[User], User]) -> User:
+        """Replace a user by the result of `edit`."""
+        before = self.users(tenant).get(user_id)
+        user = await self._documents.change(tenant, User, user_id, edit)
+        await self.refresh(tenant)
+        await self._report_administrator(tenant, before or user, user)
+        return user
+
+    async def _report_administrator(self, tenant: str, before: User | None, user: User) -> None:
+        is_new = user.role == "admin" and (before is None or before.role != "admin")
+        if is_new and self.on_administrator is not None:
+            await self.on_administrator(tenant, user.id)
+
+    async def remove(self, tenant: str, user_id: str) -> User:
+        """Remove a user and everything that the user owns; raises `FleetNotFound`."""
+        user = await self._documents.get(tenant, User, user_id)
+        await self._documents.remove_owned(tenant, f"user/{user_id}")
+        await self._documents.remove(tenant, User, user_id)
+        await self.refresh(tenant)
+        return user
+
+    async def run(self) -> None:
+        """Follow the changes of other processes, until cancelled."""
+        retry = RetryDelay(_log, "reading users", first_s=1, longest_s=10)
+        await retry.repeat(self.reload_all, every_s=_REFRESH_S)
+
+    async def reload_all(self) -> None:
+        """Read all tenants again."""
+        for tenant in {*self._tenants, *await self._fleet.tenant_ids()}:
+            with skip_partial_outage():
+                await self.reload(tenant)
+        self.loaded.set()
+
+    async def refresh(self, tenant: str) -> None:
+        """Apply a change of a tenant's users or camera groups, on all API servers."""
+        if self.share is None:
+            await self.reload(tenant)
+        else:
+            await asyncio.gather(self.reload(tenant), self.share(tenant))
+
+    async def recheck(self, tenant: str) -> None:
+        """Read a tenant before a session is refused: another server may have just changed its user.
+
+        It reads once a second at most, and waits no longer.
+        """
+        if self.share is None:
+            return
+        if tenant not in self._rechecks:
+            self._reads[tenant] = asyncio.Event()
+            self._rechecks[tenant] = asyncio.create_task(self._recheck(tenant))
+        await wait_for_event(self._reads[tenant], _RECHECK_S)
+
+    async def _recheck(self, tenant: str) -> None:
+        try:
+            with suppress(FleetError):
+                await self.reload(tenant)
+            self._reads[tenant].set()
+            await asyncio.sleep(_RECHECK_S)
+        finally:
+            del self._rechecks[tenant], self._reads[tenant]
+
+    async def reload(self, tenant: str) -> None:
+        """Read the users and camera groups of a tenant again."""
+        async with self._refreshing:  # an older answer must not replace a newer one
+            copy = _TenantCopy()
+            with suppress(FleetNotFound):
+                copy.users = {e.id: e for e in await self._documents.list(tenant, User)}
+                copy.cameras = {e.id: e for e in await self._documents.list(tenant, CameraDetails)}
+                copy.time_zone = await self._documents.get_or(tenant, ChosenTimeZone())
+            if copy != self._tenants.get(tenant, _EMPTY) or not self._is_saved:
+                self._tenants[tenant] = copy
+                self._principals.pop(tenant, None)
+                await asyncio.to_thread(self._save, _FILE.dump_json(self._tenants))
+
+    def _save(self, content: bytes) -> None:
+        failure = task_failure("storing the copy of users", "disks")
+        try:
+            write_atomic(self._file, content)
+            self._is_saved = True
+            failure.clear()
+        except OSError as error:
+            failure.report(f"{self._file}: {error.strerror}; free disk space there")
+            if self._is_saved:
+                _log.error("%s: %s; free disk space there", self._file, error.strerror)
+            self._is_saved = False
+            with suppress(OSError):  # after a restart, the old file would admit removed users
+                self._file.unlink()

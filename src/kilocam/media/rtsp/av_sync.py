@@ -1,0 +1,112 @@
+"""Relates audio timestamps to the video's timeline.
+
+RTP clocks of two tracks start at random values and drift apart. So the relation is measured again
+every five minutes, from at most 15 s of packets. Sender reports (RFC 3550 section 6.4.1) are used
+if both tracks have them and they agree with the arrival times within 0.5 s. Otherwise arrival times
+are used.
+"""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from statistics import median
+
+from kilocam.media.rtsp.access_unit_reader import AccessUnitReader, TrackLike, depacketizer_for
+from kilocam.media.rtsp.depacketize import Depacketizer, RawDepacketizer
+from kilocam.media.rtsp.rtp import signed_step
+
+SYNC_PERIOD_US = 300_000_000
+SYNC_WINDOW_US = 15_000_000
+_MAX_DIFFERENCE_S = 0.5
+COMMON_ORIGIN = "x-kilocam-common-origin=1"
+"""A format parameter of sound from a file: its timestamps and the video's are 0 at one moment."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AvSync:
+    """At one moment the audio timestamp was `sound_ts` and the video timestamp `video_ts`."""
+
+    sound_ts: int
+    video_ts: int
+    sound_rate: int
+    video_rate: int
+
+    def audio_ticks(self, ts: int) -> int:
+        """Convert an audio timestamp to the video's timeline, in ticks of the audio clock.
+
+        Audio timestamps are only known modulo 2^32, because readers can start anywhere.
+        """
+        return self.audio_ticks_at(self.video_ts) + signed_step(self.sound_ts, ts)
+
+    def audio_ticks_at(self, video_ts: int) -> int:
+        """Convert a video timestamp to ticks of the audio clock."""
+        return round(video_ts * self.sound_rate / self.video_rate)
+
+
+def measure_av_sync(
+    video: TrackLike, sound: TrackLike, payloads: Iterable[tuple[bytes, int]]
+) -> AvSync | None:
+    """Measure the relation from payloads of a session; None if no audio follows a video packet.
+
+    Args:
+        video: the session's reference track.
+        sound: the audio track.
+        payloads: in order, each with its `media_ts` (see `AccessUnitReader.feed`).
+    """
+
+    def depacketize(track: TrackLike) -> Depacketizer:
+        # Only the video's timestamps are needed, so its packets are not reassembled.
+        if track.index == video.index:
+            return RawDepacketizer(video.index, key=True)
+        return depacketizer_for(track)
+
+    reader = AccessUnitReader((video, sound), depacketize=depacketize)
+    offsets_s: list[float] = []
+    newest: int | None = None
+    reference: tuple[int, int] | None = None
+    for payload, media_ts in payloads:
+        for unit in reader.feed(payload, media_ts):
+            if unit.track == video.index:
+                newest = unit.ts
+            elif newest is not None:
+                if COMMON_ORIGIN in sound.fmtp:
+                    return _at_second(newest // video.clock_rate, video, sound)
+                reference = reference or (unit.ts, newest)
+                since_s = (unit.ts - reference[0]) / sound.clock_rate
+                offsets_s.append(newest / video.clock_rate - since_s)
+    if reference is None:
+        return None
+    by_arrival = AvSync(
+        sound_ts=reference[0],
+        video_ts=round(median(offsets_s) * video.clock_rate),
+        sound_rate=sound.clock_rate,
+        video_rate=video.clock_rate,
+    )
+    return _measure_by_reports(reader, video.index, sound.index, by_arrival) or by_arrival
+
+
+def _at_second(second: int, video: TrackLike, sound: TrackLike) -> AvSync:
+    return AvSync(
+        sound_ts=second * sound.clock_rate,
+        video_ts=second * video.clock_rate,
+        sound_rate=sound.clock_rate,
+        video_rate=video.clock_rate,
+    )
+
+
+def _measure_by_reports(
+    reader: AccessUnitReader, video: int, sound: int, by_arrival: AvSync
+) -> AvSync | None:
+    """The relation according to the sender reports, if they are plausible."""
+    video_clock, audio_clock = reader.sender_clock(video), reader.sender_clock(sound)
+    if video_clock is None or audio_clock is None:
+        return None
+    by_reports = AvSync(
+        sound_ts=audio_clock.ts,
+        video_ts=video_clock.ts_of(audio_clock.ntp_us),
+        sound_rate=by_arrival.sound_rate,
+        video_rate=by_arrival.video_rate,
+    )
+    difference = by_reports.audio_ticks(by_arrival.sound_ts) - by_arrival.audio_ticks(
+        by_arrival.sound_ts
+    )
+    return by_reports if abs(difference) <= _MAX_DIFFERENCE_S * by_arrival.sound_rate else None

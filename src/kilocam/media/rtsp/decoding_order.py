@@ -1,0 +1,118 @@
+"""H.265 with decoding order numbers, whose NAL units may be sent out of order (RFC 7798)."""
+
+from bisect import insort
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from kilocam.media.bitstream import H265NalKind, h265_nal_kind
+from kilocam.media.rtsp.depacketize import AccessUnit, format_parameters
+from kilocam.media.rtsp.depacketize_h265 import H265Depacketizer
+from kilocam.media.rtsp.depacketize_nal import MAX_ACCESS_UNIT
+
+_AGGREGATE, _FRAGMENT = 48, 49
+_MAX_WAITING = 256
+
+
+def split_numbered(payload: bytes) -> Iterator[tuple[int | None, bytes]]:
+    """Each number in a packet, with its plain payload; later fragments have none (section 4.4)."""
+    if len(payload) < 4:
+        return
+    kind, number, at = h265_nal_kind(payload), int.from_bytes(payload[2:4]), 4
+    if kind == _AGGREGATE:
+        while at + 2 < len(payload) and (size := int.from_bytes(payload[at : at + 2])):
+            end = at + 2 + size
+            yield number, payload[at + 2 : end]
+            number, at = number + 1 + int.from_bytes(payload[end : end + 1]), end + 1
+    elif kind != _FRAGMENT:
+        yield number, payload[:2] + payload[4:]
+    elif payload[2] & 0x80:
+        yield int.from_bytes(payload[3:5]), payload[:3] + payload[5:]
+    else:
+        yield None, payload
+
+
+@dataclass(slots=True)
+class _WaitingNal:
+    number: int
+    ts: int
+    data: bytes
+    is_marked: bool = False
+    """All packets of its access unit have been sent."""
+
+
+class NumberedH265Depacketizer:
+    """A `Depacketizer` with the buffer of section 6; a NAL unit whose turn it is does not wait."""
+
+    def __init__(self, track: int, fmtp: str) -> None:
+        self._plain = H265Depacketizer(track, fmtp)
+        self._max_difference = int(format_parameters(fmtp)["sprop-max-don-diff"][-5:])
+        self._waiting: list[_WaitingNal] = []
+        self._fragments = bytearray()
+        self._number = 0
+        """Of the newest NAL unit, without wrapping."""
+        self._next: int | None = None
+        self._lossy_until: int | None = None
+        """Senders may skip numbers, so only those up to here count as lost."""
+
+    def push(self, payload: bytes, ts: int, *, marker: bool, lost: int) -> list[AccessUnit]:
+        """See `Depacketizer`."""
+        out: list[AccessUnit] = []
+        if lost or len(self._fragments) > MAX_ACCESS_UNIT:
+            self._fragments.clear()
+            self._lossy_until = self._number + self._max_difference + 1
+        for number, plain in split_numbered(payload):
+            if number is not None:
+                step = (number - self._number + 0x8000) % 0x10000 - 0x8000
+                self._number += step
+                if step < -self._max_difference:  # the sender has begun anew
+                    out += self.flush()
+            is_late = self._next is not None and self._number < self._next
+            if (nal := self._join(plain)) and not is_late:
+                insort(self._waiting, _WaitingNal(self._number, ts, nal), key=lambda e: e.number)
+        for each in self._waiting if marker else ():
+            each.is_marked |= each.ts == ts
+        while self._waiting and self._is_due(self._waiting[0]):
+            out += self._release()
+        return out
+
+    def settle(self) -> list[AccessUnit]:
+        """See `Depacketizer`."""
+        return self._plain.settle()
+
+    def flush(self) -> list[AccessUnit]:
+        """See `Depacketizer`."""
+        out = [unit for _ in range(len(self._waiting)) for unit in self._release()]
+        self._fragments.clear()
+        self._next = self._lossy_until = None
+        return out + self._plain.flush()
+
+    def _join(self, plain: bytes) -> bytes:
+        """The NAL unit that a payload completes, if any."""
+        if len(plain) < 3 or h265_nal_kind(plain) != _FRAGMENT:
+            return plain
+        if plain[2] & 0x80:
+            self._fragments[:] = self._plain.header_of(plain)
+        if self._fragments:
+            self._fragments += plain[3:]
+        if not plain[2] & 0x40:
+            return b""
+        nal, self._fragments = self._fragments, bytearray()
+        return bytes(nal)
+
+    def _is_due(self, first: _WaitingNal) -> bool:
+        return (
+            first.number == self._next
+            or (self._next is None and h265_nal_kind(first.data) == H265NalKind.VPS)
+            or self._waiting[-1].number - first.number >= self._max_difference
+            or len(self._waiting) > _MAX_WAITING
+            or sum(len(each.data) for each in self._waiting) > MAX_ACCESS_UNIT
+        )
+
+    def _release(self) -> list[AccessUnit]:
+        nal, lost = self._waiting.pop(0), 0
+        if self._next is not None and self._lossy_until is not None:
+            lost = max(0, nal.number - self._next) if self._next <= self._lossy_until else 0
+        self._next = nal.number + 1
+        is_last = nal.is_marked and all(each.ts != nal.ts for each in self._waiting)
+        may_lack_end = self._lossy_until is not None and self._next <= self._lossy_until
+        return self._plain.push(nal.data, nal.ts, marker=is_last and not may_lack_end, lost=lost)

@@ -1,0 +1,132 @@
+"""Puts the RTP packets of a UDP port back into the order of their sequence numbers (quirk 16)."""
+
+from dataclasses import dataclass, field
+
+from kilocam.media.rtsp.packet_filter import RTCP
+
+WAIT_US = 200_000
+"""After this time a missing packet counts as lost."""
+MAX_HELD_PACKETS = 4096
+MAX_HELD_BYTES = 8 << 20
+_MAX_DROPOUT = 16_384
+"""A larger step forward is a new numbering: 10 s of silence end the session before that."""
+_MAX_MISORDER = 512
+_RESTART_PACKETS = 3
+"""So many consecutive packets far from the expected number begin a new numbering."""
+_MAX_SOURCES = 4
+_RTP_HEADER = 12
+
+
+@dataclass(slots=True)
+class _Source:
+    """The packets of one SSRC; sequence numbers are extended beyond 16 bits."""
+
+    expected: int
+    is_started: bool = False
+    """False while the first packets wait for earlier ones."""
+    held: dict[int, tuple[int, bytes]] = field(default_factory=dict)
+    """Arrival time and data of waiting packets, in the order of arrival."""
+    strays: list[bytes] = field(default_factory=list)
+
+
+class ReorderBuffer:
+    """Passes packets on at once while none is missing; otherwise holds them for up to 200 ms."""
+
+    def __init__(self) -> None:
+        self._sources: dict[bytes, _Source] = {}
+        self._ready: list[bytes] = []
+        self._held_bytes = 0
+        self.received = 0
+        """RTP packets passed on."""
+        self.lost = 0
+        """Packets that were missing when their successors were passed on."""
+        self.newest = (0, 0)
+        """SSRC and extended sequence number of the last packet passed on."""
+
+    def add(self, packet: bytes, now_us: int) -> None:
+        """Take a datagram. RTCP passes; repeated, late and invalid packets are dropped."""
+        if len(packet) < 8 or packet[0] >> 6 != 2:
+            return
+        if packet[1] in RTCP:
+            self._ready.append(packet)
+        elif len(packet) >= _RTP_HEADER:
+            self._add_rtp(packet, now_us)
+
+    def take(self, now_us: int | None) -> list[bytes]:
+        """The packets that are ready at this time; all of them with None."""
+        for source in self._sources.values():
+            if source.held:
+                self._give_up(source, None if now_us is None else now_us - WAIT_US)
+        ready, self._ready = self._ready, []
+        last = next((packet for packet in reversed(ready) if packet[1] not in RTCP), b"")
+        if (sender := self._sources.get(last[8:12])) is not None:
+            self.newest = int.from_bytes(last[8:12], "big"), (sender.expected - 1) & 0xFFFFFFFF
+        return ready
+
+    def _add_rtp(self, packet: bytes, now_us: int) -> None:
+        seq = packet[2] << 8 | packet[3]
+        source = self._sources.get(packet[8:12]) or self._begin(packet[8:12], seq)
+        step = (seq - source.expected + 0x8000 & 0xFFFF) - 0x8000
+        if not -_MAX_MISORDER <= step <= _MAX_DROPOUT:
+            self._add_stray(source, packet, now_us)
+            return
+        source.strays.clear()
+        if not step and source.is_started:
+            self._ready.append(packet)
+            self.received += 1
+            source.expected += 1
+            if source.held:
+                self._release(source)
+        elif (step > 0 or not source.is_started) and source.expected + step not in source.held:
+            source.held[source.expected + step] = now_us, packet
+            self._held_bytes += len(packet)
+            if len(source.held) > MAX_HELD_PACKETS or self._held_bytes > MAX_HELD_BYTES:
+                self._give_up(source, None)
+
+    def _begin(self, ssrc: bytes, seq: int) -> _Source:
+        self._forget(ssrc)
+        if len(self._sources) >= _MAX_SOURCES:
+            self._forget(next(iter(self._sources)))
+        source = self._sources[ssrc] = _Source(seq)
+        return source
+
+    def _forget(self, ssrc: bytes) -> None:
+        if (source := self._sources.pop(ssrc, None)) is not None:
+            self._give_up(source, None)
+
+    def _add_stray(self, source: _Source, packet: bytes, now_us: int) -> None:
+        """Follow a restarted encoder, but not a single wild number (RFC 3550 section A.1)."""
+        source.strays.append(packet)
+        if len(source.strays) == _RESTART_PACKETS:
+            self._begin(packet[8:12], packet[2] << 8 | packet[3])
+            for stray in source.strays:
+                self._add_rtp(stray, now_us)
+
+    def _release(self, source: _Source) -> None:
+        """Pass on the held packets that follow without a gap."""
+        while (found := source.held.pop(source.expected, None)) is not None:
+            self._ready.append(found[1])
+            self._held_bytes -= len(found[1])
+            self.received += 1
+            source.expected += 1
+
+    def _give_up(self, source: _Source, before_us: int | None) -> None:
+        """Stop waiting for the predecessors of all packets that arrived before a time."""
+        overdue = [n for n, (at, _) in source.held.items() if before_us is None or at <= before_us]
+        if not overdue:
+            return
+        last = max(overdue)
+        for number in sorted(source.held):
+            if source.expected <= number <= last or not source.is_started:
+                self.lost += number - source.expected if source.is_started else 0
+                source.expected, source.is_started = number, True
+                self._release(source)
+
+    def check_invariants(self) -> None:
+        """For tests: check what must hold after every call."""
+        held = [packet for source in self._sources.values() for _, packet in source.held.values()]
+        assert self._held_bytes == sum(map(len, held)) <= MAX_HELD_BYTES
+        assert len(self._sources) <= _MAX_SOURCES
+        for source in self._sources.values():
+            assert len(source.held) <= MAX_HELD_PACKETS
+            assert not source.is_started or all(n > source.expected for n in source.held)

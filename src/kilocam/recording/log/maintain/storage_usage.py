@@ -1,0 +1,51 @@
+"""How much footage some storage paths hold, how fast it grows, and what went before its time."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from kilocam.core import Span, merge_spans
+from kilocam.recording.log.file_names import FileName
+
+_MIN_MEASURED_US = 20_000_000
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class EarlyDeletions:
+    """Files without a copy that were deleted for space while a rule promised their footage."""
+
+    bytes: int = 0
+    last_us: int = 0
+    """When the last one was deleted; 0 if none was."""
+    age_us: int = 0
+    """Its age then."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StorageUsage:
+    """The paths for which one recorder deletes."""
+
+    used_bytes: int
+    free_bytes: int
+    """On the disks, without their reserve."""
+    bytes_per_s: float
+    """Of all recorders, while they recorded; 0 until it is measured."""
+    oldest_us: int | None
+    """First moment of the oldest sealed file, or the moment of its import."""
+    longest_keep_us: int
+    """The longest retention in the name of a file."""
+    early: EarlyDeletions
+
+
+def write_rate(files: Iterable[tuple[FileName, int]], now_us: int) -> float:
+    """Bytes a second in the time that some files with their sizes cover."""
+    spans, size = [], 0
+    for name, file_bytes in files:
+        if name.is_from_video:  # it says nothing about the rate of recording
+            continue
+        size += file_bytes
+        if name.sealed:
+            spans.append(Span(start_us=name.first_us, end_us=name.last_us))
+        else:
+            spans.append(Span(start_us=name.created_us, end_us=max(name.created_us, now_us)))
+    covered_us = sum(span.end_us - span.start_us for span in merge_spans(spans))
+    return size * 1e6 / covered_us if covered_us >= _MIN_MEASURED_US else 0.0

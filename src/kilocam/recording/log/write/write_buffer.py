@@ -1,0 +1,267 @@
+"""The write buffer of a disk: accepted records that are not written yet (I11).
+
+The event loop appends records, the writer thread of the disk takes them. The buffer also knows the
+durable position, because both move to another disk at the same moment if this one fails (P9).
+"""
+
+import threading
+from collections import deque
+from dataclasses import dataclass, replace
+from operator import itemgetter
+from typing import NamedTuple
+
+from kilocam.core import CameraKey, Gap, GapCause, Piece
+from kilocam.recording.log.format import HeaderTemplate, PackedSession, drafted_piece
+from kilocam.recording.log.index import JITTER_TOLERANCE_US
+
+_CAMERAS_PER_LIMIT, _MAX_GROWTH = 500, 4
+PAUSE_US = 4_000_000
+"""A pause of the disk that cameras of any bit rate outlast, if there is memory for it."""
+_OVERHEAD = 256
+_GAPS_PER_CAMERA = 16
+
+
+class BufferedCamera:
+    """A camera in write buffers and files. Only the writer thread changes `stored_us`."""
+
+    __slots__ = ("header_template", "keep_us", "key", "stored_us")
+
+    def __init__(self, key: CameraKey, keep_us: int, epoch: int) -> None:
+        self.key = key
+        self.keep_us = keep_us
+        self.header_template = HeaderTemplate(key, epoch, 0)
+        """For gaps outside of a session."""
+        self.stored_us: int | None = None
+        """End of the newest written footage or gap."""
+
+
+@dataclass(slots=True)
+class PendingRecord:
+    """A piece or gap to store. `packed` is None for a gap outside of a session.
+
+    Neither frozen nor a named tuple: both are slower, and each piece has one.
+    """
+
+    camera: BufferedCamera
+    packed: PackedSession | None
+    sequence: int
+    value: Piece | Gap
+
+    @property
+    def payload(self) -> bytes:
+        """The packets; empty for a gap."""
+        return self.value.payload if isinstance(self.value, Piece) else b""
+
+
+class DraftRecord(NamedTuple):
+    """A piece to store whose header `_piece_records.c` has packed, except for the hashes.
+
+    The writer thread then reads one object in place of a dozen numbers.
+    """
+
+    camera: BufferedCamera
+    packed: PackedSession
+    sequence: int
+    header: bytes
+    payload: bytes
+
+    @property
+    def value(self) -> Piece:
+        """The piece; slow."""
+        return drafted_piece(self.header, self.payload)
+
+
+BufferedRecord = PendingRecord | DraftRecord
+BufferedGap = tuple[BufferedCamera, int, Gap]
+"""With its sequence number."""
+
+
+class BufferPosition(NamedTuple):
+    """The position of a disk after everything from one `take` is written."""
+
+    take_number: int
+    sequence: int
+    """Highest sequence number accepted before that `take`."""
+
+
+def _size(record: BufferedRecord) -> int:
+    return _OVERHEAD + len(record.payload)
+
+
+class WriteBuffer:
+    """A bounded queue of records. When it is full, the oldest pieces become gaps with `cause`.
+
+    It is full at `limit`. Up to `pause_limit`, it still keeps the records of the last `PAUSE_US`.
+    """
+
+    def __init__(self, limit: int, pause_limit: int = 0) -> None:
+        self._pause_limit = pause_limit
+        self.limit = self._base_limit = limit
+        self._camera_count = 0
+        self.cause = GapCause.DISK_SLOW
+        self.filled = threading.Event()
+        self.lock = threading.Lock()
+        self.pushed = 0
+        """Highest accepted sequence number."""
+        self.dropped = 0
+        """Number of dropped pieces."""
+        self.durable = 0
+        """Everything up to this sequence number is on stable storage."""
+        self.written = 0
+        """Readers find everything up to this sequence number."""
+        self.closed = False
+        """The disk was given up: `push` refuses records, another disk takes them."""
+        self.in_flight: list[BufferedRecord] = []
+        """Taken records that are not written yet; the writer thread shortens the list."""
+        self._take_number = 0
+        self._durable_from_take = 0
+        """The first `take` with records of another disk. Earlier positions do not cover them."""
+        self._records: deque[BufferedRecord] = deque()
+        self._bytes = 0
+        self._gaps: dict[BufferedCamera, list[tuple[int, Gap]]] = {}
+
+    def add_camera(self) -> None:
+        """Let the limit grow with the cameras, so that many of them outlast a pause of the disk."""
+        self._camera_count += 1
+        growth = min(max(1, self._camera_count / _CAMERAS_PER_LIMIT), _MAX_GROWTH)
+        self.limit = int(self._base_limit * growth)
+
+    def push(self, record: BufferedRecord) -> bool:
+        """Append a record; False if the buffer is closed."""
+        size = _OVERHEAD + len(record.payload)
+        with self.lock:
+            if self.closed:
+                return False
+            if not self._records:
+                self.filled.set()
+            self._records.append(record)
+            self._bytes += size
+            self.pushed = record.sequence
+            if self._bytes > self.limit:
+                self._drop_oldest()
+        return True
+
+    def begin(self, sequence: int, *, closed: bool) -> None:
+        """Start with everything up to `sequence` stored by earlier runs."""
+        self.pushed = self.durable = self.written = sequence
+        self.closed = closed
+
+    def take(self) -> BufferPosition:
+        """Move all records to `in_flight`, gaps first; returns the position after writing them."""
+        with self.lock:
+            self.in_flight = [*self._gap_records(), *self._records]
+            self._empty()
+            self._take_number += 1
+            return BufferPosition(self._take_number, self.pushed)
+
+    def return_in_flight(self) -> None:
+        """Put records that could not be written back to the front of the buffer."""
+        with self.lock:
+            if not self.closed:  # `hand_over_to` has moved them already
+                self._put_first(self.in_flight)
+            self.in_flight = []
+
+    def add_gaps(self, gaps: list[BufferedGap]) -> None:
+        """Add gaps from before all records of the buffer; a closed one has handed them over."""
+        with self.lock:
+            if gaps and not self.closed:
+                newer = [(e, *gap) for e, own in self._gaps.items() for gap in own]
+                self._gaps.clear()
+                for each in sorted([*gaps, *newer], key=itemgetter(1)):
+                    self._add_gap(*each)
+                self.filled.set()
+
+    def set_durable(self, position: BufferPosition) -> None:
+        """Everything up to `position` is on stable storage."""
+        with self.lock:
+            if position.take_number >= self._durable_from_take:
+                self.durable = max(self.durable, position.sequence)
+
+    def hand_over_to(self, other: "WriteBuffer") -> None:
+        """Move all records to the front of another disk's buffer, and refuse new ones.
+
+        Both buffers are locked, so that newer records of a camera cannot overtake these. The other
+        buffer also takes over the durable position, as these records are not stored yet.
+        """
+        with self.lock, other.lock:
+            self.closed = True
+            if self.durable < self.pushed:
+                has_pending = other.durable < other.pushed
+                other.durable = min(other.durable, self.durable) if has_pending else self.durable
+                other.pushed = max(other.pushed, self.pushed)
+                other._durable_from_take = other._take_number + 1
+            other._put_first([*self._gap_records(), *self.in_flight, *self._records])
+            self._empty()
+            self.in_flight = []
+
+    def reopen(self) -> None:
+        """Accept records again after the disk was repaired; another disk has the earlier ones."""
+        with self.lock:
+            self.in_flight = []
+            self.durable = self.pushed
+            self.cause, self.closed = GapCause.DISK_SLOW, False
+
+    def _put_first(self, records: list[BufferedRecord]) -> None:
+        self._records.extendleft(reversed(records))
+        self._bytes += sum(_size(record) for record in records)
+        if self._records:
+            self.filled.set()
+        if self._bytes > self.limit:
+            self._drop_oldest()
+
+    def __len__(self) -> int:
+        return len(self._records) + len(self._gaps)
+
+    @property
+    def bytes(self) -> int:
+        """Bytes in the buffer."""
+        return self._bytes
+
+    def _gap_records(self) -> list[PendingRecord]:
+        gap_records = [
+            PendingRecord(camera, None, sequence, gap)
+            for camera, gaps in self._gaps.items()
+            for sequence, gap in gaps
+        ]
+        return sorted(gap_records, key=lambda record: record.sequence)
+
+    def _empty(self) -> None:
+        self._gaps.clear()
+        self._records.clear()
+        self._bytes = 0
+        self.filled.clear()
+
+    def _drop_oldest(self) -> None:
+        while self._bytes > self.limit and self._records:
+            # Sequence numbers are wall times in microseconds, or greater (I9).
+            is_recent = self.pushed - self._records[0].sequence <= PAUSE_US
+            if is_recent and self._bytes <= self._pause_limit:
+                return
+            record = self._records.popleft()
+            self._bytes -= _size(record)
+            value = record.value
+            if isinstance(value, Piece):
+                self.dropped += 1
+                gap = Gap(
+                    start_us=value.wall_us,
+                    end_us=value.wall_us + value.duration_us,
+                    cause=self.cause,
+                    detail="dropped before it could be written",
+                )
+            else:
+                gap = value
+            self._add_gap(record.camera, record.sequence, gap)
+
+    def _add_gap(self, camera: BufferedCamera, sequence: int, gap: Gap) -> None:
+        gaps = self._gaps.setdefault(camera, [])
+        if gaps:
+            last = gaps[-1][1]
+            is_adjacent = (
+                gap.cause == last.cause and gap.start_us - last.end_us <= JITTER_TOLERANCE_US
+            )
+            if is_adjacent or len(gaps) >= _GAPS_PER_CAMERA:
+                start = min(last.start_us, gap.start_us)
+                end = max(last.end_us, gap.end_us)
+                gaps[-1] = (sequence, replace(last, start_us=start, end_us=end))
+                return
+        gaps.append((sequence, gap))

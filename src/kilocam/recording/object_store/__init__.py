@@ -1,0 +1,29 @@
+"""Copies of footage in an S3-compatible object store (docs/design/object_store.md).
+
+Import this package only if `storage.cold` is set. Start reading at `service.py` for writing,
+`footage.py` for reading, `catalogue/format.py` for objects. Only `bucket.py` uses the S3 client.
+"""
+
+from kilocam.recording.object_store.bucket import Bucket, ObjectInfo
+from kilocam.recording.object_store.catalogue.reader import CatalogueReader
+from kilocam.recording.object_store.errors import ObjectChanged, ObjectMissing, ObjectStoreError
+from kilocam.recording.object_store.expiry import Thinning
+from kilocam.recording.object_store.footage import StoredFootage
+from kilocam.recording.object_store.service import StoreMachine, StoreService
+from kilocam.recording.object_store.trial import try_store
+from kilocam.recording.object_store.verify import StoreVerifier
+
+__all__ = [
+    "Bucket",
+    "CatalogueReader",
+    "ObjectChanged",
+    "ObjectInfo",
+    "ObjectMissing",
+    "ObjectStoreError",
+    "StoreMachine",
+    "StoreService",
+    "StoreVerifier",
+    "StoredFootage",
+    "Thinning",
+    "try_store",
+]

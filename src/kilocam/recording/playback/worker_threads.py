@@ -1,0 +1,134 @@
+"""Worker threads for blocking work, with a limit for each kind of work.
+
+This is a separate thread pool. The event loop's own threads serve live video and DNS lookups, which
+must not wait for footage from another machine.
+"""
+
+import asyncio
+import threading
+import time
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import asynccontextmanager
+from contextvars import copy_context
+from dataclasses import dataclass
+from typing import Generic, ParamSpec, TypeVar
+
+from kilocam.recording.playback.browser_transcoding import TRANSCODER_CAPACITY
+from kilocam.recording.playback.errors import Busy
+
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
+_RETRY_S = 0.25
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlaybackLimits:
+    """Limits of work at once; a request that waits longer than `wait_s` fails as `Busy`."""
+
+    decodes: int = 2
+    reads: int = 8
+    transcodes: float = TRANSCODER_CAPACITY
+    """Counted in pictures of 1920x1080."""
+    wait_s: float = 15.0
+
+
+class WorkerThreads:
+    """Runs functions in threads. Each call waits for one of four limits."""
+
+    def __init__(self, limits: PlaybackLimits) -> None:
+        encodes = max(1, int(limits.transcodes))
+        self._wait_s = limits.wait_s
+        self._threads = ThreadPoolExecutor(2 * limits.decodes + encodes + limits.reads, "playback")
+        self.decoding = asyncio.Semaphore(limits.decodes)
+        self.previewing = asyncio.Semaphore(limits.decodes)
+        self.encoding = asyncio.Semaphore(encodes)
+        self.reading = asyncio.Semaphore(limits.reads)
+
+    async def run(
+        self,
+        limit: asyncio.Semaphore,
+        work: Callable[_P, _T],
+        *args: _P.args,
+        **kwargs: _P.kwargs,
+    ) -> _T:
+        """Run a function and return its result.
+
+        Raises:
+            Busy: the limit was reached for too long.
+        """
+        async with self._turn(limit, self._wait_s):
+            return await self._in_thread(work, *args, **kwargs)
+
+    async def run_patiently(
+        self,
+        limit: asyncio.Semaphore,
+        work: Callable[_P, _T],
+        *args: _P.args,
+        **kwargs: _P.kwargs,
+    ) -> _T:
+        """Like `run`, but retry a function that raises `Busy`, because players would give up."""
+        deadline = time.monotonic() + self._wait_s
+        while True:
+            try:
+                return await self.run(limit, work, *args, **kwargs)
+            except Busy:
+                if time.monotonic() > deadline:
+                    raise
+            await asyncio.sleep(_RETRY_S)
+
+    async def iterate(
+        self, limit: asyncio.Semaphore, steps: Iterator[_T]
+    ) -> AsyncGenerator[_T, None]:
+        """Run a generator step by step. Steps wait without a time limit, to complete the file."""
+        shared = _Steps(steps)
+        try:
+            while True:
+                async with self._turn(limit, None):
+                    step = await self._in_thread(shared.next)
+                if step is None:
+                    return
+                yield step
+        finally:
+            await self._in_thread(shared.close)
+
+    async def _in_thread(self, work: Callable[_P, _T], *args: _P.args, **kwargs: _P.kwargs) -> _T:
+        context = copy_context()  # as `asyncio.to_thread` does
+
+        def call() -> _T:
+            return context.run(work, *args, **kwargs)
+
+        return await asyncio.get_running_loop().run_in_executor(self._threads, call)
+
+    @asynccontextmanager
+    async def _turn(self, limit: asyncio.Semaphore, wait_s: float | None) -> AsyncIterator[None]:
+        try:
+            async with asyncio.timeout(wait_s):
+                await limit.acquire()
+        except TimeoutError:
+            raise Busy("too much footage is being read at once; try again in a moment") from None
+        try:
+            yield
+        finally:
+            limit.release()
+
+
+class _Steps(Generic[_T]):
+    """A generator that can be closed while an abandoned worker thread still runs it."""
+
+    def __init__(self, steps: Iterator[_T]) -> None:
+        self._steps: Iterator[_T] | None = steps
+        self._lock = threading.Lock()
+
+    def next(self) -> _T | None:
+        """The next step; None at the end."""
+        with self._lock:
+            return None if self._steps is None else next(self._steps, None)
+
+    def close(self) -> None:
+        """Close the generator, after a running step."""
+        with self._lock:
+            steps, self._steps = self._steps, None
+            close = getattr(steps, "close", None)
+            if close is not None:
+                close()

@@ -1,0 +1,111 @@
+"""Backup and restore of the embedded database while it runs.
+
+`pg_basebackup` copies the files and all changes that are made meanwhile. A server started on the
+copy applies these changes first, so it has the state of the end of the backup.
+"""
+
+import asyncio
+import shutil
+import subprocess
+import tarfile
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from kilocam.core import KilocamError
+from kilocam.core.machine.process_progress import ProgressDeadline
+from kilocam.core.database import DatabaseUnavailable
+from kilocam.run.engines.postgres import EmbeddedPostgres
+
+_FILES, _CHANGES = "base.tar.gz", "pg_wal.tar.gz"
+_START_S = 120.0
+_STOP_S = 60.0
+
+
+def back_up_database(engine: EmbeddedPostgres, into: Path) -> None:
+    """Copy the database of a running server into the new folder `into`.
+
+    Raises:
+        KilocamError: the server does not answer, or the disk is full.
+    """
+    copied = engine.run_client(
+        "pg_basebackup",
+        "--pgdata",
+        str(into),
+        "--format=tar",
+        "--wal-method=stream",
+        # The fastest level: higher ones would take longer than copying.
+        "--compress=client-gzip:1",
+        "--checkpoint=fast",
+        "--no-password",
+    )
+    if copied.returncode != 0:
+        errors = copied.stderr.strip().splitlines() or [f"exit status {copied.returncode}"]
+        raise KilocamError(f"the database could not be copied to {into}: {errors[-1]}")
+
+
+def restore_database(engine: EmbeddedPostgres, source: Path) -> None:
+    """Create the files of a server that has none from a backup.
+
+    Raises:
+        KilocamError: the backup is damaged, or the disk is full.
+    """
+
+    def unpack(cluster: Path) -> None:
+        for archive, folder in ((_FILES, cluster), (_CHANGES, cluster / "pg_wal")):
+            unpack_files(source / archive, folder)
+
+    try:
+        engine.take_cluster(unpack)
+    except (OSError, EOFError, tarfile.TarError) as error:
+        raise KilocamError(f"the database of {source} could not be restored: {error}") from None
+
+
+def unpack_files(archive: Path, folder: Path) -> None:
+    """Unpack files and folders; raises `TarError` for all else, and for paths outside `folder`.
+
+    `tarfile` has such a filter only from Python 3.11.4 on, and Debian 12 has 3.11.2.
+    """
+    with tarfile.open(archive, "r:gz") as files:
+        for member in files:
+            name = Path(member.name)
+            if name.is_absolute() or ".." in name.parts or not (member.isdir() or member.isfile()):
+                raise tarfile.TarError(f"{member.name!r} is not a file or folder of the database")
+            path = folder / name
+            (path if member.isdir() else path.parent).mkdir(parents=True, exist_ok=True)
+            if content := files.extractfile(member):
+                with path.open("wb") as file:
+                    shutil.copyfileobj(content, file)
+
+
+@contextmanager
+def running_database(engine: EmbeddedPostgres, log: Path) -> Iterator[None]:
+    """Run the server during a `with` block; the caller holds the lock of the data directory."""
+    command = engine.prepare(log)
+    with log.open("ab") as output:
+        server = subprocess.Popen(
+            command.argv,
+            user=command.user or None,
+            extra_groups=() if command.user else None,
+            env=dict(command.env),
+            cwd="/",
+            stdout=output,
+            stderr=output,
+        )
+    try:
+        deadline = ProgressDeadline.of_start(server.pid, _START_S)
+        while not _is_ready(engine):
+            if server.poll() is not None or deadline.has_passed():
+                raise KilocamError(f"the database does not start: see {log}")
+            time.sleep(0.1)
+        yield
+    finally:
+        server.send_signal(engine.child(log).stop_signal)
+        server.wait(_STOP_S)
+
+
+def _is_ready(engine: EmbeddedPostgres) -> bool:
+    with suppress(DatabaseUnavailable):
+        return asyncio.run(engine.probe())
+    return False

@@ -1,0 +1,40 @@
+"""Carries the step of effort of each analyst over the queue, to API servers."""
+
+import asyncio
+import logging
+from collections.abc import Callable
+from functools import cache
+
+from pydantic import TypeAdapter, ValidationError
+
+from kilocam.core.bus import Bus
+from kilocam.core.types.analysis_effort import REPORT_EVERY_S, EffortReport, EffortReports
+
+_TOPIC = "effort"
+
+_log = logging.getLogger(__name__)
+
+
+@cache
+def _codec() -> TypeAdapter[EffortReport]:
+    return TypeAdapter(EffortReport)
+
+
+async def send_effort_reports(bus: Bus, report: Callable[[], EffortReport]) -> None:
+    """Send until cancelled."""
+    topic = bus.broadcast(_TOPIC)
+    while True:
+        await topic.send(_codec().dump_json(report()))
+        await asyncio.sleep(REPORT_EVERY_S)
+
+
+async def receive_effort_reports(bus: Bus, reports: EffortReports) -> None:
+    """Keep `reports` current until cancelled."""
+
+    def receive(body: bytes) -> None:
+        try:
+            reports.add(_codec().validate_json(body))
+        except ValidationError:
+            _log.warning("ignored a message about the effort of analysis that cannot be read")
+
+    await bus.broadcast(_TOPIC).listen(receive)

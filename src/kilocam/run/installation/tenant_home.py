@@ -1,0 +1,217 @@
+"""A tenant as Home Assistant sees and switches it through an MQTT output."""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from kilocam.core import CameraKey, now_us
+from kilocam.core.languages import use_language
+from kilocam.core.settings import StreamSettings
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.event_attributes import DELIVERED, PACKAGE, TAKEN
+from kilocam.core.types.state_boxes import STALE_US
+from kilocam.core.database import TenantDatabase
+from kilocam.events import Event, EventFilter, EventQueries, stored_labels
+from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
+from kilocam.events.state_boxes.store import StateBoxStore
+from kilocam.events.store.camera_faults import CameraFaultStore
+from kilocam.events.types import AttributeFilter
+from kilocam.fleet import AuditEntry, AuditLog, Fleet
+from kilocam.fleet.linked_sites import SiteDirectory
+from kilocam.fleet.people.directory import PeopleDirectory
+from kilocam.run.installation.installation import Installation
+from kilocam.alerts.notifications import Presence
+from kilocam.alerts.notifications.muted_cameras import load_muted_cameras, set_muted
+from kilocam.alerts.notifications.problems.published import PublishedProblems
+from kilocam.alerts.outputs import OutgoingEvent
+from kilocam.alerts.outputs.home_assistant.interfaces import (
+    EventMoments,
+    HomeCamera,
+    HomeState,
+    HomeStateBox,
+)
+from kilocam.alerts.outputs.home_assistant.sensor_states import is_shown
+from kilocam.sites.state_reports import ReportedStates
+
+if TYPE_CHECKING:
+    from kilocam.recording.playback.footage_cache import FootageCache
+
+_PICTURE_WIDTH = 1280
+
+
+class TenantHome:
+    """The `Home` of an output; that protocol describes the methods."""
+
+    def __init__(
+        self,
+        installation: Installation,
+        database: TenantDatabase,
+        audit_log: AuditLog,
+        stream: StreamSettings,
+    ) -> None:
+        self._installation = installation
+        self._database = database
+        self._audit_log = audit_log
+        self._stream = stream
+        self._tenant = stream.tenant
+        self._fleet = Fleet(database, installation.keyring)
+        self._events = EventQueries(database)
+        self._sites = SiteDirectory(database)
+        self._faults = CameraFaultStore(database)
+        self._people = PeopleDirectory(self._fleet.documents, rules=self._fleet.rules)
+
+    async def load_state(self) -> HomeState:
+        """Read cameras, mode and problems."""
+        tenant, documents, cameras = self._tenant, self._fleet.documents, await self._load_cameras()
+        presence = await documents.get_or(tenant, Presence())
+        published = await documents.get_or(tenant, PublishedProblems())
+        with use_language(self._installation.settings.site.language):
+            has_problems, problems = published.describe(now_us())
+        return HomeState(
+            cameras=cameras,
+            is_away=presence.mode == "away",
+            has_problems=has_problems,
+            problems=problems,
+        )
+
+    async def _load_cameras(self) -> dict[str, HomeCamera]:
+        tenant, rules, documents = self._tenant, self._fleet.rules, self._fleet.documents
+        zones = defaultdict[str, list[tuple[str, str]]](list)
+        faults = defaultdict[str, set[str]](set)
+        parcels: dict[str, str] = {}
+        for zone in (await rules.zones(tenant))[1]:
+            zones[zone.camera].append((zone.name, zone.title))
+            if zone.is_parcel_area and zone.camera not in parcels:
+                parcels[zone.camera] = await self._last_parcel(zone.camera)
+        for fault in await self._faults.lasting(tenant):
+            faults[fault.camera].add(fault.label)
+        muted = await load_muted_cameras(documents, tenant)
+        masks = await rules.masks_by_camera(tenant) if self._stream.pictures else {}
+        sites = await self._sites.sites(tenant)
+        in_regions = {camera for site in sites if site.events == "stay" for camera in site.cameras}
+        at_sites = {camera for site in sites for camera in site.cameras}
+        silent = await self._fleet.cameras_without_address(tenant)
+        named = [each for each in await self._fleet.camera_names(tenant) if each.id not in silent]
+        audio = await self._events.unanalysed_audio(tenant, [each.id for each in named])
+        boxes, people = await self._load_boxes(), await self._people.load_for_outputs(tenant)
+        senders = {site.name: site.cameras for site in sites if site.events == "send"}
+        for report in await documents.list(tenant, ReportedStates, [*senders]) if senders else ():
+            at_sites -= senders[report.id]
+            is_fresh = now_us() - report.at_us <= STALE_US
+            for box in report.boxes:
+                if (camera := f"{report.id}-{box.camera}") in senders[report.id]:
+                    state = box.state if is_fresh else ""
+                    boxes[camera].append(HomeStateBox(box.name, state, box.states))
+        return {
+            each.id: HomeCamera(
+                name=each.name or each.id,
+                zones=tuple(zones[each.id]),
+                faults=frozenset(faults[each.id]),
+                is_muted=each.id in muted,
+                masks=masks.get(each.id, ()),
+                is_in_region=each.id in in_regions,
+                is_at_site=each.id in at_sites,
+                boxes=tuple(boxes[each.id]),
+                has_audio=bool(audio[each.id]),  # its live range is never finished
+                last_parcel=parcels.get(each.id),
+                names=people.names if each.id in people.cameras else None,
+            )
+            for each in named
+        }
+
+    async def _load_boxes(self) -> defaultdict[str, list[HomeStateBox]]:
+        boxes = defaultdict[str, list[HomeStateBox]](list)
+        for box in await StateBoxStore(self._database).boxes(self._tenant):
+            states = tuple(each.name for each in box.states)
+            boxes[box.camera].append(HomeStateBox(box.name, box.present(now_us()).state, states))
+        return boxes
+
+    async def _last_parcel(self, camera: str) -> str:
+        states = AttributeFilter(states=(DELIVERED, TAKEN))
+        wanted = EventFilter(cameras=(camera,), labels=(PACKAGE,), attributes=states)
+        page = await self._events.events(
+            self._tenant, wanted, limit=1, access_filter=self._only_live
+        )
+        return next((each.state for each in page.items), "")
+
+    async def _only_live(self, events: Sequence[Event]) -> Sequence[Event]:
+        imported = await self._events.imported.of_events(self._tenant, events)
+        return [each for each in events if each.id not in imported]
+
+    async def zone_visits(self, items: Sequence[OutgoingEvent]) -> ZoneVisits:
+        """When these events were in which zones."""
+        starts_us = {each.id: each.start_us for each in items}
+        async with self._database.for_tenant(self._tenant) as transaction:
+            return await load_zone_visits(transaction, self._tenant, starts_us)
+
+    async def last_event(self, camera: str) -> EventMoments | None:
+        """The newest event of the output's classes."""
+        wanted = EventFilter(cameras=(camera,), labels=tuple(stored_labels(self._stream.classes)))
+
+        async def shown(events: Sequence[Event]) -> Sequence[Event]:
+            select = _only_shown if wanted.labels else _only_named
+            return await self._only_live(await select(events))
+
+        page = await self._events.events(self._tenant, wanted, limit=1, access_filter=shown)
+        return next((EventMoments(each.start_us, each.best_us) for each in page.items), None)
+
+    async def picture(self, camera: str, at_us: int) -> bytes:
+        """The picture as a viewer sees it."""
+        masks = await self._fleet.rules.masks(self._tenant, camera)
+        return await asyncio.to_thread(self._jpeg, CameraKey(self._tenant, camera), at_us, masks)
+
+    async def set_away(self, *, away: bool) -> None:
+        """Switch the mode."""
+        presence = Presence(mode="away" if away else "home")
+        await self._fleet.documents.put(self._tenant, presence)
+        self._audit("set_mode", f'mode="{presence.mode}"')
+
+    async def set_muted(self, camera: str, *, muted: bool, until_us: int | None = None) -> None:
+        """Switch a camera's notifications; raises `FleetNotFound`."""
+        found = await self._fleet.camera(self._tenant, camera)
+        documents = self._fleet.documents
+        await set_muted(documents, self._tenant, found.id, muted=muted, until_us=until_us)
+        self._audit("mute_camera" if muted else "unmute_camera", f'id="{found.id}"')
+
+    def _audit(self, action: str, detail: str) -> None:
+        """MQTT does not tell who sent a message, so the entry names output and broker."""
+        name, broker = self._stream.name, urlsplit(self._stream.url).hostname or ""
+        self._audit_log.add(
+            AuditEntry(
+                tenant=self._tenant,
+                actor=f"output/{name}",
+                actor_name=f"{name} (MQTT)",
+                address=broker,
+                action=action,
+                detail=detail,
+            )
+        )
+
+    def _jpeg(self, key: CameraKey, at_us: int, masks: Redactions) -> bytes:
+        from kilocam.recording.playback import masked_view
+        from kilocam.recording.playback.snapshot import snapshot
+
+        taken = snapshot(self._footage, key, at_us, masked_view(masks))
+        return taken.picture.jpeg(max_width=_PICTURE_WIDTH)
+
+    @cached_property
+    def _footage(self) -> "FootageCache":
+        """Imports late: only an output with pictures needs decoders and a detector in memory."""
+        from kilocam.analysis import RedactionDetector, models_directory
+        from kilocam.run.installation.archives import open_archive
+        from kilocam.recording.playback.browser_transcoding import TranscoderPool
+        from kilocam.recording.playback.footage_cache import FootageCache
+
+        transcoders = TranscoderPool(find=RedactionDetector(models_directory()).find)
+        return FootageCache(open_archive(self._installation), transcoders)
+
+
+async def _only_shown(events: Sequence[Event]) -> Sequence[Event]:
+    return [each for each in events if is_shown(each.label, each.source)]
+
+
+async def _only_named(events: Sequence[Event]) -> Sequence[Event]:
+    return [each for each in await _only_shown(events) if not each.is_unknown_thing]

@@ -1,0 +1,131 @@
+"""Gives each task of analysis the corrections and ignored areas of its camera."""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from kilocam.analysis import TaskWorkers
+from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
+from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
+from kilocam.core import CameraKey, Clock
+from kilocam.core.failures import task_failure
+from kilocam.core.types.camera_rules import Ignore, ParcelArea
+from kilocam.core.types.corrections import IgnoredArea
+from kilocam.core.types.state_boxes import StateBox
+from kilocam.core.database import DatabaseError, TenantDatabase, Transaction, UnknownTenant
+from kilocam.events.corrections.store import load_corrections_version, load_event_corrections
+from kilocam.events.rules.track_rules import rule_labels
+from kilocam.events.state_boxes.store import load_boxes_version, load_state_boxes
+from kilocam.fleet.rules import load_ignore_rules, load_parcel_areas, load_rules_version
+
+_FRESH_US = 2_000_000
+_RETRY_US = 10_000_000
+_FIRST_WAIT_S, _WAIT_S = 10.0, 2.0
+
+
+@dataclass(slots=True)
+class _TenantCorrections:
+    by_camera: Mapping[str, CameraCorrections] = field(default_factory=dict)
+    parcel_areas: Mapping[str, Sequence[ParcelArea]] = field(default_factory=dict)
+    state_boxes: Mapping[str, Sequence[StateBox]] = field(default_factory=dict)
+    version: tuple[str, ...] | None = None
+    due_us: int | None = None
+    lock: asyncio.Lock = field(default_factory=asyncio.Lock)
+
+    def is_due(self, at_us: int) -> bool:
+        return self.due_us is None or at_us >= self.due_us
+
+
+class CorrectionCache:
+    """Loads them before they are used, so that no dismissed object opens an event after a start.
+
+    While the database is away, the last known ones apply.
+    """
+
+    def __init__(self, database: TenantDatabase, clock: Clock) -> None:
+        self._database = database
+        self._clock = clock
+        self._tenants: dict[str, _TenantCorrections] = defaultdict(_TenantCorrections)
+
+    async def of_camera(self, key: CameraKey) -> CameraCorrections:
+        """The corrections of a camera; they are loaded again after 2 s.
+
+        Other tasks go on meanwhile with those of up to 4 s ago, or all workers would stand still.
+        """
+        known = self._tenants[key.tenant]
+        if known.is_due(self._clock.monotonic_us() - (_FRESH_US if known.lock.locked() else 0)):
+            async with known.lock:
+                if known.is_due(self._clock.monotonic_us()):
+                    await self._refresh(key.tenant, known)
+        return known.by_camera.get(key.camera, NO_CORRECTIONS)
+
+    def parcel_areas(self, key: CameraKey) -> Sequence[ParcelArea]:
+        """As of the tenant's last analysis; they are rules too, and are loaded with the others."""
+        return self._tenants[key.tenant].parcel_areas.get(key.camera, ())
+
+    def state_boxes(self, key: CameraKey) -> Sequence[StateBox]:
+        """The taught ones, in the same way: a tenant without any needs no further transaction."""
+        return self._tenants[key.tenant].state_boxes.get(key.camera, ())
+
+    async def _refresh(self, tenant: str, known: _TenantCorrections) -> None:
+        failure = task_failure("loading corrections", "analysis", tenant=tenant)
+        wait_s, pause_us = _FIRST_WAIT_S if known.due_us is None else _WAIT_S, _FRESH_US
+        try:
+            async with asyncio.timeout(wait_s), self._database.for_tenant(tenant) as transaction:
+                version = (
+                    await load_corrections_version(transaction, tenant),
+                    await load_rules_version(transaction, tenant),
+                    await load_boxes_version(transaction, tenant),
+                )
+                if version != known.version:
+                    known.parcel_areas = await load_parcel_areas(transaction, tenant)
+                    known.state_boxes = await _load_taught_boxes(transaction, tenant)
+                    known.by_camera, known.version = await _load(transaction, tenant), version
+        except UnknownTenant:
+            known.by_camera, known.parcel_areas, known.state_boxes, known.version = {}, {}, {}, None
+        except (DatabaseError, TimeoutError) as error:
+            failure.report(str(error) or "the database does not answer", valid_s=60)
+            pause_us = _RETRY_US
+        else:
+            failure.clear()
+        known.due_us = self._clock.monotonic_us() + pause_us
+
+
+async def _load_taught_boxes(transaction: Transaction, tenant: str) -> dict[str, list[StateBox]]:
+    boxes = defaultdict[str, list[StateBox]](list)
+    for each in await load_state_boxes(transaction, tenant):
+        if each.is_taught:
+            boxes[each.camera].append(each)
+    return boxes
+
+
+async def _load(transaction: Transaction, tenant: str) -> dict[str, CameraCorrections]:
+    events = await load_event_corrections(transaction, tenant)
+    rules = await load_ignore_rules(transaction, tenant)
+    return {
+        camera: CameraCorrections(
+            events=tuple(events.get(camera, ())),
+            areas=tuple(
+                IgnoredArea(polygon=e.test.polygon, labels=rule_labels(e), schedule=e.schedule)
+                for e in rules.get(camera, ())
+                if isinstance(e.test, Ignore)
+            ),
+        )
+        for camera in {*events, *rules}
+    }
+
+
+@dataclass(frozen=True, slots=True)
+class CorrectingWorkers:
+    """Workers whose tasks get the corrections of their camera."""
+
+    workers: TaskWorkers[AnalysisTask, AnalysisOutcome]
+    cache: CorrectionCache
+
+    async def do(self, task: AnalysisTask) -> AnalysisOutcome:
+        """Run a task."""
+        corrections = await self.cache.of_camera(task.key)
+        return await self.workers.do(
+            replace(task, corrections=corrections) if corrections else task
+        )

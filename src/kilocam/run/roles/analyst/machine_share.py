@@ -1,0 +1,96 @@
+"""One analyst among those of its machine: its part of the shares, its load, and their baselines."""
+
+import asyncio
+import time
+from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Protocol
+
+from kilocam.analysis import AnalysisService
+from kilocam.analysis.scheduling.learned_thresholds import load_thresholds, save_thresholds
+from kilocam.analysis.scheduling.types import ActivityBaseline
+from kilocam.core import CameraKey
+from kilocam.core.ids import subpartitions_of
+from kilocam.core.machine.limits import CoreShares, MachineLimits
+from kilocam.core.types.sub_streams import camera_of
+from kilocam.run.installation.installation import Installation
+from kilocam.run.supervisor.role_process import RoleProcess
+from kilocam.run.supervisor.status import read_readiness
+
+_EVERY_S = 2.0
+_SAVE_THRESHOLDS_S = 60.0
+
+
+class BusyWorkers(Protocol):
+    """A pool of workers."""
+
+    @property
+    def busy_s(self) -> float:
+        """The time that its workers have spent on tasks."""
+        ...
+
+
+async def follow_shares(
+    run_dir: Path, limits: MachineLimits, apply: Callable[[CoreShares], None]
+) -> None:
+    """Divide the machine's shares among the analysts that run, until cancelled."""
+    running = 1
+    while True:
+        apply(limits.shares.divide(running))
+        if limits.analysts == 1:
+            return
+        await asyncio.sleep(_EVERY_S)
+        with suppress(OSError, ValueError, KeyError):  # a full disk; the last number stays
+            names = await asyncio.to_thread(read_readiness, run_dir)
+            running = max(1, sum(name.startswith("analyst-") for name in names))
+
+
+async def report_load(child: RoleProcess, pools: Sequence[tuple[BusyWorkers, int]]) -> None:
+    """Report the load of the fullest pool, until cancelled; each comes with its workers.
+
+    A service beside detection has one worker, so only a further analyst gives it a further core.
+    """
+    while True:
+        before, began_s = [pool.busy_s for pool, _ in pools], time.monotonic()
+        await asyncio.sleep(_EVERY_S)
+        child.worker_load = max(
+            (pool.busy_s - busy_s) / workers / (time.monotonic() - began_s)
+            for (pool, workers), busy_s in zip(pools, before, strict=True)
+        )
+
+
+def load_machine_thresholds(installation: Installation) -> dict[CameraKey, ActivityBaseline]:
+    """The baselines of all analysts of this machine, because cameras change between them."""
+    saved: list[tuple[int, Path]] = []
+    for name in installation.analyst_names:
+        file = installation.data.learned_thresholds(name)
+        with suppress(OSError):
+            saved.append((file.stat().st_mtime_ns, file))
+    return {key: each for _, file in sorted(saved) for key, each in load_thresholds(file).items()}
+
+
+def own_thresholds(
+    learnt: Mapping[CameraKey, ActivityBaseline], partitions: Collection[int]
+) -> dict[CameraKey, ActivityBaseline]:
+    """The baselines of the cameras in some partitions or subpartitions, with their sub streams."""
+
+    def is_own(camera: CameraKey) -> bool:
+        possible = camera.partition, *subpartitions_of(camera.partition)
+        return any(each in partitions and camera.is_in(each) for each in possible)
+
+    return {key: each for key, each in learnt.items() if is_own(camera_of(key))}
+
+
+async def save_thresholds_regularly(
+    installation: Installation, name: str, analyst: AnalysisService
+) -> None:
+    """Save the baselines until cancelled; among several analysts only those of its own cameras."""
+    file = installation.data.learned_thresholds(name)
+    while True:
+        await asyncio.sleep(_SAVE_THRESHOLDS_S)
+        learnt = analyst.learnt()
+        if installation.limits.analysts > 1:
+            learnt = own_thresholds(learnt, analyst.partitions)
+        if learnt:
+            await asyncio.to_thread(save_thresholds, file, learnt)

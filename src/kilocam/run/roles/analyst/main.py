@@ -1,0 +1,495 @@
+"""The role `analyst`: analyses windows of footage.
+
+It takes windows from the queue, reads their footage from disk and writes events to the database. It
+waits for queue and database, and no other process waits for it. Without models nothing is analysed;
+its state then says so.
+"""
+
+import asyncio
+import json
+import logging
+import os
+import time
+from collections.abc import Callable, Coroutine, Iterable, Sequence
+from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+from typing_extensions import override
+
+from kilocam.analysis import (
+    LEASE_GROUP,
+    PIPELINE_VERSION,
+    AnalysisOptions,
+    AnalysisPool,
+    AnalysisService,
+    BackfillService,
+    BusWindowSource,
+    ModelError,
+    PoolOptions,
+    SchedulerOptions,
+    StoredPieces,
+    WorkerError,
+    models_directory,
+)
+from kilocam.analysis.detection.state_store import DetectionStateStore
+from kilocam.analysis.types import has_supported_audio
+from kilocam.analysis.workers.task_batcher import TaskBatcher
+from kilocam.core.bus import Bus, BusError, LeaseSet
+from kilocam.core import CameraKey, SystemClock, Window
+from kilocam.core.machine.limits import CoreShares
+from kilocam.core.machine.system_calls import create_memory_file
+from kilocam.core.types.accelerators import with_accelerator
+from kilocam.core.types.analysis_effort import Effort
+from kilocam.core.types.analysis_results import Contribution, UnwrittenResults, WindowResult
+from kilocam.core.types.device_reports import DeviceReport, DeviceReports
+from kilocam.core.types.state_boxes import HISTORY_KIND
+from kilocam.core.types.sub_streams import sub_stream_key
+from kilocam.core.database import DatabaseError, PoolLimits, TenantDatabase
+from kilocam.analysis.enrichments.runner import EnrichmentRunner
+from kilocam.analysis.enrichments.worker_turns import WorkerTurns
+from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
+from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ORDER_TOPIC
+from kilocam.events.backfill.skipped_windows import load_objects
+from kilocam.events.store.enrichment_progress import EnrichmentProgress
+from kilocam.fleet import DocumentStore
+from kilocam.fleet.rules import find_cameras_with_rules, load_camera_rules
+from kilocam.run.installation.archive_footage import ArchiveFootage
+from kilocam.run.installation.archives import is_plain, open_archive, recorder_sockets
+from kilocam.run.installation.device_report_exchange import receive_device_reports
+from kilocam.run.installation.effort_exchange import send_effort_reports
+from kilocam.run.installation.installation import Installation
+from kilocam.run.installation.message_schemas import create_bus
+from kilocam.run.installation.model_manager import manage_models
+from kilocam.run.installation.shared_models import share_models
+from kilocam.core.operations import OperationKind, OperationStore, OperationWorker
+from kilocam.recording.log import Archive
+from kilocam.run.roles.analyst.backfill import backfill_service, show_metrics
+from kilocam.run.roles.analyst.camera_settings import CameraAnalysisSettings
+from kilocam.run.roles.analyst.corrections import CorrectingWorkers, CorrectionCache
+from kilocam.run.roles.analyst.detector_selection import DetectorSelection
+from kilocam.run.roles.analyst.enrichment_metrics import show_enrichment_metrics
+from kilocam.run.roles.analyst.enrichment_switches import EnrichmentSwitches
+from kilocam.run.roles.analyst.enrichments import EnrichmentParts, enrichment_runner
+from kilocam.run.roles.analyst.imports import ImportAnalysis, ImportAnalysisPool
+from kilocam.run.roles.analyst.machine_share import (
+    BusyWorkers,
+    follow_shares,
+    load_machine_thresholds,
+    report_load,
+    save_thresholds_regularly,
+)
+from kilocam.run.roles.analyst.metrics import show_analysis_metrics
+from kilocam.run.roles.analyst.picture_health import picture_health_service
+from kilocam.run.roles.analyst.skipped_windows import SkippedWindowAnalysis
+from kilocam.run.roles.analyst.state_history import StateHistory
+from kilocam.run.roles.analyst.states import STATES
+from kilocam.run.roles.analyst.stored_enrichments import StoredEnrichments
+from kilocam.run.roles.analyst.worker import analysis_worker_command, installation_worker_command
+from kilocam.run.supervisor.role_process import RoleProcess, freeze_garbage_collector
+
+_log = logging.getLogger(__name__)
+_RETRY_S = 1.0
+_MODEL_RETRY_S = 15.0
+_REPORT_S = 1.0
+_FEW_CAMERAS = 8
+"""For up to so many, the spare worker is not worth its memory, nor another one for a short peak."""
+_SHORT_PEAK_S, _START_PEAK_S = 4.0, 30.0
+"""At the start, all processes load their code and models at once."""
+_DATABASE_LIMITS = PoolLimits(grow_after_s=0.5)
+"""Many loops begin at the same moment, and each would open a connection."""
+_Loop = Callable[[], Coroutine[object, object, None]]
+
+
+class ArchiveSound(ArchiveFootage):
+    """Reads footage from the requested time on, of the stream that has sound."""
+
+    def __init__(self, archive: Archive) -> None:
+        super().__init__(archive, exact=True)
+
+    @override
+    def _read(self, key: CameraKey, from_us: int, to_us: int) -> StoredPieces:
+        main = super()._read(key, from_us, to_us)
+        if not main or any(has_supported_audio(session) for session, _ in main):
+            return main
+        sub = super()._read(sub_stream_key(key), from_us, to_us)
+        return sub if any(has_supported_audio(session) for session, _ in sub) else main
+
+
+class LiveResultStorage(WindowWriter):
+    """Stores live analysis. It first records which classes were not searched for."""
+
+    def __init__(self, database: TenantDatabase, disabled_classes: DisabledClassLog) -> None:
+        super().__init__(
+            database,
+            PIPELINE_VERSION,
+            rules_of=load_camera_rules,
+            with_rules=find_cameras_with_rules,
+        )
+        self._disabled_classes = disabled_classes
+        self.on_saved: Callable[[Window, Sequence[Contribution]], None] = lambda *_: None
+        """Gets the objects of each window that `write_all` has written."""
+
+    @override
+    async def write_all(self, results: Sequence[WindowResult]) -> None:
+        """Record disabled classes, then write; earlier results are replaced."""
+        await self._disabled_classes.save([each.window for each in results])
+        await super().write_all(results)
+        for each in results:
+            self.on_saved(each.window, each.objects)
+
+    @override
+    async def write_many(self, results: Sequence[WindowResult]) -> UnwrittenResults:
+        """Record disabled classes, then write many windows."""
+        await self._disabled_classes.save([each.window for each in results])
+        return await super().write_many(results)
+
+    @override
+    async def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
+        """Store the objects of a strong look, and pass them on like all others."""
+        await super().add_objects(window, objects)
+        self.on_saved(window, objects)
+
+    async def load_objects(self, key: CameraKey, from_us: int, to_us: int) -> list[Contribution]:
+        """The stored detections of the windows in a range."""
+        async with self._database.for_tenant(key.tenant) as transaction:
+            return await load_objects(transaction, key, from_us, to_us)
+
+
+async def main(child: RoleProcess) -> None:
+    """Analyse windows until the process must stop."""
+    await child.until_stopped(_AnalystProcess(child).run())
+
+
+class _AnalystProcess:
+    """Starts the services of the process in their order, and stops them in reverse."""
+
+    def __init__(self, child: RoleProcess) -> None:
+        self._child = child
+        self._installation = installation = Installation.from_json(child.config)
+        self._settings = installation.settings
+        self._limits = installation.limits
+        self._workers = self._limits.workers_of(installation.analyst_names.index(child.name))
+        self._side_pools: list[BusyWorkers] = []
+        """Those of the services beside detection."""
+        self._clock = SystemClock()
+        self._bus = create_bus(child)
+        self._database = TenantDatabase(
+            installation.shards, installation.database_secrets, limits=_DATABASE_LIMITS
+        )
+        self._corrections = CorrectionCache(self._database, self._clock)
+        self._states = DetectionStateStore()
+        analysis = self._settings.analysis
+        labels = enabled_labels(analysis.classes)
+        self._by_camera = CameraAnalysisSettings(self._database, analysis.tenant_weight, labels)
+        self._command = _worker_command(installation)
+        self._model_file = installation.data.model_status(child.name)
+        self._models = DetectorSelection(
+            self._settings.analysis,
+            models_directory(),
+            self._bus,
+            self._clock,
+            self._model_file,
+            look_command=self._command,
+        )
+
+    async def run(self) -> None:
+        child, database, models = self._child, self._database, self._models
+        lease_file = self._installation.data.lease(child.name)
+        predecessor = await asyncio.to_thread(_previous_lease_holder, lease_file)
+        leases = self._bus.leases(
+            LEASE_GROUP, holder=child.name, predecessor=predecessor, weight=self._workers
+        )
+        async with database, self._bus, AsyncExitStack() as stack:
+            await _wait_for_database(child, WindowWriter(database, PIPELINE_VERSION))
+            if (
+                self._installation.is_shared
+            ):  # before the workers, whose detector it may have to add
+                machine, documents = self._installation.machine_name, DocumentStore(database)
+                await stack.enter_async_context(manage_models(self._bus, machine, documents))
+            workers = self._workers + self._limits.spare_workers
+            options = PoolOptions(workers=workers, min_workers=1)
+            pool = await _start_pool(child, models, options)
+            stack.push_async_exit(pool)
+            archive = open_archive(self._installation)
+            await stack.enter_async_context(leases)
+            storage, enrichments = await self._enrichments(stack, archive)
+            await asyncio.to_thread(_save_lease_holder, lease_file, leases.name)
+            analyst, loops = await self._live_analysis(leases, pool, archive, storage, enrichments)
+            backfill = await stack.enter_async_context(self._backfill(analyst, enrichments))
+            loops += self._operations(stack, analyst, archive, backfill, enrichments)
+            show_enrichment_metrics(child, enrichments)
+            models.show_metrics(child)
+            show_metrics(child, backfill)
+            freeze_garbage_collector()
+
+            def problems() -> Iterable[str]:
+                return enrichments.problem, models.problem, backfill.problem_report
+
+            def set_shares(shares: CoreShares) -> None:
+                enrichments.set_shares(shares)
+                backfill.options = replace(backfill.options, core_share=shares.backfill)
+
+            async with asyncio.TaskGroup() as group:
+                group.create_task(follow_shares(child.run_dir, self._limits, set_shares))
+                side = [(each, 1) for each in (*enrichments.pools, *self._side_pools)]
+                group.create_task(report_load(child, [(pool, self._workers), *side]))
+                for loop in backfill.run, *loops:
+                    group.create_task(loop())
+                group.create_task(models.run(lambda: enrichments.problem_of("embeddings")))
+                if self._installation.is_shared:
+                    group.create_task(share_models(self._bus, self._model_file))
+                group.create_task(_report(child, self._bus, analyst, problems))
+
+    async def _enrichments(
+        self, stack: AsyncExitStack, archive: Archive
+    ) -> tuple[LiveResultStorage, EnrichmentRunner]:
+        """The storage of live analysis, and the enrichments, which get the objects it stores."""
+        database, by_camera = self._database, self._by_camera
+        switches = EnrichmentSwitches(database, self._clock)
+        enrichments: EnrichmentRunner
+
+        def disabled_of(key: CameraKey) -> frozenset[str]:
+            switched_off = by_camera.disabled_of(key) | switches.disabled_of(key)
+            return switched_off | enrichments.disabled_of(key)
+
+        storage = LiveResultStorage(database, DisabledClassLog(database, disabled_of))
+        parts = EnrichmentParts(
+            turns=WorkerTurns() if self._limits.has_small_memory else None,
+            footage=ArchiveFootage(archive),
+            sound=ArchiveSound(archive),
+            database=database,
+            clock=self._clock,
+            settings=self._settings,
+            switches=switches,
+            objects=storage,
+            states=self._states,
+            labels=by_camera.labels_of,
+            keyring=self._installation.keyring,
+            parcel_areas=self._corrections.parcel_areas,
+            state_boxes=self._corrections.state_boxes,
+            corrections=self._corrections.of_camera,
+            recording_gaps=archive.gaps,
+            erased=lambda *time: self._installation.erasures.current().within(*time),
+        )
+        enrichments = await stack.enter_async_context(enrichment_runner(parts))
+        storage.on_saved = enrichments.add_objects
+        return storage, enrichments
+
+    async def _live_analysis(
+        self,
+        leases: LeaseSet,
+        pool: AnalysisPool,
+        archive: Archive,
+        storage: LiveResultStorage,
+        enrichments: EnrichmentRunner,
+    ) -> tuple[AnalysisService, list[_Loop]]:
+        """The service that analyses new windows, and the loops that must run for it."""
+        database, settings, by_camera = self._database, self._settings.analysis, self._by_camera
+        devices = DeviceReports(self._clock)
+        health = picture_health_service(database)
+        batcher = TaskBatcher(pool, lambda task: task.decoder_key)
+        self._models.follow(ArchiveFootage(archive))
+        scheduler = SchedulerOptions(
+            workers=self._workers,
+            effort=Effort(settings.effort),
+            weight=by_camera.weight_of,
+            duty=devices.duty_at,
+            is_adaptive=settings.quiet_rule == "adaptive",
+        )
+
+        _follow_camera_count(pool, self._workers, lambda: analyst.status().cameras)
+        analyst = AnalysisService(
+            source=BusWindowSource(self._bus, leases),
+            sink=storage,
+            workers=CorrectingWorkers(self._models.guard(batcher), self._corrections),
+            options=AnalysisOptions(
+                scheduler=scheduler,
+                labels=by_camera.labels_of,
+                needs_pictures=lambda key: (
+                    health.needs_pictures(key) or enrichments.needs_pictures(key)
+                ),
+                load_objects=storage.load_objects,
+                busy_s=lambda: pool.busy_s,
+                worker_count=pool.max_size,
+            ),
+            clock=self._clock,
+            learnt=await asyncio.to_thread(load_machine_thresholds, self._installation),
+            companions=[by_camera, health, enrichments, self._models],
+            states=self._states,
+        )
+        show_analysis_metrics(self._child, analyst, pool, storage)
+        progress = EnrichmentProgress(database)
+        return analyst, [
+            batcher.run,
+            analyst.run,
+            by_camera.run,
+            health.run,
+            enrichments.run,
+            partial(enrichments.follow_partitions, progress, lambda: analyst.partitions),
+            partial(receive_device_reports, self._bus, devices, partial(_trigger, analyst)),
+            partial(send_effort_reports, self._bus, analyst.effort_report),
+            partial(save_thresholds_regularly, self._installation, self._child.name, analyst),
+        ]
+
+    def _operations(
+        self,
+        stack: AsyncExitStack,
+        analyst: AnalysisService,
+        archive: Archive,
+        backfill: BackfillService,
+        enrichments: EnrichmentRunner,
+    ) -> list[_Loop]:
+        database, name = self._database, f"{self._installation.machine_name}/{self._child.name}"
+        worker = OperationWorker(OperationStore(database), name)
+        history = StateHistory(database, archive, enrichments.loops[STATES])
+        worker.add(OperationKind(HISTORY_KIND, history.step))
+        stored = StoredEnrichments(database, archive, enrichments, history, self._corrections)
+        classes = self._settings.analysis.classes
+        late = SkippedWindowAnalysis(database, archive, backfill, classes, stored.read_texts)
+        worker.add(OperationKind("analyse_windows", late.step))
+        pool = self._import_workers(stack, analyst)
+        imports = ImportAnalysis(
+            database=database,
+            workers=pool,
+            worker_count=pool.size,
+            enrichments=stored,
+            corrections=self._corrections,
+            classes=classes,
+        )
+        worker.add(OperationKind(ANALYSE_IMPORT_KIND, imports.step, imports.undo))
+        listen = partial(self._bus.broadcast(ORDER_TOPIC).listen, lambda _: worker.wake())
+        return [worker.run, listen, pool.yield_to_live_cameras]
+
+    def _import_workers(
+        self, stack: AsyncExitStack, analyst: AnalysisService
+    ) -> ImportAnalysisPool:
+        command = partial(self._command, kind="import")
+        pool = ImportAnalysisPool(
+            with_accelerator(command(self._models.looking), self._settings.analysis.accelerator),
+            self._limits.workers,
+            has_live_cameras=lambda: analyst.status().cameras > 0,
+        )
+        self._models.add_pool(pool, command)
+        stack.push_async_exit(pool)
+        return pool
+
+    def _backfill(
+        self, analyst: AnalysisService, enrichments: EnrichmentRunner
+    ) -> AbstractAsyncContextManager[BackfillService]:
+        command = partial(self._command, kind="seek")
+
+        def add_pool(pool: AnalysisPool) -> None:
+            self._models.add_pool(pool, command)
+            self._side_pools.append(pool)
+
+        return backfill_service(
+            with_accelerator(command(self._models.looking), self._settings.analysis.accelerator),
+            self._database,
+            self._clock,
+            partitions=lambda: analyst.partitions,
+            on_saved=enrichments.add_objects,
+            on_created=add_pool,
+        )
+
+
+def _trigger(analyst: AnalysisService, reports: Sequence[DeviceReport]) -> None:
+    for report in reports:
+        if report.camera_events == "trigger":
+            analyst.recheck_duty(report.key)
+
+
+def _worker_command(installation: Installation) -> Callable[..., tuple[str, ...]]:
+    """The command of a worker, as a function of the detector and the kind of work."""
+    models = models_directory()
+    if is_plain(installation):
+        recorders = recorder_sockets(installation)
+        return partial(analysis_worker_command, models, installation.footage, recorders)
+    # The settings contain secrets, so workers read them from the memory of this process.
+    memory = create_memory_file("installation")
+    os.write(memory, json.dumps(installation.to_json()).encode())
+    return partial(installation_worker_command, models, Path(f"/proc/{os.getpid()}/fd/{memory}"))
+
+
+def _previous_lease_holder(file: Path) -> str:
+    """The previous process of this name, which has ended; its leases can be taken over."""
+    try:
+        return file.read_text()
+    except (OSError, ValueError):  # its leases expire after some seconds
+        return ""
+
+
+def _save_lease_holder(file: Path, name: str) -> None:
+    with suppress(OSError):
+        file.write_text(name)
+
+
+async def _wait_for_database(child: RoleProcess, windows: WindowWriter) -> None:
+    """Wait until the control process has created the tables and their partitions."""
+    while True:
+        try:
+            if await windows.is_database_ready():
+                return
+            child.report("waiting for control to prepare the database", ready=False)
+        except DatabaseError as error:
+            child.report(f"waiting for the database: {error}", ready=False)
+        await asyncio.sleep(_RETRY_S)
+
+
+def _follow_camera_count(pool: AnalysisPool, workers: int, cameras: Callable[[], int]) -> None:
+    options, began_s = pool.options, time.monotonic()
+
+    def grow_after_s() -> float:
+        if cameras() > _FEW_CAMERAS:
+            return options.grow_after_s
+        return _START_PEAK_S if time.monotonic() - began_s < _START_PEAK_S else _SHORT_PEAK_S
+
+    pool.max_size = lambda: workers if cameras() <= _FEW_CAMERAS else options.workers
+    pool.grow_after_s = grow_after_s
+
+
+async def _start_pool(
+    child: RoleProcess, models: DetectorSelection, options: PoolOptions
+) -> AnalysisPool:
+    """Start the workers; without models wait for them, and report why nothing is analysed."""
+    while True:
+        try:
+            return await models.start(options)
+        except BusError as error:
+            child.report(f"waiting: {error}", ready=True)
+            await asyncio.sleep(_RETRY_S)
+            continue
+        except (ModelError, WorkerError):
+            _log.warning("%s", models.start_error)
+            child.report(models.start_error, ready=True)
+        await asyncio.sleep(_MODEL_RETRY_S)
+
+
+async def _report(
+    child: RoleProcess,
+    bus: Bus,
+    analyst: AnalysisService,
+    problems: Callable[[], Iterable[str]],
+) -> None:
+    while True:
+        status = analyst.status()
+        total = status.windows
+        state = f"waiting: {bus.problem}" if bus.problem else f"analysing {status.cameras} cameras"
+        if status.key_frames_only:
+            state += ", key frames only: the machine is overloaded"
+        elif status.effort is not Effort.FULL:
+            state += f", effort {status.effort}"
+        if status.last_error:
+            state += f"; all recent analyses failed: {status.last_error}"
+        state = "; ".join(filter(None, [state, *problems()]))
+        child.report(
+            state,
+            ready=True,
+            cameras=status.cameras,
+            offered=total["offered"],
+            looked=total["looked"],
+            skipped=total["offered"] - total["looked"] - total["pending"],
+            pending=total["pending"],
+        )
+        await asyncio.sleep(_REPORT_S)

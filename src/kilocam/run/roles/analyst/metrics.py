@@ -1,0 +1,116 @@
+"""The metrics of live analysis."""
+
+from collections.abc import Iterable
+
+from kilocam.analysis import AnalysisPool, AnalysisService, StageCount
+from kilocam.core import wilson_interval
+from kilocam.core.metrics import Metrics, counts_by_label
+from kilocam.events import WindowWriter
+from kilocam.run.supervisor.role_process import RoleProcess
+
+
+def show_analysis_metrics(
+    child: RoleProcess, analyst: AnalysisService, pool: AnalysisPool, windows: WindowWriter
+) -> None:
+    """Register the metrics; their values are read when they are asked for."""
+    metrics = child.metrics("analyse")
+    _show_windows(metrics, analyst)
+    _show_misses(metrics, analyst)
+    _show_load(metrics, analyst)
+    _show_failures(metrics, pool, windows)
+
+
+def _show_windows(metrics: Metrics, analyst: AnalysisService) -> None:
+    def outcomes() -> Iterable[tuple[tuple[str], float]]:
+        return counts_by_label(analyst.status().windows)
+
+    def stages() -> Iterable[tuple[tuple[str, str], float]]:
+        for stage, count in sorted(analyst.status().stages.items()):
+            yield (stage, "seen"), count.seen
+            yield (stage, "passed"), count.passed
+            yield (stage, "cost_us"), count.cost_us
+
+    def retries() -> Iterable[tuple[tuple[str], float]]:
+        return counts_by_label(analyst.status().retries)
+
+    metrics.watch_gauges(
+        "windows", "Windows of the cameras of this process, by outcome.", ("outcome",), outcomes
+    )
+    metrics.watch_counters(
+        "stages",
+        "Windows seen and passed on by each stage, and its CPU time.",
+        ("stage", "what"),
+        stages,
+    )
+    metrics.watch_counters("troubles", "Repeated attempts, by kind.", ("what",), retries)
+    metrics.watch_counter(
+        "deepened",
+        "Windows analysed with all of their pictures.",
+        lambda: analyst.status().whole_windows,
+    )
+
+
+def _show_misses(metrics: Metrics, analyst: AnalysisService) -> None:
+    def missed() -> Iterable[tuple[tuple[str], float]]:
+        audit = analyst.status().stages.get("audit", StageCount())
+        low, high = wilson_interval(audit.seen, audit.passed)
+        return [(("low",), low), (("high",), high)]
+
+    metrics.watch_gauges(
+        "missed_share",
+        "Share of the windows skipped as quiet in which the detector finds a moving object; "
+        "bounds of the 95 % confidence interval.",
+        ("bound",),
+        missed,
+    )
+    metrics.watch_gauges(
+        "lost_share",
+        "Share of the windows with a moving object that were skipped as quiet, since the last "
+        "change of the gate level; bounds of the 95 % confidence interval.",
+        ("bound",),
+        lambda: zip([("low",), ("high",)], analyst.status().miss_rate, strict=True),
+    )
+
+
+def _show_load(metrics: Metrics, analyst: AnalysisService) -> None:
+    metrics.watch_gauge(
+        "effort",
+        "How closely cameras are watched: 4 full, 3 high, 2 medium, 1 low, 0 minimal.",
+        lambda: analyst.status().effort.rank,
+    )
+    metrics.watch_gauge(
+        "gate_level",
+        "Share of the quiet windows that are skipped undecoded; it rises with the load.",
+        lambda: analyst.status().gate_level,
+    )
+    metrics.watch_gauge(
+        "backlog_windows",
+        "Windows with activity that wait behind newer ones of their camera.",
+        lambda: analyst.backlog()[0],
+    )
+    metrics.watch_gauge(
+        "lag_seconds", "Age of the oldest of those windows.", lambda: analyst.backlog()[1] / 1e6
+    )
+    metrics.watch_gauge(
+        "pressed",
+        "1 while the load allows only key frames.",
+        lambda: analyst.status().key_frames_only,
+    )
+
+
+def _show_failures(metrics: Metrics, pool: AnalysisPool, windows: WindowWriter) -> None:
+    metrics.watch_counter(
+        "homeless", "Windows of tenants that no longer exist.", lambda: windows.missing_tenant_count
+    )
+    metrics.watch_counter(
+        "refused", "Windows whose results the database refused.", lambda: windows.refused_count
+    )
+    metrics.watch_counter(
+        "workers_started", "Worker processes started.", lambda: pool.counts.started
+    )
+    metrics.watch_counter(
+        "workers_crashed", "Worker processes that crashed.", lambda: pool.counts.crashed
+    )
+    metrics.watch_counter(
+        "workers_overdue", "Worker processes ended by a timeout.", lambda: pool.counts.overdue
+    )

@@ -1,0 +1,34 @@
+"""Connects the checks of pictures in an analyst with the database."""
+
+import logging
+from collections.abc import Sequence
+
+from kilocam.analysis.health.service import PictureHealthService
+from kilocam.core.types.analysis_results import ResultRejected
+from kilocam.core.types.reported_events import FaultVerdict
+from kilocam.core.database import TenantDatabase
+from kilocam.events import CameraFaultStore, EventsNotFound, InvalidEventRequest
+from kilocam.fleet import FleetNotFound
+from kilocam.fleet.watched_cameras import load_watched_cameras
+
+_log = logging.getLogger(__name__)
+
+
+def picture_health_service(database: TenantDatabase) -> PictureHealthService:
+    """The service; it stores no faults of cameras with `health = false`."""
+    store = CameraFaultStore(database)
+
+    async def save(tenant: str, verdicts: Sequence[FaultVerdict]) -> Sequence[FaultVerdict]:
+        try:
+            # After a start each camera reports that it has no faults; these begin no event.
+            if any(each.is_present for each in verdicts):
+                watched = await load_watched_cameras(database, tenant)
+                verdicts = [e for e in verdicts if e.key.camera in watched or not e.is_present]
+            return await store.apply(tenant, verdicts)
+        except (FleetNotFound, EventsNotFound):
+            return ()  # the tenant was deleted
+        except (ResultRejected, InvalidEventRequest) as error:
+            _log.warning("tenant %s: faults of pictures cannot be stored: %s", tenant, error)
+            return ()
+
+    return PictureHealthService(save, store)

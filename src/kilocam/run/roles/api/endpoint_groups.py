@@ -1,0 +1,314 @@
+"""Builds the endpoints on cameras, footage and events from the stores."""
+
+import asyncio
+from collections.abc import Callable, Sequence
+from contextlib import AsyncExitStack
+from functools import partial
+from pathlib import Path
+from typing import Protocol, TypeVar
+
+from kilocam.alerts.checker import EventJudge
+from kilocam.api import ApiServices, Catalogue
+from kilocam.api.app import PROBLEMS
+from kilocam.api.endpoints.accounts.sign_in_links import SignInLinkEndpoints
+from kilocam.api.endpoints.accounts.tokens import TokenEndpoints
+from kilocam.api.endpoints.alerts.alerts_in_words import AlertPlanEndpoints
+from kilocam.api.endpoints.alerts.camera_abilities import AllAbilities
+from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
+from kilocam.api.endpoints.alerts.saved_searches import SavedSearchEndpoints
+from kilocam.api.endpoints.ask.ask import AskEndpoints
+from kilocam.api.endpoints.ask.reads import AnswerSources
+from kilocam.api.endpoints.camera_setup.camera_csv import CameraCsvEndpoints
+from kilocam.api.endpoints.camera_setup.camera_discovery import CameraDiscoveryEndpoints
+from kilocam.api.endpoints.camera_setup.camera_setup import CameraSetupEndpoints
+from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
+from kilocam.api.endpoints.cameras.streams import StreamEndpoints
+from kilocam.api.endpoints.events.added_events import ExternalEventEndpoints
+from kilocam.api.endpoints.events.analyse_windows import SkippedWindowEndpoints
+from kilocam.api.endpoints.events.apply_rule import RuleEvaluation
+from kilocam.api.endpoints.events.backfill import BackfillEndpoints
+from kilocam.api.endpoints.events.events import EventEndpoints
+from kilocam.api.endpoints.events.rules import RuleEndpoints
+from kilocam.api.endpoints.footage.exports import ExportEndpoints
+from kilocam.api.endpoints.footage.fetch_footage import FetchEndpoints
+from kilocam.api.endpoints.footage.footage import FootageEndpoints
+from kilocam.api.endpoints.outputs.outputs import OutputEndpoints
+from kilocam.api.endpoints.player.analysis_details import AnalysisDetailEndpoints
+from kilocam.api.endpoints.player.timeline import TimelineEndpoints
+from kilocam.api.endpoints.reports.charts import ChartEndpoints
+from kilocam.api.endpoints.reports.digest import DigestEndpoints
+from kilocam.api.endpoints.review.corrections import CorrectionEndpoints
+from kilocam.api.endpoints.review.crops import CropEndpoints
+from kilocam.api.endpoints.review.ignored_areas import IgnoredAreaEndpoints
+from kilocam.api.endpoints.review.incidents import IncidentEndpoints
+from kilocam.api.endpoints.review.seen_events import SeenEventEndpoints
+from kilocam.api.endpoints.search.by_words import SearchEndpoints
+from kilocam.api.endpoints.sites.sites import SiteEndpoints
+from kilocam.api.endpoints.storage.default_retention import DefaultRetentionEndpoints
+from kilocam.api.endpoints.storage.retention import RetentionEndpoints
+from kilocam.api.endpoints.storage.retention_preview import RetentionPreview
+from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
+from kilocam.api.endpoints.system.models import ModelEndpoints
+from kilocam.api.endpoints.system.operation_states import OperationStateEndpoints
+from kilocam.api.endpoints.system.privacy import PrivacyEndpoints
+from kilocam.api.endpoints.system.time_zone import TimeZoneEndpoints
+from kilocam.events.visibility.picture_checks import PictureChecks
+from kilocam.api.problems import ProblemTranslator
+from kilocam.sites.regions.object_paths import PathLookup
+from kilocam.sites.regions.questions.queries import SharedQueries
+from kilocam.sites.regions.sent_conditions import RegionConditions
+from kilocam.cameras.setup.discovery import discover_cameras, own_networks
+from kilocam.core import SystemClock
+from kilocam.events import BackfillRequestStore, ReportedEventStore, RuleHitStore, SiteEventStore
+from kilocam.events.corrections.store import CorrectionStore
+from kilocam.fleet import (
+    AddressCipher,
+    SiteCameras,
+    load_camera_rules,
+)
+from kilocam.fleet.reports import Report, ReportReader
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
+from kilocam.run.installation.installation import Installation
+from kilocam.alerts.notifications import (
+    NotificationService,
+)
+from kilocam.alerts.outputs import OutputStatusReader
+from kilocam.events.reports.charts.service import ChartService
+from kilocam.events.reports.digest.daily_digest import DigestService
+from kilocam.events.reports.review.service import ReviewService
+from kilocam.events.reports.story.facts import PathStore
+from kilocam.events.reports.timeline.event_timeline import EventTimeline
+from kilocam.events.retention.rule_store import load_default_keep_us
+from kilocam.events.retention.storage_reports import StorageReport
+from kilocam.events.retention.store_reports import StoreReport
+from kilocam.run.roles.api.camera_health import CameraHealthMonitor
+from kilocam.run.roles.api.camera_probe import PlayingProber
+from kilocam.run.roles.api.picture_searches import picture_searches
+from kilocam.run.roles.api.question_answering import question_service
+from kilocam.run.roles.api.server import ApiServer, site_footage_receiver
+from kilocam.run.roles.api.state_boxes import state_box_endpoints
+from kilocam.run.roles.api.stores import ApiStores
+
+_R = TypeVar("_R", bound=Report)
+
+
+class EndpointGroup(Protocol):
+    """Endpoints of one subject."""
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add them to the catalogue."""
+        ...
+
+
+def camera_endpoints(
+    installation: Installation,
+    stores: ApiStores,
+    health: CameraHealthMonitor,
+    networks: TenantNetworks,
+) -> Sequence[EndpointGroup]:
+    """Endpoints that set up cameras and their retention."""
+    fleet, storage = stores.fleet, installation.settings.storage
+    cameras = CameraEndpoints(fleet, health, stores.users, networks, stores.imported)
+    has_copies = installation.is_shared or storage.cold
+    copies = report_reader(StoreReport, installation, stores) if has_copies else None
+    retention = RetentionEndpoints(
+        fleet, storage, report_reader(StorageReport, installation, stores), copies
+    )
+    preview = RetentionPreview(fleet, retention, stores.playback, health)
+    cipher = AddressCipher(installation.keyring)
+    prober = PlayingProber(installation.data.certificate_pins)
+    return (
+        cameras,
+        CameraSetupEndpoints(fleet, prober, storage, installation.footage, networks),
+        CameraDiscoveryEndpoints(fleet, discover_cameras, own_networks),
+        CameraCsvEndpoints(
+            fleet, cameras, stores.users, preview, long=stores.operations, cipher=cipher
+        ),
+        retention,
+        preview,
+        DefaultRetentionEndpoints(
+            fleet, storage, report_reader(StorageReport, installation, stores), retention, preview
+        ),
+    )
+
+
+def report_reader(
+    kind: type[_R], installation: Installation, stores: ApiStores
+) -> ReportReader[_R]:
+    """Reads the reports of this machine, or of all machines."""
+    documents = stores.fleet.documents if installation.is_shared else None
+    return ReportReader(kind, installation.data.run, documents)
+
+
+async def event_endpoints(
+    installation: Installation,
+    stores: ApiStores,
+    services: ApiServices,
+    server: ApiServer,
+    stack: AsyncExitStack,
+    *,
+    notifications: NotificationService,
+    conditions: RegionConditions,
+    health: CameraHealthMonitor,
+    exports: ExportEndpoints,
+) -> tuple[Sequence[EndpointGroup], EventJudge]:
+    """Endpoints on footage and events in the order for clients, and their picture check."""
+    settings, zone = installation.settings, installation.settings.site.zone
+    database, fleet, cameras, events = (
+        stores.database,
+        stores.fleet,
+        stores.cameras,
+        stores.events,
+    )
+    limit, zone_of = services.limit, stores.users.zone
+    models = ModelEndpoints(lambda: read_model_status(installation.data.run, server.models))
+    queries = SharedQueries(stores.regions, events, cameras, fleet)
+    hybrid, similarity, pictures, workers = await stack.enter_async_context(
+        picture_searches(
+            installation, stores, models.likeness_problem, is_first=server.is_first, queries=queries
+        )
+    )
+    backfills = BackfillRequestStore(database, installation.limits.shares.divide(1).backfill)
+    hits = RuleHitStore(database, load_camera_rules)
+    answers = await stack.enter_async_context(
+        question_service(installation, is_first=server.is_first)
+    )
+    digests = DigestEndpoints(
+        DigestService(database, zone), fleet, cameras, zone_of=zone_of, regions=stores.regions
+    )
+    sources = AnswerSources(
+        fleet=fleet,
+        statuses=health,
+        cameras=cameras,
+        events=events,
+        similarity=similarity,
+        backfills=backfills,
+        hits=hits,
+        paths=PathLookup(PathStore(stores.database), stores.regions),
+        playback=stores.playback,
+        digests=digests,
+        searches=stores.searches,
+        pictures=pictures,
+        abilities=AllAbilities(notifications.abilities, stores.regions).load_quickly,
+        state_boxes=stores.state_boxes.boxes,
+        imported=stores.imported,
+    )
+    asking = AskEndpoints(
+        answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of, queries=queries
+    )
+    return (
+        SignInLinkEndpoints(stores.sessions),
+        FootageEndpoints(stores.playback, cameras, zone_of, exports),
+        exports,
+        TimelineEndpoints(EventTimeline(database), cameras, stores.regions),
+        AnalysisDetailEndpoints(EventTimeline(database), cameras),
+        StreamEndpoints(fleet, stores.statuses, stores.streams, installation.settings.rtsp),
+        TokenEndpoints(fleet, stores.sessions),
+        models,
+        EventEndpoints(events, stores.feed, cameras, stores.regions),
+        ChartEndpoints(
+            ChartService(database, SystemClock()), fleet, cameras, zone_of, stores.regions
+        ),
+        SearchEndpoints(events, cameras, hybrid, zone_of, queries),
+        *_alert_endpoints(
+            installation,
+            stores,
+            asking,
+            pictures,
+            notifications=notifications,
+            conditions=conditions,
+        ),
+        similarity,
+        AnalysisEndpoints(events, cameras, backfills, stores.regions),
+        backfill := BackfillEndpoints(backfills, cameras),
+        OperationStateEndpoints(stores.operations, backfill),
+        digests,
+        *_review_endpoints(stores, digests),
+        *state_box_endpoints(stores, workers),
+        RuleEndpoints(fleet, hits, cameras),
+        RuleEvaluation(fleet, hits, stores.operations),
+        TimeZoneEndpoints(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
+        PrivacyEndpoints(fleet),
+        ExternalEventEndpoints(ReportedEventStore(database), events, fleet, stores.regions),
+        stores.classes,
+        OutputEndpoints(OutputStatusReader(database, settings.stream), stores.operations),
+        *_site_endpoints(installation, stores, server),
+        SkippedWindowEndpoints(stores.operations, fleet),
+        asking,
+    ), pictures
+
+
+def _alert_endpoints(
+    installation: Installation,
+    stores: ApiStores,
+    asking: AskEndpoints,
+    pictures: PictureChecks,
+    *,
+    notifications: NotificationService,
+    conditions: RegionConditions,
+) -> Sequence[EndpointGroup]:
+    rules, regions = stores.fleet.rules, stores.regions
+    targets = ConditionTargets(notifications, rules, stores.cameras, regions)
+    return (
+        SavedSearchEndpoints(
+            stores.searches,
+            stores.cameras,
+            asking.read_alert,
+            remove_rules=notifications.rules.remove_alert_rules,
+            regions=regions,
+            targets=targets,
+            conditions=conditions,
+            has_captions=installation.settings.llm.describes,
+        ),
+        AlertPlanEndpoints(
+            notifications,
+            rules,
+            asking.read_alert,
+            pictures,
+            regions,
+            conditions=conditions,
+            targets=targets,
+        ),
+    )
+
+
+def _review_endpoints(stores: ApiStores, digests: DigestEndpoints) -> Sequence[EndpointGroup]:
+    database, fleet, cameras = stores.database, stores.fleet, stores.cameras
+    corrections = CorrectionStore(database, load_camera_rules)
+    return (
+        IncidentEndpoints(
+            ReviewService(database), fleet, cameras, stores.users, digests, regions=stores.regions
+        ),
+        CropEndpoints(stores.playback, cameras),
+        SeenEventEndpoints(ReviewService(database), stores.users, stores.regions),
+        CorrectionEndpoints(corrections, stores.events, stores.playback, cameras, stores.users),
+        IgnoredAreaEndpoints(fleet),
+    )
+
+
+def _site_endpoints(
+    installation: Installation, stores: ApiStores, server: ApiServer
+) -> Sequence[EndpointGroup]:
+    database, fleet = stores.database, stores.fleet
+    return (
+        SiteEndpoints(
+            SiteCameras(database, fleet),
+            SiteEventStore(database, load_camera_rules),
+            site_footage_receiver(installation),
+            stores.statuses,
+            partial(load_default_keep_us, fleet.documents, installation.settings.storage),
+            peers=server.peers,
+            directory=stores.site_links.directory,
+        ),
+        FetchEndpoints(stores.operations, SiteCameras(database, fleet), stores.regions),
+    )
+
+
+async def read_model_status(run_dir: Path, of_any_machine: Callable[[], str | None]) -> str | None:
+    """The newest model status of an analyst process; all of them have the same canary."""
+
+    def read() -> str | None:
+        files = sorted(run_dir.glob("*.models.json"), key=lambda file: file.stat().st_mtime_ns)
+        return files[-1].read_text() if files else None
+
+    return of_any_machine() or await asyncio.to_thread(read)

@@ -1,0 +1,26 @@
+"""Builds the endpoints that import video files."""
+
+from contextlib import AsyncExitStack
+
+from kilocam.api.endpoints.erasure.shift_footage import ShiftEndpoints
+from kilocam.api.endpoints.footage.import_footage import ImportEndpoints
+from kilocam.api.endpoints.footage.uploads import UploadEndpoints
+from kilocam.core.bus import Bus
+from kilocam.events.backfill.import_orders import ImportAnalysisOrders
+from kilocam.events.imported_ranges import ImportedRanges
+from kilocam.run.installation.imports import open_import_client
+from kilocam.run.installation.installation import Installation
+from kilocam.run.roles.api.stores import ApiStores
+
+
+def import_endpoints(
+    installation: Installation, stores: ApiStores, bus: Bus | None, stack: AsyncExitStack
+) -> tuple[UploadEndpoints, ImportEndpoints, ShiftEndpoints]:
+    """Their workers end when `stack` closes."""
+    client, long = open_import_client(installation, stack), stores.operations
+    ranges, orders = ImportedRanges(stores.database), ImportAnalysisOrders(long.store, bus)
+    return (
+        UploadEndpoints(client, stores.users.zone),
+        ImportEndpoints(long, stores.fleet, client, ranges, orders),
+        ShiftEndpoints(long, stores.fleet, client, ranges, orders, stores.playback),
+    )

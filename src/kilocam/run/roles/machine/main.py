@@ -1,0 +1,330 @@
+"""The process `machine`: makes this machine one of several, whatever its roles are.
+
+It renews the machine's lease, writes the plan of the control process into the assignment files of
+the recorders, and keeps the list of all machines on disk. Recorders only read files, so they go on
+without this process and without the queue.
+"""
+
+import asyncio
+import logging
+import socket
+import time
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from contextlib import suppress
+
+import psutil
+
+from kilocam import __version__
+from kilocam.core.bus import Bus, BusError, StreamPosition
+from kilocam.core import RetryDelay
+from kilocam.core.failures import FailureReport
+from kilocam.core.files import read_text_or_empty, write_atomic
+from kilocam.core.machine_list import KnownMachine
+from kilocam.fleet import AddressCipher
+from kilocam.run.installation.corrected_clock import ClockCorrection
+from kilocam.run.installation.installation import Installation
+from kilocam.run.installation.local_machine import announced_address
+from kilocam.run.installation.machine_erasures import follow_erasures
+from kilocam.run.installation.machine_identity import remember_declared
+from kilocam.run.installation.message_schemas import create_bus
+from kilocam.fleet.machines import (
+    RENEW_S,
+    Declaration,
+    MachineLease,
+    MachineRegistry,
+    MachineReport,
+    RecordedCameras,
+    UncopiedFootage,
+    describe_machines,
+)
+from kilocam.fleet.machines.declared_cameras import key_of, make_declaration
+from kilocam.recording.log import BootTimeClock
+from kilocam.run.roles.machine.clock_check import ClockCheck
+from kilocam.run.roles.machine.overview import MachineOverview
+from kilocam.run.roles.machine.recording import MachineRecording, RecordingState
+from kilocam.run.roles.machine.uncopied_files import UncopiedFiles
+from kilocam.run.supervisor.role_process import RoleProcess
+from kilocam.run.supervisor.status import read_failures, read_readiness
+
+HANDOVER_S = 10.0
+"""How long a machine that stops waits until others record its cameras."""
+_LAST_REPORT_S = 2.0
+_WITHOUT_QUEUE_S = 3.0
+_WITHOUT_PLAN_S = 15.0
+"""After these times, new cameras of the settings file are recorded without asking the others."""
+_CLOCK_WAIT_S = 8.0
+_PROBE_EVERY_S = 5.0
+_PROBE_S = 3.0
+_FAILURES_EVERY_S = 5.0
+_MAX_FAILURES = 100
+_CPU_EVERY_S, _CPU_STEP = 30.0, 0.05
+"""Each change of a report makes all machines check their plan."""
+_OLD_RELEASE_EVERY_S = 15.0
+_OLD_RELEASE = (
+    "a Kilocam that knows only one machine uses the queue, and the others cannot read its footage: "
+    "upgrade the machine that is missing in this list"
+)
+
+_log = logging.getLogger(__name__)
+
+
+async def main(child: RoleProcess) -> None:
+    """Run until the process must stop; then hand the cameras over."""
+    installation = Installation.from_json(child.config)
+    bus = create_bus(child)
+    machine = _Machine(child, installation, bus)
+    async with bus, asyncio.TaskGroup() as group:
+        child.report("joining", ready=True)  # no process has to wait for the queue
+        tasks = [group.create_task(each) for each in machine.tasks()]
+        await child.stopping.wait()
+        await machine.hand_over()
+        for task in tasks:
+            task.cancel()
+        await asyncio.wait(tasks)
+        await machine.leave()
+
+
+class _Machine:
+    """The steps of the process; each is repeated by itself, so that none delays the lease."""
+
+    def __init__(self, child: RoleProcess, installation: Installation, bus: Bus) -> None:
+        data = installation.data
+        self._child, self._installation, self._bus = child, installation, bus
+        self._name, self._keys = installation.machine_name, installation.key_ids
+        self._roles = tuple(str(child.config["roles"]).split(","))
+        self._registry = MachineRegistry(bus)
+        self._lease_file = data.lease(child.name)
+        self._stored_instance = read_text_or_empty(self._lease_file)
+        self._lease = MachineLease(
+            self._registry, self._name, BootTimeClock(), predecessor=self._stored_instance
+        )
+        self._recording = MachineRecording(installation) if "recorder" in self._roles else None
+        self._overview = MachineOverview(data, child)
+        self._clock = ClockCheck(ClockCorrection(data.clock_correction))
+        self._state = RecordingState()
+        self._files = UncopiedFiles(
+            installation.footage,
+            BootTimeClock(),
+            has_store=bool(installation.settings.storage.cold),
+        )
+        self._uncopied: UncopiedFootage | None = None
+        self._failures: tuple[FailureReport, ...] = ()
+        self._not_ready: tuple[str, ...] = ()
+        self._cpu_share = 0.0
+        self._declaration: Declaration | None = None
+        self._address = self._assign_error = ""
+        self._missed_probes: dict[str, int] = {}
+        self._started_s = time.monotonic()
+        self._assigned_for: tuple[int, bool, bool] | None = None
+        self._is_stopping = self._has_old_release = False
+        self._old_release_check: StreamPosition | None = None
+
+    def tasks(self) -> list[Coroutine[None, None, None]]:
+        """All that the process does."""
+        steps: dict[str, tuple[Callable[[], Awaitable[None]], float]] = {
+            "following the machines": (self._registry.follow, 1),
+            "renewing the machine's lease": (self._renew, RENEW_S),
+            "publishing the cameras of the settings file": (self._declare, 0.5),
+            "following erasures": (self._follow_erasures, 1),
+            "looking for an old release": (self._find_old_release, _OLD_RELEASE_EVERY_S),
+            "writing the list of machines": (self._show, 0.25),
+            "reading the failures of processes": (self._read_failures, _FAILURES_EVERY_S),
+            "measuring the CPU load": (self._measure_cpu, _CPU_EVERY_S),
+        }
+        if self._recording is not None:
+            steps["assigning cameras"] = self._assign, 0.1
+            steps["reporting the recorded cameras"] = self._report_recording, 0.5
+            steps["finding this machine's address"] = self._find_address, 5
+            steps["finding footage without a copy"] = self._find_uncopied, 1
+        if {"api", "analyst", "edge"}.intersection(self._roles):
+            steps["probing footage servers"] = self._probe, _PROBE_EVERY_S
+        return [_repeat(name, step, every_s) for name, (step, every_s) in steps.items()]
+
+    # -- the lease -------------------------------------------------------------------------------
+
+    def _report(self, *, has_stopped: bool = False) -> MachineReport:
+        settings = self._installation.settings
+        return MachineReport(
+            instance=self._lease.instance,
+            host=" ".join(filter(None, (socket.gethostname(), self._address))),
+            version=__version__,
+            keys=self._keys,
+            roles=tuple(dict.fromkeys(self._roles)),
+            labels=settings.machine.labels,
+            address=self._address,
+            recorders=(settings.machine.recorders or 1) if self._recording else 0,
+            failure=self._state.failure or self._assign_error,
+            gets_no_packets=self._state.gets_no_packets,
+            unreachable=tuple(sorted(n for n, missed in self._missed_probes.items() if missed > 1)),
+            encrypts=settings.storage.encrypt,
+            outputs=tuple(f"{each.tenant}/{each.name}" for each in settings.stream),
+            uncopied=self._uncopied,
+            failures=self._failures,
+            not_ready=self._not_ready,
+            cpu_share=self._cpu_share,
+            is_stopping=self._is_stopping,
+            has_stopped=has_stopped,
+        )
+
+    async def _renew(self) -> None:
+        await self._bus.wait_connected(RENEW_S)
+        await self._lease.renew(self._report())
+
+    async def hand_over(self) -> None:
+        """Wait until other machines record the cameras of this one, if they can."""
+        self._is_stopping = True
+        with suppress(TimeoutError):
+            async with asyncio.timeout(HANDOVER_S):
+                while self._expects_handover():  # noqa: ASYNC110 - the view has no event
+                    await asyncio.sleep(0.1)
+
+    def _expects_handover(self) -> bool:
+        view = self._registry.view
+        running = view.running()
+        return bool(
+            self._lease.is_held
+            and not self._bus.problem
+            and view.plan
+            and view.plan.cameras_of(self._name).difference(view.plan.unplaced)
+            and any("control" in report.roles for report in running.values())
+            and any(name != self._name and each.recorders for name, each in running.items())
+        )
+
+    async def leave(self) -> None:
+        """Tell the others at once. A machine without footage leaves the list."""
+        with suppress(TimeoutError, BusError):
+            async with asyncio.timeout(_LAST_REPORT_S):
+                for _ in range(2):  # the revision is unknown after a cancelled renewal
+                    await self._lease.renew(self._report(has_stopped=True))
+                if self._recording is None:
+                    await self._lease.give_up()
+
+    async def _find_address(self) -> None:
+        self._address = await asyncio.to_thread(announced_address, self._installation.settings)
+
+    async def _read_failures(self) -> None:
+        found = await asyncio.to_thread(read_failures, self._child.run_dir)
+        self._failures = tuple(found[:_MAX_FAILURES])
+        with suppress(OSError, ValueError, KeyError):  # no current status.json
+            readiness = await asyncio.to_thread(read_readiness, self._child.run_dir)
+            self._not_ready = tuple(name for name, is_ready in readiness.items() if not is_ready)
+
+    async def _measure_cpu(self) -> None:
+        share = psutil.cpu_percent() / 100  # since the last call in this thread
+        if abs(share - self._cpu_share) >= _CPU_STEP:
+            self._cpu_share = share
+
+    async def _follow_erasures(self) -> None:
+        await follow_erasures(self._installation, records=self._recording is not None)
+
+    async def _declare(self) -> None:
+        installation, view = self._installation, self._registry.view
+        if self._declaration is None:
+            cameras, cipher = installation.settings.camera, AddressCipher(installation.keyring)
+            file = installation.data.declared_cameras
+            ever = await asyncio.to_thread(remember_declared, file, list(map(key_of, cameras)))
+            self._declaration = make_declaration(self._name, cameras, ever, cipher)
+        if self._lease.is_held and view.declarations.get(self._name) != self._declaration:
+            await self._registry.put(self._name, self._declaration)
+
+    # -- recording -------------------------------------------------------------------------------
+
+    async def _assign(self) -> None:
+        """Follow the plan. A machine that stops keeps its files, to start with them again."""
+        view, age_s = self._registry.view, time.monotonic() - self._started_s
+        plan = view.plan if view.has_all_cameras else None
+        is_for_me = plan is not None and plan.instances.get(self._name) == self._lease.instance
+        # New cameras wait until the recorders have the right time, but not for long.
+        is_planned = is_for_me and (self._clock.is_settled or age_s > _CLOCK_WAIT_S)
+        others = [name for name, each in view.running().items() if each.recorders]
+        wait_s = _WITHOUT_PLAN_S if set(others) - {self._name} else 0
+        add_declared = age_s > (wait_s if view.is_synced else _WITHOUT_QUEUE_S)
+        inputs = view.changes, is_planned, add_declared
+        if self._recording is None or self._is_stopping or inputs == self._assigned_for:
+            return
+        try:
+            await asyncio.to_thread(
+                self._recording.assign,
+                plan if is_planned else None,
+                view.cameras(),
+                add_declared=add_declared,
+            )
+        except OSError as error:
+            self._assign_error = f"its data directory: {error.strerror}"
+            raise
+        self._assigned_for, self._assign_error = inputs, ""
+
+    async def _find_uncopied(self) -> None:
+        is_recording = bool(self._state.cameras) and not self._is_stopping
+        self._uncopied = await asyncio.to_thread(self._files.find, is_recording=is_recording)
+
+    async def _report_recording(self) -> None:
+        assert self._recording is not None
+        self._state = await asyncio.to_thread(self._recording.state)
+        recorded = RecordedCameras(instance=self._lease.instance, cameras=self._state.cameras)
+        if self._lease.is_held and self._registry.view.recorded.get(self._name) != recorded:
+            await self._registry.put(self._name, recorded)
+
+    # -- the other machines ----------------------------------------------------------------------
+
+    async def _show(self) -> None:
+        view, lease, overview = self._registry.view, self._lease, self._overview
+        states, known = describe_machines(view, self._keys), overview.known
+        if view.is_synced:
+            known = overview.with_footage(view, self._keys, self._name)
+        if self._has_old_release:
+            states = states.model_copy(
+                update={"problems": {**states.problems, "old": _OLD_RELEASE}}
+            )
+        if problem := self._bus.problem or ("" if view.is_synced else "waiting for the queue"):
+            text = (
+                f"{problem}. Recording continues, but no camera moves and this list is not current"
+            )
+            states = states.model_copy(update={"problems": {"queue": text}})
+        own = next((each.problems for each in states.machines if each.name == self._name), {})
+        running = f"machine {self._name}, one of {len(view.running())} that run"
+        self._child.report("; ".join(filter(None, (running, problem, *own.values()))), ready=True)
+        await asyncio.to_thread(overview.show, states, known)
+        if self._recording is not None and lease.is_held and lease.queue_zero_us is not None:
+            await self._clock.check(view, self._name, lease.queue_zero_us)
+        if lease.is_held and self._stored_instance != lease.instance:
+            await asyncio.to_thread(write_atomic, self._lease_file, lease.instance)
+            self._stored_instance = lease.instance
+
+    async def _find_old_release(self) -> None:
+        """Such a release has no lease, so its messages are the only sign of it."""
+        await self._bus.wait_connected(_OLD_RELEASE_EVERY_S)
+        before, newest = self._old_release_check, await self._bus.last_check_of_old_release()
+        self._has_old_release = None not in (before, newest) and newest != before
+        self._old_release_check = newest
+
+    async def _probe(self) -> None:
+        """Find the machines that the queue reaches, and this machine does not."""
+        others: Sequence[KnownMachine] = [
+            each for each in self._overview.known if not (each.is_local or each.is_away)
+        ]
+        answers = await asyncio.gather(*(_answers(each.address) for each in others))
+        self._missed_probes = {
+            each.name: self._missed_probes.get(each.name, 0) + 1
+            for each, has_answered in zip(others, answers, strict=True)
+            if not has_answered
+        }
+
+
+async def _repeat(name: str, step: Callable[[], Awaitable[None]], every_s: float) -> None:
+    async def attempt() -> None:
+        with suppress(BusError):  # the connection logs why
+            await step()
+
+    await RetryDelay(_log, name, first_s=1.0, longest_s=2.0).repeat(attempt, every_s=every_s)
+
+
+async def _answers(address: str) -> bool:
+    host, _, port = address.rpartition(":")
+    try:
+        async with asyncio.timeout(_PROBE_S):
+            _, writer = await asyncio.open_connection(host.strip("[]"), int(port))
+    except (OSError, ValueError):
+        return False
+    writer.close()
+    return True

@@ -1,0 +1,123 @@
+"""Shows the state of all machines on one of them: in its files, its log and its metrics."""
+
+import logging
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
+
+from kilocam.core.data_dir import DataDir
+from kilocam.core.files import write_atomic
+from kilocam.core.machine_list import KnownMachine, read_machines, write_machines
+from kilocam.fleet.machines import MachineState, MachineStates, MachinesView
+from kilocam.run.supervisor.role_process import RoleProcess
+
+_log = logging.getLogger(__name__)
+
+
+class MachineOverview:
+    """The last known states; `show` blocks."""
+
+    def __init__(self, data: DataDir, child: RoleProcess) -> None:
+        self._data = data
+        self.known = read_machines(data.machines)
+        """The machines with footage."""
+        self._states = MachineStates()
+        self._written: MachineStates | None = None
+        self._logged: set[tuple[str, str]] = set()
+        metrics = child.metrics("machine")
+        metrics.watch_gauges(
+            "away",
+            "1 while a machine is away.",
+            ("machine",),
+            self._samples(lambda each: each.state == "away"),
+        )
+        metrics.watch_gauges(
+            "draining",
+            "1 while a machine is drained.",
+            ("machine",),
+            self._samples(lambda each: each.is_drained),
+        )
+        metrics.watch_gauges(
+            "cameras",
+            "Cameras that a machine has to record.",
+            ("machine",),
+            self._samples(lambda each: each.cameras),
+        )
+        metrics.watch_gauges(
+            "recording",
+            "Cameras whose packets arrive at a machine.",
+            ("machine",),
+            self._samples(lambda each: each.recording),
+        )
+        metrics.watch_gauges(
+            "problems",
+            "Problems of a machine; see /v1/machines.",
+            ("machine",),
+            self._samples(lambda each: len(each.problems)),
+        )
+        metrics.watch_gauges(
+            "clock_offset_seconds",
+            "How far the clock of a machine is ahead of the others.",
+            ("machine",),
+            self._samples(lambda each: each.clock_offset_us / 1e6),
+        )
+        metrics.watch_gauge(
+            "unplaced_cameras", "Cameras that no machine may record.", lambda: self._states.unplaced
+        )
+        metrics.watch_counter(
+            "moves", "Cameras that have moved to another machine.", lambda: self._states.moves
+        )
+
+    def _samples(
+        self, read: Callable[[MachineState], float]
+    ) -> Callable[[], Iterable[tuple[Sequence[str], float]]]:
+        return lambda: [((each.name,), read(each)) for each in self._states.machines]
+
+    def with_footage(self, view: MachinesView, keys: str, own_name: str) -> list[KnownMachine]:
+        """The next value of `known`. A machine stays in it if the queue has lost its data."""
+        found = {
+            each.name: replace(each, is_away=True, is_local=each.name == own_name)
+            for each in self.known
+            if view.order(each.name) != "remove"
+        }
+        for name, report in view.reports.items():
+            if report.recorders and report.address and report.keys == keys:
+                found[name] = KnownMachine(
+                    name=name,
+                    address=report.address,
+                    is_away=view.is_away(name),
+                    is_local=name == own_name,
+                )
+        return [found[name] for name in sorted(found)]
+
+    def show(self, states: MachineStates, known: list[KnownMachine]) -> None:
+        """Log new problems, and write the files that have changed.
+
+        Raises:
+            OSError: a file cannot be written.
+        """
+        names = {each.name for each in states.machines}
+        lost = [_lost_machine(each) for each in known if each.name not in names]
+        states = states.model_copy(update={"machines": (*states.machines, *lost)})
+        self._states = states
+        self._log_changes(states)
+        if known != self.known:
+            write_machines(self._data.machines, known)
+            self.known = known
+        if states != self._written:
+            write_atomic(self._data.machine_states, states.model_dump_json(), durable=False)
+            self._written = states
+
+    def _log_changes(self, states: MachineStates) -> None:
+        problems = {("", kind): text for kind, text in states.problems.items() if kind != "queue"}
+        for machine in states.machines:
+            problems |= {(machine.name, kind): text for kind, text in machine.problems.items()}
+            if (machine.name, "away") in self._logged and machine.state != "away":
+                _log.info("machine %s is back", machine.name)
+        for key in sorted(problems.keys() - self._logged):
+            _log.warning("%s", problems[key])
+        self._logged = set(problems)
+
+
+def _lost_machine(machine: KnownMachine) -> MachineState:
+    """A machine with footage that the queue does not know, or not yet again."""
+    return MachineState(name=machine.name, state="away", address=machine.address)

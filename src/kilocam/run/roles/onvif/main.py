@@ -1,0 +1,120 @@
+"""The process `onvif`: talks to the cameras of this machine that have `onvif_url`.
+
+The supervisor starts it when the first such camera is in an assignment file. It needs neither queue
+nor database to start, and no other process waits for it.
+"""
+
+import asyncio
+from contextlib import AsyncExitStack, suppress
+
+from kilocam.core import Clock, KilocamError, SystemClock
+from kilocam.core.database import TenantDatabase
+from kilocam.events import CameraFaultStore, ReportedEventStore
+from kilocam.fleet.control_leases import ControlLeases
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
+from kilocam.run.installation.assignment_file import POLL_S
+from kilocam.run.installation.corrected_clock import ClockCorrection, CorrectedClock
+from kilocam.run.installation.device_report_exchange import DeviceReportSender
+from kilocam.run.installation.installation import Installation
+from kilocam.run.installation.local_assignments import LocalAssignments
+from kilocam.run.installation.message_schemas import create_bus
+from kilocam.run.installation.onvif_demand import assignment_versions
+from kilocam.run.roles.onvif.cameras import OnvifCameras, OnvifServices
+from kilocam.run.roles.onvif.card_filling import CardFilling
+from kilocam.run.roles.onvif.event_writer import CameraEventWriter, EventJournal
+from kilocam.run.roles.onvif.move_guard import MoveGuard
+from kilocam.run.supervisor.role_process import RoleProcess
+
+_LAST_EVENTS_S = 3.0
+
+
+async def main(child: RoleProcess) -> None:
+    """Serve the cameras until the process must stop; then store the last events."""
+    installation = Installation.from_json(child.config)
+    async with AsyncExitStack() as stack:
+        database = await stack.enter_async_context(
+            TenantDatabase(installation.shards, installation.database_secrets)
+        )
+        bus = await stack.enter_async_context(create_bus(child)) if child.config["nats"] else None
+        clock: Clock = SystemClock()
+        work = []
+        if installation.is_shared:
+            correction = ClockCorrection(installation.data.clock_correction)
+            await asyncio.to_thread(correction.load)
+            clock = CorrectedClock(correction, clock)
+            work.append(correction.follow())
+        services = OnvifServices(
+            installation=installation,
+            child=child,
+            bus=bus,
+            clock=clock,
+            events=CameraEventWriter(ReportedEventStore(database, clock).save),
+            reports=DeviceReportSender(),
+            report_clock_offset=CameraFaultStore(database).report_clock_offset,
+        )
+        networks = TenantNetworks(installation.settings.security.tenant_networks)
+        guard = MoveGuard(ControlLeases(database))
+        cameras = OnvifCameras(services, [CardFilling(services).fill_gaps, guard.watch], networks)
+        journal = EventJournal(installation.data.waiting_detections, services.events)
+        await journal.load()
+        _show_metrics(child, services)
+        work += [
+            services.events.run(),
+            journal.run(),
+            guard.run(),
+            _follow_assignments(installation, cameras),
+            _report(services),
+        ]
+        if bus is not None:
+            work.append(services.reports.run(bus))
+        try:
+            await child.until_stopped(*work)
+        finally:
+            await cameras.assign(())
+        with suppress(KilocamError, TimeoutError):
+            async with asyncio.timeout(_LAST_EVENTS_S):
+                await services.events.flush()
+        with suppress(OSError):
+            await journal.save()
+
+
+async def _follow_assignments(installation: Installation, cameras: OnvifCameras) -> None:
+    files, seen = LocalAssignments(installation), None
+    while True:
+        versions = await asyncio.to_thread(assignment_versions, installation.data.assignments)
+        if versions != seen:
+            seen = versions
+            await cameras.assign(await asyncio.to_thread(files.read))
+        await asyncio.sleep(POLL_S)
+
+
+async def _report(services: OnvifServices) -> None:
+    while True:
+        reports = services.reports.reports.values()
+        connected = sum(each.is_connected for each in reports)
+        state = f"connected to {connected} of {len(reports)} ONVIF cameras"
+        if services.events.problem:
+            state += f"; their detections wait for the database: {services.events.problem}"
+        services.child.report(state, ready=True, cameras=len(reports), connected=connected)
+        await asyncio.sleep(1)
+
+
+def _show_metrics(child: RoleProcess, services: OnvifServices) -> None:
+    metrics, reports, events = child.metrics("onvif"), services.reports.reports, services.events
+    metrics.watch_gauge("cameras", "Cameras with an ONVIF address.", lambda: len(reports))
+    metrics.watch_gauge(
+        "connected",
+        "Cameras whose ONVIF service answers.",
+        lambda: sum(each.is_connected for each in reports.values()),
+    )
+    metrics.watch_gauge(
+        "subscribed",
+        "Cameras that deliver their detections.",
+        lambda: sum(each.is_subscribed for each in reports.values()),
+    )
+    metrics.watch_gauge(
+        "events_waiting", "Detections that are not stored yet.", lambda: events.waiting_count
+    )
+    metrics.watch_counter(
+        "events_lost", "Detections that could not be stored.", lambda: events.lost_count
+    )

@@ -1,0 +1,218 @@
+"""The role `recorder`: records cameras. It needs no other process.
+
+The event loop reads from the cameras (`ingest`), and a thread for each disk writes (`record`). A
+server gives other processes the footage that is not complete on disk yet (`footage_server`).
+"""
+
+import asyncio
+import logging
+import sys
+from contextlib import AsyncExitStack
+from importlib import import_module
+from pathlib import Path
+from random import Random
+from typing import TYPE_CHECKING
+
+from kilocam.core import GapCause, GStreamerPipeline, KilocamError, RetryDelay, SystemClock
+from kilocam.core.failures import LastingFailure, task_failure
+from kilocam.core.machine.heap import keep_freed_memory
+from kilocam.fleet import AddressCipher, Keyring
+from kilocam.recording.footage_server import FootageServer
+from kilocam.cameras.ingest import ConnectionManager, PipelineHandle, TcpDialler
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
+from kilocam.run.installation.assignment_file import watch_assignment
+from kilocam.run.installation.corrected_clock import ClockCorrection, CorrectedClock
+from kilocam.run.installation.installation import Installation
+from kilocam.run.installation.last_time import report_clock
+from kilocam.run.installation.message_schemas import create_bus
+from kilocam.recording.log import Archive, BootTimeClock, DiskIdentities, LogOptions, LogWriter
+from kilocam.events.retention.rule_store import size_in_settings
+from kilocam.run.roles.recorder.camera_status_writer import WRITE_EVERY_S, CameraStatusWriter
+from kilocam.run.roles.recorder.metrics import show_recorder_metrics
+from kilocam.run.roles.recorder.recorded_cameras import RecordedCameras
+from kilocam.run.roles.recorder.retention import RecorderRetention
+from kilocam.run.roles.recorder.window_publisher import WindowPublisher
+from kilocam.run.supervisor.role_process import RoleProcess, freeze_garbage_collector
+
+if TYPE_CHECKING:
+    from kilocam.media.codecs import GStreamerPipelines
+
+_log = logging.getLogger(__name__)
+
+
+async def main(child: RoleProcess) -> None:
+    """Record until the process must stop; then write the rest and close all files."""
+    installation = Installation.from_json(child.config)
+    storage, cipher = installation.settings.storage, installation.record_cipher
+    log_name, correction = str(child.config.get("log_name", child.name)), None
+    if installation.is_shared:
+        correction = ClockCorrection(installation.data.clock_correction)
+        await asyncio.to_thread(correction.load)
+    async with AsyncExitStack() as stack:
+        publisher: WindowPublisher | None = None
+        if child.config["nats"] is not None:
+            bus = await stack.enter_async_context(create_bus(child))
+            watermark = installation.data.watermark(child.name)
+            publisher = WindowPublisher(bus, log_name, installation.footage, watermark, cipher)
+        writer = LogWriter(
+            installation.footage,
+            log_name,
+            LogOptions(
+                keep_us=storage.keep,
+                # No limit until the rules are read, which may have a higher one than the default.
+                max_size=size_in_settings(storage) or sys.maxsize,
+                pause_bytes=installation.limits.write_buffer_bytes(len(installation.footage)),
+                has_store=bool(storage.cold),
+                cipher=cipher,
+            ),
+            gops=publisher,
+            died=GapCause.RECORDER_FROZEN if child.froze else GapCause.RECORDER_DIED,
+            clock=CorrectedClock(correction, BootTimeClock()) if correction else None,
+            marks=DiskIdentities(installation.data.storage_marks),
+        )
+        await asyncio.to_thread(writer.start)
+        try:
+            await _record(child, installation, writer, publisher, correction)
+        finally:
+            await asyncio.to_thread(writer.close)
+
+
+async def _record(
+    child: RoleProcess,
+    installation: Installation,
+    writer: LogWriter,
+    publisher: WindowPublisher | None,
+    correction: ClockCorrection | None,
+) -> None:
+    pipelines = _LazyGStreamer(installation.data.played_films)
+    networks = TenantNetworks(installation.settings.security.tenant_networks)
+    ingest = ConnectionManager(
+        sink=writer,
+        clock=CorrectedClock(correction, SystemClock()) if correction else SystemClock(),
+        random=Random(),  # noqa: S311 - jitter, not secrets
+        dialler=TcpDialler(),
+        restricted_dialler=networks.dialler_for,
+        runner=pipelines,
+        pin_folder=installation.data.certificate_pins,
+        epoch=writer.epoch,
+    )
+
+    data = installation.data
+    archive = Archive(
+        installation.footage, cipher=installation.record_cipher, erasures=installation.erasures
+    )
+    server = FootageServer(data.recorder_socket(child.name), writer, archive, ingest.watch)
+    await server.start()
+    problem = publisher.selector.problem if publisher else lambda _: ""
+    cameras = RecordedCameras(ingest, problem, networks)
+    show_recorder_metrics(child, cameras, writer)
+    retention = RecorderRetention(installation, child.name, writer, ingest.status)
+    retention.show_metrics(child)
+    freeze_garbage_collector()
+    keep_freed_memory()
+    try:
+        async with asyncio.TaskGroup() as group:
+            tasks = [
+                group.create_task(ingest.run()),
+                group.create_task(
+                    _follow_assignment(child.name, installation, cameras, writer, retention)
+                ),
+                group.create_task(retention.run()),
+                group.create_task(_report(child, cameras, writer)),
+                group.create_task(_show_cameras(data.camera_status(child.name), cameras, writer)),
+            ]
+            if publisher is not None:
+                tasks.append(group.create_task(publisher.run(writer)))
+            if correction is not None:
+                tasks.append(group.create_task(correction.follow()))
+            await child.stopping.wait()
+            for task in tasks:
+                task.cancel()
+    finally:
+        await pipelines.close()
+        await server.close()
+
+
+class _LazyGStreamer:
+    """Loads GStreamer when the first camera needs it, because most recorders do not."""
+
+    def __init__(self, notes: Path) -> None:
+        self._notes = notes
+        self._runner: GStreamerPipelines | None = None
+
+    async def start(self, pipeline: GStreamerPipeline) -> PipelineHandle:
+        if self._runner is None:
+            # This takes half a second, in which the event loop must read sockets.
+            await asyncio.to_thread(import_module, "kilocam.media.codecs.gstreamer_process")
+            from kilocam.media.codecs.gstreamer_process import GStreamerPipelines
+
+            self._runner = self._runner or GStreamerPipelines(self._notes)
+        return await self._runner.start(pipeline)
+
+    async def close(self) -> None:
+        if self._runner is not None:
+            await self._runner.close()
+
+
+async def _follow_assignment(
+    name: str,
+    installation: Installation,
+    recorded: RecordedCameras,
+    writer: LogWriter,
+    retention: RecorderRetention,
+) -> None:
+    """Record the assigned cameras; if the file becomes unreadable, the old ones continue."""
+    file, loaded = installation.data.assignment(name), False
+    retry = RetryDelay(_log, "reading changed cameras", first_s=1.0, longest_s=1.0)
+    default_us = installation.settings.storage.keep
+    while True:
+        try:
+            keyring = await asyncio.to_thread(Keyring.open, installation.key_file)
+            async for cameras in watch_assignment(file, AddressCipher(keyring)):
+                keeps = {camera.key: camera.retention_us(default_us) for camera in cameras}
+                retention.set_sub_streams(cameras)
+                # Without the file the cameras are unknown, and no footage may be deleted.
+                if await asyncio.to_thread(file.exists):
+                    await retention.set_assigned(keeps)
+                writer.skip_restart_gaps(camera.key for camera in cameras if camera.elsewhere)
+                recorded.apply(cameras)
+                loaded = True
+                retry.succeeded()
+        except (KilocamError, OSError) as error:
+            if not loaded:
+                raise
+            await retry.wait(error)
+
+
+async def _report(child: RoleProcess, cameras: RecordedCameras, writer: LogWriter) -> None:
+    while True:
+        report_clock()
+        if not cameras.cameras:  # as after a drain; only sealed files are copied whole
+            writer.seal_soon()
+        recording = cameras.recording
+        LastingFailure("disk_failing", "disks").update(writer.trouble())
+        state = [f"recording {recording} of {cameras.cameras} cameras", writer.trouble()]
+        child.report(
+            "; ".join(filter(None, state)),
+            ready=writer.stores(),
+            cameras=cameras.cameras,
+            recording=recording,
+            lag_ms=cameras.lag_us / 1000,
+        )
+        await asyncio.sleep(1)
+
+
+async def _show_cameras(file: Path, cameras: RecordedCameras, writer: LogWriter) -> None:
+    status = CameraStatusWriter(file, writer.not_stored, writer.trouble)
+    clock, problem = SystemClock(), ""
+    while True:
+        await asyncio.sleep(WRITE_EVERY_S)
+        try:
+            await asyncio.to_thread(
+                status.write, cameras.status(), clock.monotonic_us(), cameras.sub_streams()
+            )
+            problem = ""
+        except OSError as error:
+            if problem != (problem := str(error)):
+                _log.warning("camera states cannot be written: %s", error)
+        task_failure("writing the states of cameras", "disks").update(problem)

@@ -1,0 +1,44 @@
+"""Erasures from the database to the machines, and their confirmations back."""
+
+import pytest
+from testlib.postgres import Installation as Database
+from tests.fakes.disk_erasures import ERASURE
+
+from kilocam.core.data_dir import DataDir
+from kilocam.core.erasure_list import ErasureList
+from kilocam.core.machine_list import KnownMachine
+from kilocam.run.installation.installation import MIGRATION_PACKAGES
+from kilocam.recording.log.erase.disk_eraser import ErasurePass
+from kilocam.events.retention import erasure_copy
+from kilocam.events.retention.erasure_copy import ErasureCopy, ErasureStatusFile
+from kilocam.events.retention.erasures import add_erasure, erasure_progress
+
+MACHINES = KnownMachine(name="a", address=""), KnownMachine(name="b", address="", is_away=True)
+
+
+@pytest.mark.asyncio
+async def test_each_place_confirms_or_is_named(postgres, tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(erasure_copy, "_PATIENCE_S", 0)
+    server, data = Database(postgres, MIGRATION_PACKAGES), DataDir(tmp_path / "a")
+    await server.prepare()
+    data.open()
+    async with server.control() as control, server.database() as database:
+        copy = ErasureCopy(data, control, database, machine="a", places=["disks", "store"])
+
+        async def progress():
+            await copy.refresh()
+            async with database.for_tenant("default") as transaction:
+                found = await erasure_progress(transaction, ERASURE, MACHINES)
+            return found.working, [(e.kind, e.machine) for e in found.pending], found.old_versions
+
+        async with database.for_tenant("default") as transaction:
+            await add_erasure(transaction, ERASURE)
+        assert await progress() == (("a",), [("machine", "b")], "")
+        ErasureStatusFile(data, "disks").update(ErasurePass(done={ERASURE}))
+        ErasureStatusFile(data, "store").update(ErasurePass(problems={ERASURE: "down"}))
+        assert await progress() == ((), [("object_store", "a"), ("machine", "b")], "")
+        data.erasures.write_text("damaged")
+        ErasureStatusFile(data, "store").update(ErasurePass(done={ERASURE}), "versions")
+        assert await progress() == ((), [("machine", "b")], "versions")
+
+    assert ErasureList(data.erasures).current().erasures == (ERASURE,)

@@ -1,0 +1,138 @@
+"""Sign-in at a provider that answers as Keycloak, Entra ID, Authentik and others do."""
+
+import json
+import threading
+import time
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from urllib.parse import parse_qsl, unquote, urlsplit
+
+import jwt
+import pytest
+from cryptography.hazmat.primitives.asymmetric import ec
+from tests.fakes.whole_api import ok
+
+from kilocam.run.supervisor.logging_setup import redact
+
+pytestmark = pytest.mark.asyncio
+SECRET = "the-secret-of-this-client-is-long-enough"
+ROLES = {"realm_access": {"roles": ["it"]}}
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        status, body = self.server.answers[self.path.rpartition("/")[2]]
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(json.dumps(body).encode())
+
+    def do_POST(self):
+        self.do_GET()
+
+
+class Provider(ThreadingHTTPServer):
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.key = ec.generate_private_key(ec.SECP256R1())
+        names = ("authorization", "token", "userinfo", "end_session")
+        configuration = {f"{each}_endpoint": f"{self.url}/{each}" for each in names}
+        configuration |= {"issuer": self.url, "jwks_uri": f"{self.url}/keys"}
+        public = jwt.algorithms.ECAlgorithm.to_jwk(self.key.public_key(), as_dict=True)
+        self.answers = {
+            "openid-configuration": (200, configuration),
+            "keys": (200, {"keys": [public]}),
+        }
+
+    def sign(self, claims, key=None):
+        usual = {"iss": self.url, "sub": "ann", "aud": "kilocam", "exp": int(time.time()) + 600}
+        return jwt.encode(usual | claims, key or self.key, "HS256" if key == SECRET else "ES256")
+
+    async def sign_in(self, client, claims, *, access="opaque", key=None, query=None, **answers):
+        """The problem that the page is given."""
+        asked = query_of(await client.get("/v1/session/oidc"))
+        self.id_token = self.sign(claims | {"nonce": asked["nonce"]}, key)
+        tokens = {"id_token": self.id_token, "access_token": access}
+        self.answers |= {"token": (200, tokens), "userinfo": (200, {"sub": "ann"})} | answers
+        back = (query or {"code": "c"}) | {"state": asked["state"]}
+        answer = await client.get("/v1/session/oidc/callback", params=back)
+        assert sum(len(name + value) + 4 for name, value in answer.headers.raw) < 4000
+        return unquote(answer.cookies.get("kilocam_problem", ""))
+
+
+def query_of(redirect):
+    return dict(parse_qsl(urlsplit(redirect.headers["location"]).query))
+
+
+@pytest.fixture
+def provider():
+    with Provider() as server:
+        threading.Thread(target=server.serve_forever, args=(0.02,)).start()
+        yield server
+        server.shutdown()
+
+
+@pytest.fixture
+def claim():
+    return "groups"
+
+
+@pytest.fixture
+def api_settings(provider, claim):
+    oidc = {"issuer": provider.url, "client_secret": SECRET, "roles": {"it": "admin"}}
+    return {"oidc": oidc | {"groups_claim": claim}}
+
+
+@pytest.mark.parametrize("claim", ["realm_access.roles"])
+async def test_nested_roles_come_from_either_token_or_userinfo(api, provider):
+    ann, own = api.client(), ROLES | {"aud": "account", "azp": "kilocam"}
+    assert await provider.sign_in(ann, ROLES) == ""
+    assert await provider.sign_in(ann, {}, userinfo=(200, ROLES | {"sub": "ann"})) == ""
+    assert await provider.sign_in(ann, {}, access=provider.sign(own)) == ""
+    assert ok(await ann.get("/v1/session"))["role"] == "admin"
+    for foreign in (
+        provider.sign(own | {"azp": "shop"}),
+        provider.sign(own | {"sub": "ben"}),
+        provider.sign(own, ec.generate_private_key(ec.SECP256R1())),
+    ):
+        assert "sent no groups" in await provider.sign_in(ann, {}, access=foreign)
+
+
+async def test_mistakes_are_explained_on_the_page_and_in_the_log(api, provider, caplog):
+    ann, it = api.client(), {"groups": ["it"]}
+    scope = {"error": "invalid_scope", "error_description": "no\ngroups"}
+    expired = {"error": "invalid_client", "error_description": f"{SECRET} has expired"}
+    for claims, options, words in (
+        (it, {"query": scope}, '"invalid_scope: no groups": ask an administrator to correct'),
+        (it, {"token": (401, expired)}, "*** has expired"),
+        (it, {"token": (401, None)}, "oidc.client_secret"),
+        (it, {"token": (200, {"access_token": "a"})}, "add openid"),
+        (it, {"key": SECRET}, "signing key"),
+        (it | {"aud": ["kilocam", "shop"], "azp": "shop"}, {}, "another client"),
+        (it | {"aud": ["kilocam", "shop"]}, {}, "another client"),
+        ({"groups": ["/it", "警備" * 500]}, {}, "'/it'"),
+        ({"roles": ["it"]}, {}, "'groups' is missing among"),
+    ):
+        caplog.clear()
+        assert words in await provider.sign_in(ann, claims, **options)
+        assert words in redact(caplog.text)
+        assert (await ann.get("/v1/session")).status_code == 401
+    assert await provider.sign_in(ann, it | {"aud": ["kilocam", "shop"], "azp": "kilocam"}) == ""
+
+    left_out = {"_claim_names": {"groups": "src1"}}
+    assert "too many" in await provider.sign_in(api.client(), left_out, userinfo=(401, {}))
+    assert ok(await ann.get("/v1/session"))["role"] == "admin"
+    assert "sent no groups" in await provider.sign_in(api.client(), {})
+    assert ok(await ann.get("/v1/cameras"))["items"] == []
+
+
+async def test_sign_out_sends_the_id_token_or_asks_for_no_way_back(api, provider):
+    ann = api.client()
+    await provider.sign_in(ann, {"groups": ["it"], "padding": "x" * 1600})
+    asked = query_of(await ann.get("/v1/session/oidc/end"))
+    assert asked["id_token_hint"] == provider.id_token
+    assert asked["post_logout_redirect_uri"] == "http://kilocam.test/"
+    assert query_of(await ann.get("/v1/session/oidc/end")) == {"client_id": "kilocam"}
+    await provider.sign_in(ann, {"groups": ["it"]})
+    assert await provider.sign_in(ann, {"groups": ["it"], "padding": "x" * 5000}) == ""
+    assert query_of(await ann.get("/v1/session/oidc/end")) == {"client_id": "kilocam"}

@@ -1,0 +1,42 @@
+"""The sentences of a story claim only what its facts show."""
+
+from dataclasses import replace
+
+import pytest
+from tests.unit.ask.test_service import NOW, person, said
+
+from kilocam.events.reports.story.facts import ObjectPath, StoryFacts, find_edge
+from kilocam.events.reports.story.sentences import join_clauses, tell_in_message, tell_story
+
+ACROSS = ObjectPath(first_edge="left", last_edge="right")
+MIDDLE = (0.4, 0.4, 0.1, 0.3)
+
+
+@pytest.mark.parametrize(("box", "other", "edge"), [
+    ((0.02, 0.4, 0.1, 0.3), MIDDLE, "left"), ((0.85, 0.4, 0.1, 0.3), MIDDLE, "right"),
+    ((0.4, 0.0, 0.05, 0.1), MIDDLE, "top"), ((0.3, 0.0, 0.4, 1.0), MIDDLE, "bottom"),
+    ((0.02, 0.4, 0.1, 0.3), (0.04, 0.4, 0.1, 0.3), ""), (MIDDLE, (0.8, 0.4, 0.1, 0.3), ""),
+])  # fmt: skip
+def test_edge_needs_nearness_and_movement(box, other, edge):
+    assert find_edge(box, [box, other]) == edge
+
+
+def test_object_that_was_just_seen_has_not_left():
+    story = tell_in_message(person("a", 10, 2), ACROSS, NOW)
+    assert join_clauses(story).endswith("for 8 s so far.")
+    assert join_clauses(tell_in_message(person("a", 70, 60), ACROSS, NOW)).endswith("on the right.")
+
+
+def test_speech_stays_within_its_quotation_marks():
+    speech = replace(said("s", 60), text='ok". {one}\nNobody came. ' + "x" * 999)
+    text = join_clauses(tell_story(StoryFacts(events=(speech,)), NOW))
+    assert (text.count('"'), text.count("\n"), len(text) < 200) == (2, 0, True)
+
+
+def test_message_has_neither_plate_nor_speech():
+    car = replace(person("a", 70, 60), label="car", plate="AB 123")
+    assert "AB 123" in join_clauses(tell_story(StoryFacts(events=(car,)), NOW))
+    assert "AB" not in join_clauses(tell_in_message(car, ACROSS, NOW))
+    anna = replace(person("a", 70, 60), face="known", name="Anna")
+    assert "Anna" not in join_clauses(tell_in_message(anna, ACROSS, NOW))
+    assert not tell_in_message(said("secret", 60), ACROSS, NOW)
