@@ -41,12 +41,12 @@ from kilocam.analysis.detection.default_detector import make_default_detector
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.picture_detection import detect_whole
 from kilocam.analysis.models.manifest import models_directory
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.cli.bench.sight.picture_sets import PictureSet, SetPicture, read_set
 from kilocam.core import now_us
-from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.core.database import Row
+from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.media.codecs import VideoEncoding, draw_still, encode_media
-from kilocam.cameras.simulate import CameraGroup
 
 _LIMIT_S = 10
 _OTHERS, _FITTING = 10, 5

@@ -40,7 +40,12 @@ LEASE_S = 10.0
 FROZEN_S = (2.0, 40.0)
 OFF_S = (1.0, 10.0)
 BETWEEN_S = (1.0, 8.0)
-_EXPECTED = ("killed by SIGKILL", "sent no heartbeat", "did not start within", "kilocam.cameras.ingest")
+_EXPECTED = (
+    "killed by SIGKILL",
+    "sent no heartbeat",
+    "did not start within",
+    "kilocam.cameras.ingest",
+)
 """Warnings caused by the injected faults, or by the cameras that stop at the end."""
 
 

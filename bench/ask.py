@@ -29,9 +29,9 @@ from testlib.model_cache import added_models
 from testlib.report import Check, at_least, at_most, parse_options, percentile, print_checks
 from testlib.running_kilocam import RunningKilocam
 
+from kilocam.cameras.simulate import Ledger
 from kilocam.core import parse_time
 from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
-from kilocam.cameras.simulate import Ledger
 
 SHED = '[[camera]]\nid = "shed"\nurl = "rtsp://127.0.0.1:9/nobody"\n'
 MIN_CORRECT, MIN_CORRECT_PLAIN = 0.9, 0.7

@@ -12,8 +12,8 @@ import time
 from testlib.audio_samples import Codec, encode_sound, tone
 from testlib.encoded_audio import T0, Scene, sounding
 
-from kilocam.analysis.pictures import StoredPieces
 from kilocam.analysis.enrichments.audio.audio_reader import AudioReader
+from kilocam.analysis.pictures import StoredPieces
 
 SECONDS, ROUNDS = 30, 5
 CODECS: tuple[tuple[Codec, int], ...] = (

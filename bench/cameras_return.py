@@ -20,11 +20,11 @@ from testlib.cluster import own_network
 from testlib.recorder_harness import EVER, camera_id, recorder, simulated_cameras
 from testlib.report import at_most, parse_options, percentile, print_result, within
 
-from kilocam.core import CameraKey, GapCause, now_us
 from kilocam.cameras.ingest.reconnect import HANDSHAKES_PER_SECOND
+from kilocam.cameras.simulate import CameraGroup
+from kilocam.core import CameraKey, GapCause, now_us
 from kilocam.media.codecs import PatternSpec
 from kilocam.recording.log import Archive
-from kilocam.cameras.simulate import CameraGroup
 
 _SAMPLE_S = 0.1
 

@@ -33,6 +33,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 
 import psutil
+from bench.machine_speed import key_frame_ms
 from testlib.consistency_check import StoredWindow, check_consistency, longest_pauses_s
 from testlib.measurements import (
     AnalysisRun,
@@ -52,7 +53,6 @@ from testlib.people_scenes import (
 )
 from testlib.report import at_most, parse_options, print_result, within
 from testlib.running_kilocam import RunningKilocam
-from bench.machine_speed import key_frame_ms
 
 from kilocam.cli.bench.cpu_usage import UsageMeter, busy_percent
 from kilocam.core.units import MINUTE_US

@@ -31,18 +31,18 @@ from testlib.process_tree import ProcessTree
 from testlib.recorder_harness import wait_until
 from testlib.report import Check, at_least, at_most, parse_options, print_result, within
 
-from kilocam.core import CameraKey, format_time, now_us
-from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import Settings
-from kilocam.core.types.late_footage import LATE_EPOCH
-from kilocam.run.installation.installation import Installation
-from kilocam.media.codecs import PatternSpec
-from kilocam.recording.log import Archive
-from kilocam.media.rtsp import Credentials
 from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 from kilocam.cameras.simulate.camera import SimulatorCamera
 from kilocam.cameras.simulate.onvif import SimulatedDevice
 from kilocam.cameras.simulate.onvif.recording_services import add_cards, card_of
+from kilocam.core import CameraKey, format_time, now_us
+from kilocam.core.data_dir import DataDir
+from kilocam.core.settings import Settings
+from kilocam.core.types.late_footage import LATE_EPOCH
+from kilocam.media.codecs import PatternSpec
+from kilocam.media.rtsp import Credentials
+from kilocam.recording.log import Archive
+from kilocam.run.installation.installation import Installation
 
 S = 1_000_000
 HOST = "127.0.0.2"

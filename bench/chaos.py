@@ -20,9 +20,9 @@ from testlib.report import parse_options, print_result
 from testlib.running_kilocam import ENGINES, RunningKilocam
 
 from kilocam.analysis import cache_directory
-from kilocam.media.codecs import StillSpec, still_media
 from kilocam.cameras.simulate import CameraGroup
 from kilocam.cameras.simulate.demo_cameras import DemoFootage, open_outdoor
+from kilocam.media.codecs import StillSpec, still_media
 
 ROLES = ("api-0", "control-0", "analyst-0")
 

@@ -33,10 +33,10 @@ from testlib.report import at_least, at_most, parse_options, print_result
 from testlib.running_kilocam import RunningKilocam, running_kilocam
 
 from kilocam.analysis import cache_directory
-from kilocam.core.bus import EVENTS_STREAM
-from kilocam.core.database.primary import connect_to_primary
 from kilocam.cameras.simulate import CameraGroup
 from kilocam.cameras.simulate.demo_cameras import DemoFootage, open_outdoor
+from kilocam.core.bus import EVENTS_STREAM
+from kilocam.core.database.primary import connect_to_primary
 
 _WAIT_S = 120
 

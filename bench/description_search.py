@@ -39,12 +39,15 @@ from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.events import EventFilter, EventQueries, HybridSearch, warm_up_search
 from kilocam.events.search.similarity import MAX_RANGE_US
-from kilocam.run.roles.api.embedding_workers import EmbeddingWorkers, embedding_workers
 from kilocam.events.visual_search.embeddings.description_scores import NEUTRAL_TEXTS, Description
-from kilocam.events.visual_search.embeddings.description_search import EXTRA_CANDIDATES, DescriptionSearch
+from kilocam.events.visual_search.embeddings.description_search import (
+    EXTRA_CANDIDATES,
+    DescriptionSearch,
+)
 from kilocam.events.visual_search.embeddings.nearest_vectors import PAGE, NearestVectors
 from kilocam.events.visual_search.embeddings.on_demand import OnDemandEmbeddings
 from kilocam.events.visual_search.embeddings.stored_vectors import read_vectors
+from kilocam.run.roles.api.embedding_workers import EmbeddingWorkers, embedding_workers
 
 _LIMIT_MS = 300
 _MEMORY_BYTES = 1 << 30

@@ -16,9 +16,9 @@ from dataclasses import dataclass
 
 import numpy as np
 import onnx
-from testlib.report import parse_options
 from bench.quantisation import SHOWN
 from numpy.typing import NDArray
+from testlib.report import parse_options
 
 from kilocam.analysis import (
     DETECTOR_MODEL,
@@ -29,6 +29,18 @@ from kilocam.analysis import (
     models_directory,
 )
 from kilocam.analysis.detection.detector import THRESHOLD, SsdliteDetector
+from kilocam.analysis.enrichments.embeddings.image_model import (
+    ObjectEmbedder,
+    UploadedImageEmbedder,
+    crop,
+)
+from kilocam.analysis.enrichments.embeddings.types import ImageEmbeddingTask, ObjectEmbeddingTask
+from kilocam.analysis.model_catalogue.conversion.embedding_model import (
+    DIMENSIONS,
+    SCALES,
+    SIDE,
+    embedding_network,
+)
 from kilocam.analysis.models.manifest import (
     EMBEDDING_RUNTIME,
     EmbeddingFormat,
@@ -42,14 +54,6 @@ from kilocam.cli.bench.quality.labels import Labels, read_labels
 from kilocam.cli.bench.quality.run import LABELS
 from kilocam.core import CameraKey
 from kilocam.core.types.geometry import Box
-from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder, UploadedImageEmbedder, crop
-from kilocam.analysis.enrichments.embeddings.types import ImageEmbeddingTask, ObjectEmbeddingTask
-from kilocam.analysis.model_catalogue.conversion.embedding_model import (
-    DIMENSIONS,
-    SCALES,
-    SIDE,
-    embedding_network,
-)
 
 MIN_DEVIATION = 0.05
 APART = 10

@@ -22,14 +22,14 @@ from testlib.recorder_harness import (
 )
 from testlib.report import at_least, at_most, parse_options, print_result
 
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.cli.bench.cpu_usage import UsageMeter
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
-from kilocam.run.installation.archives import open_local_archive
-from kilocam.run.installation.installation import Installation
 from kilocam.media.codecs import PatternSpec
 from kilocam.recording.log import log_files
-from kilocam.cameras.simulate import CameraGroup
+from kilocam.run.installation.archives import open_local_archive
+from kilocam.run.installation.installation import Installation
 
 SETTLE_S = 3.0
 MAX_ADDED_PERCENT = 50

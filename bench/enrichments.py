@@ -25,17 +25,17 @@ from typing import Any
 
 import av
 import numpy as np
+from numpy.typing import NDArray
+from PIL import Image, ImageDraw, ImageFont
 from testlib.measurements import recording_kilocam
 from testlib.report import at_most, parse_options, percentile, print_result, within
 from testlib.running_kilocam import RunningKilocam
-from numpy.typing import NDArray
-from PIL import Image, ImageDraw, ImageFont
 
 from kilocam.analysis import cache_directory
-from kilocam.core import parse_time
-from kilocam.media.codecs import MediaFile, VideoEncoding, decode_pictures, encode_media
 from kilocam.cameras.simulate import CameraGroup, Ledger
 from kilocam.cameras.simulate.demo_cameras import DemoFootage
+from kilocam.core import parse_time
+from kilocam.media.codecs import MediaFile, VideoEncoding, decode_pictures, encode_media
 
 WITHIN_S = 15.0
 WIDTH, HEIGHT, FPS, LOOP_S = 640, 360, 15, 30

@@ -20,8 +20,8 @@ from testlib.report import Check, at_least, at_most, parse_options, print_result
 from testlib.running_kilocam import RunningKilocam
 
 from kilocam.analysis import cache_directory
-from kilocam.core.settings.machine import MachineSettings
 from kilocam.cameras.simulate.demo_cameras import DemoFootage, demo_fleet
+from kilocam.core.settings.machine import MachineSettings
 
 CAMERAS = 4
 LIMIT_MIB = 900

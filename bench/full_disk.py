@@ -25,8 +25,8 @@ from testlib.report import at_most, parse_options, print_result
 from testlib.running_kilocam import ENGINES, RunningKilocam, running_kilocam
 from testlib.small_disk import filled, small_disk
 
-from kilocam.core import format_time, now_us
 from kilocam.cameras.simulate import CameraGroup
+from kilocam.core import format_time, now_us
 
 CURRENT_S = 60.0
 """Maximum time from the moment when space is free."""

@@ -21,10 +21,10 @@ from testlib.recorder_harness import wait_until
 from testlib.report import Check, at_least, at_most, load_average, parse_options, print_result
 from testlib.running_kilocam import RunningKilocam
 
-from kilocam.core import now_us, parse_time
-from kilocam.media.codecs import decode_audio_file, draw_still
 from kilocam.analysis.model_catalogue.trial import known_speech
 from kilocam.cameras.simulate import CameraGroup
+from kilocam.core import now_us, parse_time
+from kilocam.media.codecs import decode_audio_file, draw_still
 
 _LIMIT_S = 5
 _LOOP_S, _BREAK_S = 14, 4

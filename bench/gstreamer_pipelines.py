@@ -30,9 +30,9 @@ from testlib.recorder_harness import (
 )
 from testlib.report import at_most, parse_options, print_result
 
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.cli.bench.cpu_usage import UsageMeter, pss_mb
 from kilocam.media.codecs import StillSpec
-from kilocam.cameras.simulate import CameraGroup
 
 MISSING_S = 5.0
 FAULTS = {"crashed": signal.SIGSEGV, "frozen": signal.SIGSTOP}

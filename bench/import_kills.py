@@ -25,15 +25,15 @@ from testlib.running_kilocam import RunningKilocam, running_kilocam
 from testlib.video_import import import_video
 
 from kilocam.analysis import cache_directory
+from kilocam.cameras.simulate.demo_cameras import DemoFootage
 from kilocam.core import CameraKey
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.run.installation.archives import open_local_archive
-from kilocam.run.installation.installation import Installation
 from kilocam.recording.log import Damage, verify_files
 from kilocam.recording.log.file_names import log_files
 from kilocam.recording.log.late_writer import unfinished_files
-from kilocam.cameras.simulate.demo_cameras import DemoFootage
+from kilocam.run.installation.archives import open_local_archive
+from kilocam.run.installation.installation import Installation
 
 START = "2021-03-04T23:30:00Z"
 _DAYS = "from=2021-03-04T00:00:00Z&to=2021-03-06T00:00:00Z"

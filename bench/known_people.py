@@ -22,21 +22,21 @@ from pathlib import Path
 
 import cv2
 import numpy as np
+from PIL import Image
+from pillow_heif import from_pillow
+from playwright.sync_api import expect
 from testlib.model_cache import added_models
 from testlib.page_user import PASSWORD, SIZES, Person, launch_chromium
 from testlib.report import Check, load_average, parse_options, print_result, within
 from testlib.running_kilocam import RunningKilocam, running_kilocam
-from PIL import Image
-from pillow_heif import from_pillow
-from playwright.sync_api import expect
 
 from kilocam.analysis import cache_directory, models_directory
+from kilocam.analysis.enrichments.faces.detector import FaceDetector
 from kilocam.analysis.models.manifest import load_model
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.cli.bench.sight.picture_sets import SetPicture, read_set
 from kilocam.core.types.faces import FACE_MODEL
-from kilocam.analysis.enrichments.faces.detector import FaceDetector
 from kilocam.media.codecs import VideoEncoding, decode_pictures, encode_media
-from kilocam.cameras.simulate import CameraGroup
 
 _LABELS = Path(__file__).parent / "labels" / "campus.json"
 _WALKERS, _WALK = ("p4", "p5"), range(20, 55)

@@ -34,14 +34,14 @@ from testlib.running_kilocam import RunningKilocam, running_kilocam
 from testlib.sample_windows import T0, VERSION, S, make_contribution, make_result, window_at
 from testlib.tiny_cameras import tiny_cameras
 
-from kilocam.fleet.accounts import user_id
 from kilocam.analysis import TimedBox
 from kilocam.core import CameraKey, now_us
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import load_settings
 from kilocam.core.database import TenantDatabase
+from kilocam.core.settings import load_settings
 from kilocam.events import WindowWriter
 from kilocam.fleet import load_camera_rules
+from kilocam.fleet.accounts import user_id
 from kilocam.run.installation.installation import Installation
 
 _PLACES = (0.1, 0.35, 0.65)

@@ -19,6 +19,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import httpx
+from playwright.sync_api import sync_playwright
 from testlib.page_user import (
     CHROMIUM_ARGUMENTS,
     SIZES,
@@ -28,10 +29,9 @@ from testlib.page_user import (
 from testlib.postgres import open_directory
 from testlib.report import load_average, parse_options, print_checks, within
 from testlib.requirements import find_chromium
-from playwright.sync_api import sync_playwright
 
-from kilocam.client import Client
 from kilocam.cameras.onvif.detection_joiner import JOIN_US
+from kilocam.client import Client
 
 LOGIN = {"User of the camera": "admin", "Password of the camera": "p@ss/word"}
 _KINDS = ("person", "vehicle", "line", "input", "motion")

@@ -13,6 +13,7 @@ import time
 from typing import Any
 
 import psutil
+from playwright.sync_api import Browser, sync_playwright
 from testlib.browsers import open_browser
 from testlib.live_view import PLAYING, wait_for
 from testlib.measurements import recording_kilocam
@@ -20,7 +21,6 @@ from testlib.page_user import CHROMIUM_ARGUMENTS, REFUSED
 from testlib.report import Check, at_least, at_most, parse_options, print_checks, within
 from testlib.requirements import find_chromium
 from testlib.running_kilocam import RunningKilocam
-from playwright.sync_api import Browser, sync_playwright
 
 from kilocam.client import Client
 

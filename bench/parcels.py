@@ -15,6 +15,7 @@ from fractions import Fraction
 from itertools import chain, cycle, islice
 from pathlib import Path
 
+from PIL import Image
 from testlib.model_cache import added_models
 from testlib.pasted_parcels import (
     cut_parcels,
@@ -23,7 +24,6 @@ from testlib.pasted_parcels import (
     place_parcel,
 )
 from testlib.report import Check, at_least, parse_options, print_result
-from PIL import Image
 
 from kilocam.cli.bench.lost_packets import camera_id
 from kilocam.cli.bench.visits.labels import LabelledFilm, read_film_set

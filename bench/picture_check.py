@@ -24,19 +24,19 @@ import psutil
 from testlib.large_models import large_models_directory
 from testlib.report import at_least, at_most, load_average, parse_options, print_result
 
+from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder
+from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
+from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
+from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.cli.bench.sight.picture_sets import SetPicture, read_set
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder
-from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
-from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
-from kilocam.media.codecs import crop_object, encode_jpeg
-from kilocam.analysis.model_catalogue.trial import known_picture
-from kilocam.run.roles.api.vision_worker import LocalVisionModel
 from kilocam.events.visual_search.embeddings.description_scores import Description
 from kilocam.events.visual_search.picture_checks.questions import PictureConditions
 from kilocam.events.visual_search.picture_checks.ranking import PictureScore
+from kilocam.media.codecs import crop_object, encode_jpeg
+from kilocam.run.roles.api.vision_worker import LocalVisionModel
 
 WITHOUT = {"hat": "a hat", "tie": "a tie", "umbrella": "an umbrella", "phone": "a phone"}
 """By tag: what "a person without" is asked with."""

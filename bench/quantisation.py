@@ -31,6 +31,11 @@ from kilocam.analysis import (
 )
 from kilocam.analysis.canary.verdict import DetectorAgreement, compare_detections
 from kilocam.analysis.detection.detector import Pixels, SsdliteDetector
+from kilocam.analysis.model_catalogue.conversion.quantisation import (
+    RANGES,
+    activations,
+    simplify_model,
+)
 from kilocam.cli.bench.quality.detector_accuracy import (
     detect_labelled_pictures,
     detector_section,
@@ -40,7 +45,6 @@ from kilocam.cli.bench.quality.labelled_clips import clip_pictures
 from kilocam.cli.bench.quality.labels import read_labels
 from kilocam.cli.bench.quality.result_table import table
 from kilocam.cli.bench.quality.run import FILMS, LABELS
-from kilocam.analysis.model_catalogue.conversion.quantisation import RANGES, activations, simplify_model
 
 SHOWN = {
     "vtest.avi": range(129, 530, 8),

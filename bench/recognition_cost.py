@@ -27,6 +27,7 @@ from testlib.report import Check, at_least, at_most, parse_options, print_result
 
 from kilocam.analysis.models.manifest import STRONG_MODEL
 from kilocam.analysis.pictures import box_slices
+from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 from kilocam.cli.bench.lost_packets import camera_id
 from kilocam.cli.bench.visits.labels import LabelledFilm, read_film_set
 from kilocam.cli.bench.visits.programme import Pace, cut_film
@@ -37,7 +38,6 @@ from kilocam.core.types.event_attributes import PACKAGE, STATE
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.media.codecs import MediaFile, PictureArray, VideoEncoding, encode_media
-from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 
 USUAL, OTHER = "open", "closed"
 _LESSON_S, _FPS = 8, 2

@@ -31,10 +31,10 @@ from testlib.recorder_harness import (
 )
 from testlib.report import at_most, parse_options, print_result
 
+from kilocam.cameras.simulate import CameraGroup, Ledger
 from kilocam.core import Gap, GapCause, Piece
 from kilocam.media.codecs import PatternSpec
 from kilocam.recording.log import Archive, FileOk, log_files, verify_files
-from kilocam.cameras.simulate import CameraGroup, Ledger
 
 FROZEN_S = 15.0
 """Maximum length of a gap; it depends on the speed of the machine."""

@@ -33,8 +33,8 @@ from testlib.report import (
     print_result,
 )
 
-from kilocam.cli.bench.cpu_usage import UsageMeter
 from kilocam.cameras.simulate import CameraGroup
+from kilocam.cli.bench.cpu_usage import UsageMeter
 
 _SETTLING_S = 15
 """Kilocam reads a new camera more often at first."""

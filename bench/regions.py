@@ -32,18 +32,18 @@ from testlib.report import Check, at_least, at_most, parse_options, print_checks
 from testlib.running_kilocam import RunningKilocam, running_kilocam
 from testlib.site_network import RemoteSite, centre_with_sites
 
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.core import format_time, now_us
 from kilocam.core.data_dir import DataDir
+from kilocam.core.database.dump_export import export_dump
 from kilocam.core.ids import make_timed_id
 from kilocam.core.settings import load_settings
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.units import HOUR_US, MINUTE_US, SECOND_US
-from kilocam.core.database.dump_export import export_dump
 from kilocam.events import SiteEvent, SiteEventStore
 from kilocam.events.partitions import create_partitions
-from kilocam.run.installation.installation import Installation
 from kilocam.media.codecs import PatternSpec
-from kilocam.cameras.simulate import CameraGroup
+from kilocam.run.installation.installation import Installation
 
 WORD = "zorblatt"
 CAMERAS = ["cam0", "north-cam0", "north-cam1", "south-cam0", "south-cam1"]

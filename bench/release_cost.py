@@ -10,13 +10,13 @@ scene. A full machine costs the same whatever runs, so the analysed windows are 
 import sys
 import time
 
+from bench.sub_stream import MAIN, scenes
 from testlib.measurements import recording_kilocam, stage_cost_s
 from testlib.released_code import compiled_release
 from testlib.report import at_least, at_most, load_average, parse_options, print_result
-from bench.sub_stream import MAIN, scenes
 
-from kilocam.cli.bench.cpu_usage import UsageMeter
 from kilocam.cameras.simulate import CameraGroup
+from kilocam.cli.bench.cpu_usage import UsageMeter
 
 
 def measure(python: str, groups: list[CameraGroup], settling_s: float, seconds: float) -> dict:

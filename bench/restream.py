@@ -50,10 +50,10 @@ from testlib.restream_clients import (
 )
 from testlib.running_kilocam import RunningKilocam, between
 
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.cli.bench.cpu_usage import UsageMeter
 from kilocam.core.background import in_background
 from kilocam.media.codecs import PatternSpec
-from kilocam.cameras.simulate import CameraGroup
 
 _CODECS = ("h264", "h265")
 """Of `cam0` and `cam1`."""

@@ -24,6 +24,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 import psutil
+from playwright.sync_api import Browser, BrowserContext
 from testlib import real_films
 from testlib.footage import FootageSpec, store_footage
 from testlib.many_events import EventSeed, seed_installation
@@ -34,11 +35,10 @@ from testlib.process_tree import process_family
 from testlib.report import Check, at_most, parse_options, percentile, print_checks, within
 from testlib.running_kilocam import RunningKilocam
 from testlib.tiny_cameras import tiny_cameras
-from playwright.sync_api import Browser, BrowserContext
 
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.units import DAY_US
-from kilocam.cameras.simulate import CameraGroup
 
 _STORED_S, _LOADS, _HOVERS, _BUSY_CAMERAS = 600, 5, 60, 40
 _HAS_EVENTS = "document.querySelector('[data-testid=timeline]')?.dataset.events > 0"

@@ -16,9 +16,9 @@ from testlib.report import Check, at_least, at_most, parse_options, print_checks
 from testlib.running_kilocam import RunningKilocam, running_kilocam
 
 from kilocam.analysis import cache_directory
-from kilocam.events.reports.review.types import LEFT_OUT
 from kilocam.cameras.simulate import CameraGroup
 from kilocam.cameras.simulate.demo_cameras import DemoFootage, open_outdoor
+from kilocam.events.reports.review.types import LEFT_OUT
 
 MAX_CARDS = 10
 _SETTLE_S = 5

@@ -29,8 +29,8 @@ from testlib.sample_windows import (
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult
 from kilocam.core import CameraKey
-from kilocam.core.types.camera_rules import Rule, parse_rule
 from kilocam.core.database import TenantDatabase, Transaction
+from kilocam.core.types.camera_rules import Rule, parse_rule
 from kilocam.events import RuleHitStore, WindowWriter, create_partitions
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 

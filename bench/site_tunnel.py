@@ -35,12 +35,12 @@ from testlib.site_network import RemoteSite, SiteNetwork, site_network
 from websockets.asyncio.client import connect
 from websockets.exceptions import WebSocketException
 
-from kilocam.sites.calls.identity import CentralCaller
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.core import format_time, now_us
 from kilocam.fleet import Role
 from kilocam.media.codecs import PatternSpec
 from kilocam.media.codecs.pattern_generator import read_frame_number
-from kilocam.cameras.simulate import CameraGroup
+from kilocam.sites.calls.identity import CentralCaller
 
 STREAM = PatternSpec(bitrate_kbps=1000, strict_cbr=True, seconds=20)
 RATE_KBPS, SLOW_KBPS = 1000, 512

@@ -23,10 +23,10 @@ from testlib.report import parse_options
 from testlib.running_kilocam import between, running_kilocam
 from websockets.asyncio.client import ClientConnection, connect
 
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.cli.bench.cpu_usage import UsageMeter
 from kilocam.cli.planning import costs
 from kilocam.media.codecs import StillSpec
-from kilocam.cameras.simulate import CameraGroup
 
 STREAMS = {kbps: StillSpec(sigma=12, bitrate_kbps=kbps, seconds=10) for kbps in (256, 4000)}
 SHARING = 8

@@ -28,9 +28,9 @@ from testlib.report import at_least, at_most, parse_options, print_result
 from testlib.running_kilocam import POLL_S, RunningKilocam, running_kilocam
 from testlib.tcp_relay import TcpRelay, tcp_relay
 
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.core import CameraKey, format_time, parse_time
 from kilocam.recording.log import Archive
-from kilocam.cameras.simulate import CameraGroup
 
 RATE = 256
 """Data rate limit in kbit/s."""

@@ -25,6 +25,8 @@ from testlib.report import Check, at_least, at_most, load_average, parse_options
 from testlib.running_kilocam import RunningKilocam, between
 
 from kilocam.analysis import cache_directory
+from kilocam.cameras.simulate import CameraGroup
+from kilocam.cameras.simulate.demo_cameras import DemoFootage
 from kilocam.cli.bench.cpu_usage import UsageMeter
 from kilocam.media.codecs import (
     MediaFile,
@@ -34,8 +36,6 @@ from kilocam.media.codecs import (
     encode_media,
     still_media,
 )
-from kilocam.cameras.simulate import CameraGroup
-from kilocam.cameras.simulate.demo_cameras import DemoFootage
 
 FPS, LOOP_S, SETTLE_S = 15, 20, 25
 MAIN, SUB_KBPS = (1920, 1080, 4000), 400

@@ -14,6 +14,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from playwright.sync_api import Browser, expect
 from testlib.footage import FootageSpec, store_footage
 from testlib.measurements import recording_kilocam
 from testlib.model_cache import added_models
@@ -21,11 +22,10 @@ from testlib.page_user import PASSWORD, PATIENCE_MS, SIZES, Person, launch_chrom
 from testlib.recorder_harness import wait_until
 from testlib.running_kilocam import RunningKilocam
 from testlib.state_scenes import FPS, Bay, drawn_bay, film_of, photographed_bay
-from playwright.sync_api import Browser, expect
 
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.cameras.simulate import CameraGroup
 
 CAMERA = CameraKey("default", "car-park")
 _SCENE_S = 20

@@ -18,6 +18,7 @@ from contextlib import ExitStack, contextmanager
 from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+from bench.slow_site_link import list_events
 from testlib.event_probes import (
     EventProbe,
     count_missing,
@@ -33,11 +34,10 @@ from testlib.report import Check, at_least, at_most, parse_options, print_checks
 from testlib.running_kilocam import RunningKilocam, running_kilocam
 from testlib.tenant_rows import advance_change_numbers, checksums, seed_windows
 from testlib.tiny_cameras import tiny_cameras
-from bench.slow_site_link import list_events
 
 from kilocam.core import now_us
-from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.core.database import ADMIN, ControlDatabase, SchemaLocation, TenantDatabase
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.partitions import PARTITIONED_TABLES, day_of
 from kilocam.fleet.tenant_moves import TenantMoves
 

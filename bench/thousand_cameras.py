@@ -24,9 +24,9 @@ from testlib.recorder_harness import (
 )
 from testlib.report import at_most, parse_options, print_result
 
+from kilocam.cameras.simulate import CameraGroup, FaultInterval, Faults
 from kilocam.media.codecs import PatternSpec
 from kilocam.media.rtsp import ServerQuirk
-from kilocam.cameras.simulate import CameraGroup, FaultInterval, Faults
 
 PLAIN = PatternSpec(seconds=60)
 HEAVY = PatternSpec(width=1920, height=1080, seconds=6, bitrate_kbps=16_000, strict_cbr=True)

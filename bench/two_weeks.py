@@ -34,14 +34,20 @@ from testlib.two_weeks_model import DAY_US, DAYS, FILE_US, MINUTE_US, Fleet
 
 from kilocam.cli.bench.recorder_process import wait_until
 from kilocam.core import CameraKey, GapCause
-from kilocam.recording.evidence.clip_stores import BucketClips
 from kilocam.media.codecs import read_frame_number
-from kilocam.recording.object_store import Bucket, StoredFootage, StoreMachine, StoreService, Thinning
-from kilocam.recording.playback import FootageCache, FootageRange, NoFootage, export, snapshot
+from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
+from kilocam.recording.evidence.clip_stores import BucketClips
 from kilocam.recording.log import Archive, LogOptions, LogWriter, Thinner, list_names, log_files
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.maintain.rewrite import rewrite_file
-from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
+from kilocam.recording.object_store import (
+    Bucket,
+    StoredFootage,
+    StoreMachine,
+    StoreService,
+    Thinning,
+)
+from kilocam.recording.playback import FootageCache, FootageRange, NoFootage, export, snapshot
 
 _KILLED_US, _BACK_US = T0 + 13 * DAY_US // 2, T0 + 15 * DAY_US // 2
 _DISK_DAYS = 1.5

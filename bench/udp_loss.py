@@ -31,10 +31,10 @@ from testlib.recorder_harness import (
     wait_until,
 )
 
+from kilocam.cameras.simulate import CameraGroup, Faults, Ledger, SimulatedTransports
 from kilocam.core import CameraSession, Piece
 from kilocam.media.codecs import PatternSpec
 from kilocam.media.rtsp import AccessUnit, AccessUnitReader
-from kilocam.cameras.simulate import CameraGroup, Faults, Ledger, SimulatedTransports
 
 SHARES = (0.0, 0.001, 0.01, 0.05)
 PATTERN = PatternSpec(bitrate_kbps=1000, key_interval_s=1, seconds=4, sound=True)

@@ -20,9 +20,9 @@ from testlib.recorder_harness import wait_until
 from testlib.report import Check, load_average, parse_options, print_result
 
 from kilocam.analysis import cache_directory
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.core import now_us, parse_time
 from kilocam.media.codecs import MediaFile, VideoEncoding, decode_pictures, encode_media
-from kilocam.cameras.simulate import CameraGroup
 
 FILM_S, EMPTY_S, FPS = 80, 14, 10
 ROUND_S = FILM_S + EMPTY_S

@@ -21,9 +21,9 @@ from numpy.typing import NDArray
 from PIL import Image, ImageDraw, ImageFont
 
 from kilocam.analysis import cache_directory
-from kilocam.media.codecs import FileTrack, MediaFile, VideoEncoding, decode_pictures, encode_media
 from kilocam.cameras.simulate import CameraGroup
 from kilocam.cameras.simulate.demo_cameras import DemoFootage, demo_fleet, open_outdoor
+from kilocam.media.codecs import FileTrack, MediaFile, VideoEncoding, decode_pictures, encode_media
 
 QUESTIONS = Path(__file__).with_name("ask_questions.toml")
 FPS = 10

@@ -21,8 +21,8 @@ from kilocam.analysis.scheduling.types import ScheduledWindow
 from kilocam.analysis.window_tasks import plan_task
 from kilocam.cli.bench.looped_windows import LoopedWindows
 from kilocam.cli.bench.quality.scenes import LabelledScene
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef, wilson_interval
+from kilocam.core.bus import StreamPosition
 
 _COST_US = 20_000
 _FIRST_PIECE_US = 250_000

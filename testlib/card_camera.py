@@ -11,16 +11,11 @@ from pathlib import Path
 
 from testlib.clock import FakeClock
 
-from kilocam.core import CameraKey, CameraSession, Gap, GapCause, Piece, Track, now_us
-from kilocam.core.types.card_fills import CardFill, CardLedger
 from kilocam.cameras.ingest.packet_scanner import PieceScanner, activity_meter_for
-from kilocam.media.codecs import PatternSpec, pattern_media
 from kilocam.cameras.onvif import OnvifDevice
 from kilocam.cameras.onvif.card.gap_filler import GapFiller, SharedFilling
 from kilocam.cameras.onvif.card.replay import ReplayOptions
 from kilocam.cameras.onvif.card.transfer import FootageLog
-from kilocam.recording.log import NO_KEYS, Archive, LogOptions, LogWriter, RecordCipher
-from kilocam.media.rtsp import Credentials, frame, parse_rtp
 from kilocam.cameras.simulate.camera import SimulatorCamera
 from kilocam.cameras.simulate.faults import Faults
 from kilocam.cameras.simulate.fleet import CameraSpecification
@@ -29,6 +24,11 @@ from kilocam.cameras.simulate.onvif.card import SimulatedCard
 from kilocam.cameras.simulate.onvif.recording_services import add_cards, card_of
 from kilocam.cameras.simulate.packet_loop import PacketLoop, stamp
 from kilocam.cameras.simulate.packetiser import build_packet_loop
+from kilocam.core import CameraKey, CameraSession, Gap, GapCause, Piece, Track, now_us
+from kilocam.core.types.card_fills import CardFill, CardLedger
+from kilocam.media.codecs import PatternSpec, pattern_media
+from kilocam.media.rtsp import Credentials, frame, parse_rtp
+from kilocam.recording.log import NO_KEYS, Archive, LogOptions, LogWriter, RecordCipher
 
 S = 1_000_000
 GATE = CameraKey("default", "gate")

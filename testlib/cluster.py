@@ -33,16 +33,16 @@ from testlib.ports import free_port
 from testlib.process_tree import ProcessTree, process_family, signal_processes
 from testlib.recorder_harness import SimulatedCameras, camera_id, process, stop, wait_until
 
+from kilocam.cameras.simulate import CameraGroup, SimulatedFleet
 from kilocam.cli.api_client import ApiClient, ServerError
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import load_settings
 from kilocam.core.database import ADMIN
+from kilocam.core.settings import load_settings
+from kilocam.fleet import Keyring
+from kilocam.media.codecs import PatternSpec
 from kilocam.run.engines.nats import find_server
 from kilocam.run.engines.postgres import EmbeddedPostgres
-from kilocam.fleet import Keyring
 from kilocam.run.installation.installation import Installation
-from kilocam.media.codecs import PatternSpec
-from kilocam.cameras.simulate import CameraGroup, SimulatedFleet
 
 LIGHT_STREAM = PatternSpec(width=160, height=96, fps=5, bitrate_kbps=16, seconds=20)
 _NETWORK = "10.77.0"

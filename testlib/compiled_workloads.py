@@ -32,10 +32,14 @@ from kilocam.analysis import (
 from kilocam.analysis.detection.pipeline import AnalysisTask, DetectionState
 from kilocam.analysis.picture_reader import usual_key_frame
 from kilocam.analysis.workers.ipc import unpack_answer
+from kilocam.cameras.simulate import CameraGroup
+from kilocam.cameras.simulate.demo_cameras import DemoFootage
 from kilocam.cli.bench.recorder_process import RecorderProcess
 from kilocam.core import CameraKey, Window
 from kilocam.core.compiled import COMPILED_VARIABLE, load_compiled
 from kilocam.core.data_dir import DataDir
+from kilocam.events.visual_search.embeddings import coded_vectors
+from kilocam.events.visual_search.embeddings.nearest_vectors import PAGE
 from kilocam.media.codecs import (
     StillSpec,
     VideoEncoding,
@@ -47,10 +51,6 @@ from kilocam.media.codecs import (
 )
 from kilocam.recording.log import Archive
 from kilocam.run.roles.analyst.worker import analysis_worker_command
-from kilocam.cameras.simulate import CameraGroup
-from kilocam.cameras.simulate.demo_cameras import DemoFootage
-from kilocam.events.visual_search.embeddings import coded_vectors
-from kilocam.events.visual_search.embeddings.nearest_vectors import PAGE
 
 Rounds = dict[str, list[float]]
 """For each variant, the CPU usage of each round in percent of a core for each camera."""

@@ -15,10 +15,10 @@ from testlib.recorder_harness import wait_until
 from testlib.running_kilocam import RunningKilocam
 
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import load_settings
 from kilocam.core.database import TenantDatabase, Transaction
-from kilocam.run.installation.installation import Installation
+from kilocam.core.settings import load_settings
 from kilocam.recording.log import LogPosition, replay
+from kilocam.run.installation.installation import Installation
 
 _SETTLED_S = 1800.0
 """Waiting windows are analysed one by one and completely, which takes time."""

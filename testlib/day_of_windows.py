@@ -5,8 +5,8 @@ import random
 from testlib.sample_windows import VERSION, S
 
 from kilocam.analysis import SkippedWindow, SkipReason, StageCount, WindowResult
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
+from kilocam.core.bus import StreamPosition
 from kilocam.events import WindowWriter
 
 _QUIET_LOOK_SHARE = 0.25

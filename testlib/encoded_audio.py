@@ -9,9 +9,9 @@ from dataclasses import dataclass, field
 from testlib.audio_samples import EncodedSound
 
 from kilocam.analysis.pictures import StoredPieces
+from kilocam.cameras.simulate.rtcp_reports import sender_report
 from kilocam.core import CameraSession, Piece, PieceFlag, Track
 from kilocam.media.rtsp import RtpPacket, build_rtp, frame, packetize_aac
-from kilocam.cameras.simulate.rtcp_reports import sender_report
 
 T0 = 1_700_000_000_000_000
 VIDEO_CLOCK = 90_000

@@ -13,8 +13,8 @@ from testlib.sample_windows import VERSION, make_contribution, make_result
 
 from kilocam.core import CameraKey
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import load_settings
 from kilocam.core.database import ControlDatabase, TenantDatabase
+from kilocam.core.settings import load_settings
 from kilocam.events import WindowWriter
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 

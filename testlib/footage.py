@@ -18,9 +18,10 @@ from functools import cache
 from pathlib import Path
 from typing import Protocol
 
-from kilocam.core import CameraKey, CameraSession, Gap, GapCause, Piece, Track
 from kilocam.cameras.ingest.activity.h264 import H264ActivityMeter
 from kilocam.cameras.ingest.packet_scanner import PieceScanner
+from kilocam.cameras.simulate.rtcp_reports import sender_report
+from kilocam.core import CameraKey, CameraSession, Gap, GapCause, Piece, Track
 from kilocam.media.codecs import (
     MediaFile,
     PatternSpec,
@@ -29,9 +30,8 @@ from kilocam.media.codecs import (
     encode_media,
     pattern_media,
 )
-from kilocam.recording.log import LogOptions, LogWriter
 from kilocam.media.rtsp import frame, packetize_aac, packetize_h264
-from kilocam.cameras.simulate.rtcp_reports import sender_report
+from kilocam.recording.log import LogOptions, LogWriter
 
 CLOCK = 90_000
 SOUND_CLOCK = 48_000

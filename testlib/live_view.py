@@ -42,7 +42,7 @@ NUMBER_OF = """(video) => {
         number = 2 * number + (light(column, 3) > light(column, 9) ? 1 : 0);
     return number;
 }"""
-"""The number that the test pattern shows across its top (`kilocam.media.codecs.pattern_generator`)."""
+"""The number that the test pattern shows across its top (`pattern_generator.py`)."""
 
 
 def open_wall(browser: Browser, url: str, token: str, cameras: int) -> None:

@@ -15,11 +15,11 @@ from testlib.recorder_harness import wait_until
 from testlib.requirements import find_program, require
 from testlib.s3 import DIE_WITH_PARENT
 
-from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.analysis.model_catalogue.conversion.safetensors_file import SafetensorsFile
 from kilocam.analysis.model_catalogue.download.http_download import PATIENCE_S
 from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.model_catalogue.sources import download_sources
+from kilocam.core.types.model_states import VISION_MODEL
 
 
 @contextmanager

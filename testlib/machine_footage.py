@@ -12,9 +12,9 @@ from itertools import groupby, pairwise
 
 from testlib.recorder_harness import EVER, camera_id, packets
 
+from kilocam.cameras.simulate import Ledger
 from kilocam.core import CameraKey, GapCause
 from kilocam.recording.log import Archive
-from kilocam.cameras.simulate import Ledger
 
 _MARGIN_US = 1_500_000
 """A stored time may differ this much from the time in the ledger."""

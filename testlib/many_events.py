@@ -13,9 +13,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kilocam.core.data_dir import DataDir
+from kilocam.core.database import ControlDatabase, PoolLimits, SchemaLocation, TenantDatabase
 from kilocam.core.settings import Settings
 from kilocam.core.units import DAY_US
-from kilocam.core.database import ControlDatabase, PoolLimits, SchemaLocation, TenantDatabase
 from kilocam.events import EventQueries
 from kilocam.events.partitions import create_partitions
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation

@@ -20,17 +20,17 @@ from typing import Any
 from urllib.parse import urlsplit
 
 import psutil
+from prometheus_client.parser import text_string_to_metric_families
 from testlib.consistency_check import ConsistencyReport, longest_pauses_s
 from testlib.process_tree import signal_processes
 from testlib.recorder_harness import simulated_cameras, wait_until
 from testlib.report import Check, at_most, load_average
 from testlib.running_kilocam import RunningKilocam, running_kilocam
-from prometheus_client.parser import text_string_to_metric_families
 
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.cli.bench.cpu_usage import UsageMeter
 from kilocam.core import parse_time
 from kilocam.media.codecs import MediaFile
-from kilocam.cameras.simulate import CameraGroup
 
 _SUB_LATER_S = 0.05
 """Earlier releases do not use a sub stream whose key frames come first."""

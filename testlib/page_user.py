@@ -12,11 +12,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from playwright.sync_api import Browser, expect, sync_playwright
 from testlib.accessibility import find_serious_faults
 from testlib.process_tree import with_own_cpu_share
 from testlib.recorder_harness import wait_until
 from testlib.requirements import find_chromium, require
-from playwright.sync_api import Browser, expect, sync_playwright
 
 CHROMIUM_ARGUMENTS = [
     "--no-sandbox", "--disable-gpu", "--disable-background-networking",

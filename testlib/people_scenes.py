@@ -16,6 +16,8 @@ from testlib.measurements import ReportedEvent
 from testlib.report import percentile
 
 from kilocam.analysis import cache_directory
+from kilocam.cameras.simulate import CameraGroup, FootageInput, Ledger
+from kilocam.cameras.simulate.demo_cameras import DemoFootage
 from kilocam.media.codecs import (
     MediaFile,
     StillSpec,
@@ -27,8 +29,6 @@ from kilocam.media.codecs import (
     resized,
     still_media,
 )
-from kilocam.cameras.simulate import CameraGroup, FootageInput, Ledger
-from kilocam.cameras.simulate.demo_cameras import DemoFootage
 
 WIDTH, HEIGHT, FPS, KBPS = 640, 360, 15, 256
 EMPTY_S, BUSY_S = 12, 12

@@ -36,8 +36,8 @@ from kilocam.core.database import (
     bootstrap,
     socket_url,
 )
-from kilocam.run.engines.postgres import EmbeddedPostgres
 from kilocam.events import create_partitions
+from kilocam.run.engines.postgres import EmbeddedPostgres
 from kilocam.run.installation.installation import FLEET_MIGRATIONS
 
 SECRETS = DatabaseSecrets(b"a secret for tests, 32 bytes long")

@@ -15,11 +15,17 @@ import numpy as np
 from av.video.frame import VideoFrame
 
 from kilocam.analysis import cache_directory
+from kilocam.cameras.simulate.demo_cameras import DemoFootage
 from kilocam.cli.bench.quality.scenes import EVERYWHERE, noisy
 from kilocam.core.types.geometry import Box
-from kilocam.media.codecs import MediaFile, PictureArray, VideoEncoding, decode_pictures, encode_media
+from kilocam.media.codecs import (
+    MediaFile,
+    PictureArray,
+    VideoEncoding,
+    decode_pictures,
+    encode_media,
+)
 from kilocam.media.codecs.file_transcoder import H265Encoding
-from kilocam.cameras.simulate.demo_cameras import DemoFootage
 
 FPS = 15
 VISIT_S = 3

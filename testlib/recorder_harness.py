@@ -17,6 +17,7 @@ from functools import partial
 from pathlib import Path
 
 from kilocam.analysis import cache_directory
+from kilocam.cameras.simulate import CameraGroup, Ledger, SimulatedFleet
 from kilocam.cli.bench.lost_packets import (
     EVER,
     camera_id,
@@ -28,7 +29,6 @@ from kilocam.cli.bench.lost_packets import (
 from kilocam.cli.bench.recorder_process import RecorderProcess, process, recorder, stop, wait_until
 from kilocam.core import CameraKey, Gap
 from kilocam.recording.log import Archive
-from kilocam.cameras.simulate import CameraGroup, Ledger, SimulatedFleet
 
 __all__ = [
     "EVER", "RecorderProcess", "camera_id", "connection_of", "packets", "process", "recorder",

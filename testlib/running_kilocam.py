@@ -45,10 +45,10 @@ from testlib.recorder_harness import (
 from testlib.recorder_harness import simulated_cameras as simulated
 from websockets.asyncio.client import connect
 
+from kilocam.cameras.simulate import CameraGroup, Ledger
 from kilocam.core import CameraKey, Gap
 from kilocam.media.codecs import PatternSpec
 from kilocam.recording.log import Archive
-from kilocam.cameras.simulate import CameraGroup, Ledger
 
 ENGINES = ("nats", "postgres")
 PASSWORD = "the-cameras-password"

@@ -12,8 +12,8 @@ from kilocam.analysis import (
     WindowResult,
     event_id,
 )
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
+from kilocam.core.bus import StreamPosition
 from kilocam.core.units import DAY_US, MINUTE_US
 
 

@@ -8,8 +8,8 @@ from fractions import Fraction
 from pathlib import Path
 
 import numpy as np
-from testlib.drawn_car import draw_car, draw_road
 from PIL import Image
+from testlib.drawn_car import draw_car, draw_road
 
 from kilocam.core.types.geometry import Box
 from kilocam.media.codecs import MediaFile, VideoEncoding, encode_media

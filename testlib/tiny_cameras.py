@@ -7,8 +7,8 @@ from pathlib import Path
 import numpy as np
 from testlib.stand_in_detector import BrightAreas
 
-from kilocam.media.codecs import VideoEncoding, encode_media
 from kilocam.cameras.simulate import CameraGroup
+from kilocam.media.codecs import VideoEncoding, encode_media
 
 FPS, LOOP_S = 1, 48
 _WIDTH, _HEIGHT = BrightAreas.width, BrightAreas.height

@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from testlib.requirements import cache_of_tests, search_path
 from hypothesis import HealthCheck, settings
+from testlib.requirements import cache_of_tests, search_path
 
 if TYPE_CHECKING:
     from testlib.s3 import S3Server

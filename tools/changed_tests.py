@@ -91,7 +91,9 @@ class Dependencies:
         )
         found |= {each for each in self._spread(starts, bool) if not each.startswith(_SLOW)}
         folders = [file.removesuffix("conftest.py") for file in found if "/conftest.py" in file]
-        if any(file.startswith("src/kilocam/run/roles/") or _WIRING.fullmatch(file) for file in starts):
+        if any(
+            file.startswith("src/kilocam/run/roles/") or _WIRING.fullmatch(file) for file in starts
+        ):
             folders += _WHOLE_PRODUCT
         found.update(file for file in self._texts if file.startswith(tuple(folders)))
         return set(filter(_is_test, found))

@@ -11,14 +11,18 @@ from pathlib import Path
 import numpy as np
 from testlib.large_models import large_models_directory
 
-from kilocam.analysis.models.manifest import ModelManifest, load_model
-from kilocam.core.types.analysis_results import Vector
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.enrichments.parcels import classifier
 from kilocam.analysis.enrichments.strong_look import crop_classifier
-from kilocam.analysis.enrichments.strong_look.crop_classifier import CLASS_TEXTS, VECTORS_FILE, class_vector
+from kilocam.analysis.enrichments.strong_look.crop_classifier import (
+    CLASS_TEXTS,
+    VECTORS_FILE,
+    class_vector,
+)
+from kilocam.analysis.models.manifest import ModelManifest, load_model
+from kilocam.core.types.analysis_results import Vector
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
 
 
 def write_vectors(manifest: ModelManifest, embed: Callable[[str], Vector]) -> None:

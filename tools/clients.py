@@ -267,8 +267,8 @@ def generate() -> dict[Path, str]:
         SOURCE / "client/schemas.py": objects,
         SOURCE / "client/operations.py": operations,
         SOURCE / "cli/camera_options.py": _command_options(),
-        SOURCE / "web/page/src/operations.ts": _typescript(schemas, for_page),
-        SOURCE / "web/page/src/health/problemWords.json": _problem_words(),
+        SOURCE / "api/web/page/src/operations.ts": _typescript(schemas, for_page),
+        SOURCE / "api/web/page/src/health/problemWords.json": _problem_words(),
     }
 
 

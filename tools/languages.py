@@ -10,6 +10,7 @@ from pathlib import Path
 
 import kilocam
 from kilocam.ask.question_language import translate_question
+from kilocam.cameras.ingest.camera_status import CameraState
 from kilocam.core.errors import ConfigError
 from kilocam.core.languages.dictionary import load_dictionary
 from kilocam.core.languages.language_file import language_paths, load_language, report_broken_file
@@ -18,7 +19,6 @@ from kilocam.core.types.footage import GapCause
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST
 from kilocam.events.search.vocabulary import COLOURS
-from kilocam.cameras.ingest.camera_status import CameraState
 
 SOURCE = Path(kilocam.__file__).parent
 _TEXT_ARGUMENTS = {"translate": slice(1), "translatable": slice(1), "translate_count": slice(1, 3)}

@@ -22,8 +22,8 @@ from testlib.recorder_harness import camera_id, recorder, stored_sessions
 from testlib.report import parse_options
 
 from kilocam.core import CameraKey, KilocamError
-from kilocam.recording.playback import FootageCache, FootageRange, export
 from kilocam.recording.log import Archive
+from kilocam.recording.playback import FootageCache, FootageRange, export
 
 _CLONE_NEWNS = 0x20000
 _AUTHORITIES = "/etc/ssl/certs/ca-certificates.crt"

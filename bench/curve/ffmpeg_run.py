@@ -16,12 +16,12 @@ from bench.curve.points import Point
 from testlib.recorder_harness import process
 from testlib.requirements import CHECKOUT
 
+from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 from kilocam.cli.bench.cpu_usage import UsageMeter
 from kilocam.cli.bench.visits.event_log import EventLog
 from kilocam.cli.bench.visits.programme import Programme
 from kilocam.cli.bench.visits.run import FilmRun
 from kilocam.media.codecs import MediaFile
-from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 
 
 def measure_ffmpeg(point: Point, programme: Programme, streams: Sequence[MediaFile]) -> None:

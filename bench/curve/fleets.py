@@ -8,12 +8,12 @@ from pathlib import Path
 from testlib.real_films import DAY, FPS, H264, SUB, spliced
 
 from kilocam.analysis import cache_directory
+from kilocam.cameras.simulate.demo_cameras import DemoFootage, open_talk
 from kilocam.cli.bench.quality.scenes import noisy
 from kilocam.cli.bench.visits.labels import read_film_set
 from kilocam.cli.bench.visits.programme import cut_film
 from kilocam.core import ConfigError
 from kilocam.media.codecs import MediaFile, VideoEncoding, decode_pictures, encode_media
-from kilocam.cameras.simulate.demo_cameras import DemoFootage, open_talk
 
 FLEETS = {
     "1.3M": "1.3 Mbit/s",

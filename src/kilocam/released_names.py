@@ -1,7 +1,7 @@
 """Names of earlier releases: they can still be imported, with a deprecation warning.
 
-Kilocam renamed packages and classes. `MOVED` says where each released name is now. Packages that
-are gone exist for these names alone; the others have them beside their own.
+`MOVED` says where each package, class or function below `kilocam` is now. The longest entry
+applies, so that of a package covers all that is in it.
 """
 
 import warnings
@@ -9,129 +9,157 @@ from collections.abc import Callable, Sequence
 from importlib import import_module
 from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder
+from importlib.util import find_spec
 from types import ModuleType
 
-MOVED: dict[str, dict[str, str]] = {
-    "kilocam.analyse": {
-        "Analyst": "kilocam.analysis:AnalysisService",
-        "BusWindows": "kilocam.analysis:BusWindowSource",
-        "Describing": "kilocam.analysis.enrichments.released:Describing",
-        "KINDS": "kilocam.analysis:KINDS",
-        "Model": "kilocam.analysis:Model",
-        "NotYet": "kilocam.analysis:ResultDeferred",
-        "Reading": "kilocam.analysis.enrichments.released:Reading",
-        "Refused": "kilocam.analysis:ResultRejected",
-        "Resume": "kilocam.analysis:ResumePoint",
-        "WindowResult": "kilocam.analysis:WindowResult",
-        "Workers": "kilocam.analysis:TaskWorkers",
-        "load_model": "kilocam.analysis:load_model",
-    },
-    "kilocam.analyse.models": {
-        "Model": "kilocam.analysis:Model",
-        "cache_directory": "kilocam.analysis:cache_directory",
-    },
-    "kilocam.bus": {
-        "Asked": "kilocam.core.bus:LeaseReturnRequested",
-        "Change": "kilocam.core.bus:KeyValueChange",
-        "DEAD": "kilocam.core.bus:DEAD_LETTERS_STREAM",
-        "Entry": "kilocam.core.bus:KeyValueEntry",
-        "GOPS": "kilocam.core.bus:WINDOWS_STREAM",
-        "Granted": "kilocam.core.bus:LeaseGranted",
-        "INSIGHTS": "kilocam.core.bus:EVENTS_STREAM",
-        "Position": "kilocam.core.bus:StreamPosition",
-        "Revoked": "kilocam.core.bus:LeaseRevoked",
-        "Synced": "kilocam.core.bus:KeyValueSynced",
-        "Unread": "kilocam.core.bus:StreamBacklog",
-    },
-    "kilocam.media": {
-        "AudioFormat": "kilocam.media.codecs:AacFormat",
-        "Find": "kilocam.media.codecs:ObjectFinder",
-        "Flat": "kilocam.media.codecs:DewarpedArea",
-        "Opener": "kilocam.media.codecs:DecoderFactory",
-        "Sound": "kilocam.media.codecs:PcmArray",
-        "SoundDecoder": "kilocam.media.codecs:AudioDecoder",
-        "VideoFormat": "kilocam.media.codecs:H264Format",
-        "View": "kilocam.media.codecs:ViewOptions",
-        "picture_decoder": "kilocam.media.codecs:open_video_decoder",
-    },
-    "kilocam.playback": {
-        "CapabilityKeys": "kilocam.recording.playback:MediaUrlKeys",
-        "CapabilityRefused": "kilocam.recording.playback:MediaUrlRefused",
-        "Exported": "kilocam.recording.playback:ExportResult",
-        "Flat": "kilocam.media.codecs:DewarpedArea",
-        "FollowSource": "kilocam.recording.playback:LiveFootageSource",
-        "Footage": "kilocam.recording.playback:FootageTimeline",
-        "Library": "kilocam.recording.playback:FootageCache",
-        "Limits": "kilocam.recording.playback:PlaybackLimits",
-        "Live": "kilocam.recording.playback:LiveBroadcaster",
-        "Range": "kilocam.recording.playback:FootageRange",
-        "View": "kilocam.media.codecs:ViewOptions",
-        "masked": "kilocam.recording.playback:masked_view",
-        "sign": "kilocam.recording.playback:sign_media_url",
-        "verify": "kilocam.recording.playback:verify_media_url",
-    },
-    "kilocam.ranges": {
-        "RangesClient": "kilocam.recording.footage_server:FootageClient",
-        "RangesServer": "kilocam.recording.footage_server:FootageServer",
-        "Recorder": "kilocam.recording.footage_server:ServedLog",
-        "SocketLiveView": "kilocam.recording.footage_server:UnsealedFileClient",
-    },
-    "kilocam.record": {
-        "LiveAnswer": "kilocam.recording.log:UnsealedFileList",
-        "LiveView": "kilocam.recording.log:UnsealedFileLookup",
-        "PieceMark": "kilocam.recording.log:PieceRef",
-        "Position": "kilocam.recording.log:LogPosition",
-    },
-    "kilocam.rtsp": {
-        "Limits": "kilocam.media.rtsp:MessageLimits",
-        "Skipped": "kilocam.media.rtsp:SkippedBytes",
-        "StreamReader": "kilocam.media.rtsp:AccessUnitReader",
-        "measure_sync": "kilocam.media.rtsp:measure_av_sync",
-    },
+MOVED = {
+    "accounts": "fleet.accounts",
+    "analyse.Analyst": "analysis.AnalysisService",
+    "analyse.BusWindows": "analysis.BusWindowSource",
+    "analyse.Describing": "analysis.enrichments.released.Describing",
+    "analyse.KINDS": "analysis.KINDS",
+    "analyse.Model": "analysis.Model",
+    "analyse.NotYet": "analysis.ResultDeferred",
+    "analyse.Reading": "analysis.enrichments.released.Reading",
+    "analyse.Refused": "analysis.ResultRejected",
+    "analyse.Resume": "analysis.ResumePoint",
+    "analyse.WindowResult": "analysis.WindowResult",
+    "analyse.Workers": "analysis.TaskWorkers",
+    "analyse.load_model": "analysis.load_model",
+    "analyse.models.Model": "analysis.Model",
+    "analyse.models.cache_directory": "analysis.cache_directory",
+    "bench": "cli.bench",
+    "bitstream": "media.bitstream",
+    "bus": "core.bus",
+    "bus.Asked": "core.bus.LeaseReturnRequested",
+    "bus.Change": "core.bus.KeyValueChange",
+    "bus.DEAD": "core.bus.DEAD_LETTERS_STREAM",
+    "bus.Entry": "core.bus.KeyValueEntry",
+    "bus.GOPS": "core.bus.WINDOWS_STREAM",
+    "bus.Granted": "core.bus.LeaseGranted",
+    "bus.INSIGHTS": "core.bus.EVENTS_STREAM",
+    "bus.Position": "core.bus.StreamPosition",
+    "bus.Revoked": "core.bus.LeaseRevoked",
+    "bus.Synced": "core.bus.KeyValueSynced",
+    "bus.Unread": "core.bus.StreamBacklog",
+    "camera_setup": "cameras.setup",
+    "database": "core.database",
+    "engines": "run.engines",
+    "enrichments": "analysis.enrichments",
+    "evidence": "recording.evidence",
+    "footage_server": "recording.footage_server",
+    "importing": "cameras.importing",
+    "ingest": "cameras.ingest",
+    "installation": "run.installation",
+    "llm": "core.llm",
+    "machines": "fleet.machines",
+    "media": "media.codecs",
+    "media.AudioFormat": "media.codecs.AacFormat",
+    "media.Find": "media.codecs.ObjectFinder",
+    "media.Flat": "media.codecs.DewarpedArea",
+    "media.Opener": "media.codecs.DecoderFactory",
+    "media.Sound": "media.codecs.PcmArray",
+    "media.SoundDecoder": "media.codecs.AudioDecoder",
+    "media.VideoFormat": "media.codecs.H264Format",
+    "media.View": "media.codecs.ViewOptions",
+    "media.picture_decoder": "media.codecs.open_video_decoder",
+    "model_catalogue": "analysis.model_catalogue",
+    "notifications": "alerts.notifications",
+    "object_store": "recording.object_store",
+    "onvif": "cameras.onvif",
+    "operations": "core.operations",
+    "outputs": "alerts.outputs",
+    "playback": "recording.playback",
+    "playback.CapabilityKeys": "recording.playback.MediaUrlKeys",
+    "playback.CapabilityRefused": "recording.playback.MediaUrlRefused",
+    "playback.Exported": "recording.playback.ExportResult",
+    "playback.Flat": "media.codecs.DewarpedArea",
+    "playback.FollowSource": "recording.playback.LiveFootageSource",
+    "playback.Footage": "recording.playback.FootageTimeline",
+    "playback.Library": "recording.playback.FootageCache",
+    "playback.Limits": "recording.playback.PlaybackLimits",
+    "playback.Live": "recording.playback.LiveBroadcaster",
+    "playback.Range": "recording.playback.FootageRange",
+    "playback.View": "media.codecs.ViewOptions",
+    "playback.masked": "recording.playback.masked_view",
+    "playback.sign": "recording.playback.sign_media_url",
+    "playback.verify": "recording.playback.verify_media_url",
+    "ranges.RangesClient": "recording.footage_server.FootageClient",
+    "ranges.RangesServer": "recording.footage_server.FootageServer",
+    "ranges.Recorder": "recording.footage_server.ServedLog",
+    "ranges.SocketLiveView": "recording.footage_server.UnsealedFileClient",
+    "record": "recording.log",
+    "record.LiveAnswer": "recording.log.UnsealedFileList",
+    "record.LiveView": "recording.log.UnsealedFileLookup",
+    "record.PieceMark": "recording.log.PieceRef",
+    "record.Position": "recording.log.LogPosition",
+    "reports": "events.reports",
+    "retention": "events.retention",
+    "roles": "run.roles",
+    "rtsp": "media.rtsp",
+    "rtsp.Limits": "media.rtsp.MessageLimits",
+    "rtsp.Skipped": "media.rtsp.SkippedBytes",
+    "rtsp.StreamReader": "media.rtsp.AccessUnitReader",
+    "rtsp.measure_sync": "media.rtsp.measure_av_sync",
+    "simulate": "cameras.simulate",
+    "supervisor": "run.supervisor",
+    "visual_search": "events.visual_search",
+    "web": "api.web",
 }
+_OLD_PACKAGES = {f"kilocam.{name}".rpartition(".")[0] for name in MOVED} - {"kilocam"}
 
 
-class ReleasedNames(MetaPathFinder):
-    """Finds the modules of `MOVED`; belongs in front of `sys.meta_path`."""
+def present_name(name: str) -> str | None:
+    """The full name of what an earlier release had under `name`; None if it has not moved."""
+    start = name
+    while start.startswith("kilocam."):
+        if found := MOVED.get(start.removeprefix("kilocam.")):
+            present = f"kilocam.{found}"
+            return None if name.startswith(present) else present + name.removeprefix(start)
+        start = start.rpartition(".")[0]
+    return None
+
+
+def forward_names(module: str) -> Callable[[str], object]:
+    """The `__getattr__` for a module whose names have moved."""
+
+    def find(name: str) -> object:
+        old = f"{module}.{name}"
+        is_special = name.startswith("__") and name != "__all__"
+        if is_special or find_spec(old) or not (present := present_name(old)):
+            raise AttributeError(f"module {module!r} has no attribute {name!r}")
+        present_module, _, attribute = present.rpartition(".")
+        found = getattr(import_module(present_module), attribute)
+        warnings.warn(f"{old} is {present} now", DeprecationWarning, stacklevel=2)
+        return found
+
+    return find
+
+
+class ReleasedNames(MetaPathFinder, Loader):
+    """Gives each moved module a stand-in; belongs in front of `sys.meta_path`."""
 
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """The module as it is, which gets its old names when it is loaded; or an empty one."""
-        if fullname not in MOVED:
+        """The stand-in for a module that is gone."""
+        present = present_name(fullname)
+        if not present and fullname not in _OLD_PACKAGES:
             return None
-        spec = PathFinder.find_spec(fullname, path, target)
-        if spec is None:
-            return ModuleSpec(fullname, _Loader(None), is_package=True)
-        spec.loader = _Loader(spec.loader)
-        return spec
-
-
-class _Loader(Loader):
-    def __init__(self, real: Loader | None) -> None:
-        self._real = real
-
-    def __getattr__(self, name: str) -> object:
-        # Resources and sources of a package are read through its loader.
-        return getattr(self._real, name)
-
-    def create_module(self, spec: ModuleSpec) -> ModuleType | None:
-        return self._real.create_module(spec) if self._real else None
+        # An updated checkout may still have the old folder, with nothing but compiled files.
+        if (own := PathFinder.find_spec(fullname, path, target)) and own.origin:
+            return own
+        if present and not _is_module(present):
+            return None
+        return ModuleSpec(fullname, self, is_package=True)
 
     def exec_module(self, module: ModuleType) -> None:
-        if self._real:
-            self._real.exec_module(module)
-        module.__dict__["__getattr__"] = _find_in(module.__name__)
+        """Let it pass on all names."""
+        vars(module)["__getattr__"] = forward_names(module.__name__)
 
 
-def _find_in(module: str) -> Callable[[str], object]:
-    def find(name: str) -> object:
-        place = MOVED[module].get(name)
-        if place is None:
-            raise AttributeError(f"module {module!r} has no attribute {name!r}")
-        new_module, _, new_name = place.partition(":")
-        message = f"{module}.{name} is {new_module}.{new_name} now"
-        warnings.warn(message, DeprecationWarning, stacklevel=2)
-        return getattr(import_module(new_module), new_name)
-
-    return find
+def _is_module(name: str) -> bool:
+    try:
+        return find_spec(name) is not None
+    except ModuleNotFoundError:  # its parent is no package
+        return False

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from functools import partialmethod
 
 import pytest
-from testlib.page_user import LEAN_ARGUMENTS, launch_chromium
 from playwright.sync_api import APIRequestContext, Browser
+from testlib.page_user import LEAN_ARGUMENTS, launch_chromium
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -9,17 +9,17 @@ from fractions import Fraction
 import httpx
 import numpy as np
 import pytest
+from numpy.typing import NDArray
 from testlib.consistency_check import open_transaction
 from testlib.drawn_car import SCENE_SIZE, draw_car, draw_passing, draw_road
 from testlib.measurements import recording_kilocam
 from testlib.recorder_harness import wait_until
-from numpy.typing import NDArray
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import ok
 
 from kilocam.analysis import cache_directory
-from kilocam.media.codecs import VideoEncoding, encode_media
 from kilocam.cameras.simulate import CameraGroup
+from kilocam.media.codecs import VideoEncoding, encode_media
 
 FPS, BEFORE_S, DRIVE_S, STOP_S, AFTER_S = 5, 60, 4, 14, 200
 NO_CHECKS = "health = false\n"

@@ -15,10 +15,10 @@ from testlib.recorder_harness import wait_until
 from testlib.running_kilocam import between, running_kilocam
 
 from kilocam.analysis import cache_directory
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.core import now_us, parse_time
 from kilocam.core.database import ADMIN
 from kilocam.media.codecs import PatternSpec, VideoEncoding, encode_media
-from kilocam.cameras.simulate import CameraGroup
 
 FPS, PASS_S, EVERY_S = 5, 4, 14
 COVERED = """

@@ -13,8 +13,8 @@ from testlib.running_kilocam import RunningKilocam
 from tests.acceptance.test_imported_enrichments import check_default_models
 from tests.fakes.eventful_film import eventful_film
 
-from kilocam.core import now_us
 from kilocam.cameras.simulate import CameraGroup
+from kilocam.core import now_us
 
 Started = tuple[RunningKilocam, str, int]
 

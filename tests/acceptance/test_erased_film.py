@@ -16,9 +16,9 @@ from testlib.video_import import import_video
 from tests.acceptance.test_imported_enrichments import START, connect, ok
 from tests.fakes.eventful_film import PLATE, SIGN, WORDS, eventful_film
 
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.core import CameraKey
 from kilocam.recording.log import Archive, list_names
-from kilocam.cameras.simulate import CameraGroup
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 TEXTS = SIGN, PLATE, WORDS

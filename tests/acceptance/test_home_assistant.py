@@ -5,15 +5,15 @@ import io
 import httpx
 import numpy as np
 import pytest
+from PIL import Image
 from testlib.home_assistant import HomeAssistant, Mosquitto
 from testlib.people_scenes import street
 from testlib.recorder_harness import wait_until
 from testlib.running_kilocam import running_kilocam
-from PIL import Image
 from tests.fakes.whole_api import ok
 
-from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.cameras.simulate import CameraGroup
+from kilocam.core.types.reported_events import FAULT_LABELS
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 AWAY, NOTIFICATIONS = "switch.kilocam_away", "switch.gate_notifications"

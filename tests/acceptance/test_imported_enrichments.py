@@ -8,12 +8,12 @@ from typing import Any
 import httpx
 import pytest
 from bench.enrichments import search
+from PIL import Image
 from testlib.measurements import recording_kilocam
 from testlib.model_cache import added_models
 from testlib.running_kilocam import RunningKilocam
 from testlib.state_scenes import drawn_bay
 from testlib.video_import import import_video
-from PIL import Image
 from tests.fakes.drawn_porch import FLOOR, porch
 from tests.fakes.eventful_film import ALARM, FPS, PLATE, SIGN, WORDS, eventful_film, write_film
 from tests.integration.analysis.enrichments.test_faces import frames, jpeg

@@ -15,12 +15,12 @@ from testlib.process_tree import ProcessTree, process_family
 from testlib.recorder_harness import wait_until
 from testlib.sample_windows import VERSION, make_contribution, make_result
 
+from kilocam.alerts.outputs import OutputStatusReader
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import Settings
 from kilocam.core.database import TenantDatabase
+from kilocam.core.settings import Settings
 from kilocam.events import WindowWriter
 from kilocam.run.installation.installation import Installation
-from kilocam.alerts.outputs import OutputStatusReader
 
 SECRET = "nobody-may-see-this"
 CONFIG = """

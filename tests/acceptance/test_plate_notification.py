@@ -8,16 +8,16 @@ from itertools import pairwise
 import httpx
 import numpy as np
 import pytest
+from numpy.typing import NDArray
 from testlib.drawn_car import SCENE_SIZE, draw_car, draw_passing, draw_road
 from testlib.measurements import recording_kilocam
 from testlib.recorder_harness import wait_until
-from numpy.typing import NDArray
 
 from kilocam.analysis import cache_directory
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.core import parse_time
 from kilocam.core.types.plates import plate_key
 from kilocam.media.codecs import VideoEncoding, encode_media
-from kilocam.cameras.simulate import CameraGroup
 
 KNOWN, UNKNOWN = "M AB 1230", "HH ZK 482"
 FPS, PASS_S, EVERY_S = 5, 4, 14

@@ -7,7 +7,14 @@ import subprocess
 import sys
 
 import pytest
-from tests.integration.cameras.ingest.test_bad_cameras import VIDEO, Handler, answers, good, plays, server
+from tests.integration.cameras.ingest.test_bad_cameras import (
+    VIDEO,
+    Handler,
+    answers,
+    good,
+    plays,
+    server,
+)
 from tests.unit.cameras.ingest.rtp_frames import P
 
 from kilocam.media.rtsp import Credentials

@@ -7,9 +7,9 @@ import urllib.error
 import urllib.request
 
 import pytest
+from playwright.sync_api import Browser, expect
 from testlib.cluster import Machine, running_cluster
 from testlib.recorder_harness import camera_id, wait_until
-from playwright.sync_api import Browser, expect
 from websockets.sync.client import connect
 
 from kilocam.core import format_time, now_us, parse_time

@@ -21,15 +21,22 @@ from testlib.recorder_harness import (
 )
 from tests.fakes.media_samples import check_decodes, probe_packets
 
-from kilocam.analysis.types import has_supported_audio
-from kilocam.core import CameraKey
 from kilocam.analysis.enrichments.audio.audio_reader import AudioReader, AudioSegment
+from kilocam.analysis.types import has_supported_audio
+from kilocam.cameras.simulate import CameraGroup, Ledger
+from kilocam.core import CameraKey
 from kilocam.media.codecs import AudioDecoder, OpusFormat, aac_format
-from kilocam.recording.playback import FootageCache, FootageRange, clip, export, init_name, make_init
+from kilocam.recording.log import Archive
+from kilocam.recording.playback import (
+    FootageCache,
+    FootageRange,
+    clip,
+    export,
+    init_name,
+    make_init,
+)
 from kilocam.recording.playback.live_fragments import LiveInit, ViewerFormat, packager_for
 from kilocam.recording.playback.live_muxer import LiveMuxer
-from kilocam.recording.log import Archive
-from kilocam.cameras.simulate import CameraGroup, Ledger
 
 CODECS: list[tuple[Codec, int, str]] = [
     ("pcmu", 8_000, "mov"),

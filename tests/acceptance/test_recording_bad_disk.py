@@ -4,10 +4,10 @@ from pathlib import Path
 
 from testlib.recorder_harness import EVER, recorder, simulated_cameras, wait_until
 
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.core import CameraKey
 from kilocam.media.codecs import PatternSpec
 from kilocam.recording.log import Archive
-from kilocam.cameras.simulate import CameraGroup
 
 
 def test_recording_continues_with_one_of_two_storage_paths(tmp_path: Path) -> None:

@@ -31,13 +31,21 @@ from testlib.recorder_harness import (
 from tests.integration.cameras.ingest.test_bad_cameras import plays, server
 from tests.unit.cameras.ingest.rtp_frames import P, RtpSender
 
-from kilocam.core import CameraKey, GapCause, SystemClock, now_us
 from kilocam.cameras.ingest import CameraSpec, ConnectionManager, TcpDialler
-from kilocam.media.codecs import PatternSpec
-from kilocam.recording.log import Archive, FileOk, LogPosition, LogWriter, log_files, replay, verify_files
-from kilocam.recording.log.file_names import FileName
-from kilocam.media.rtsp import SdpMedia
 from kilocam.cameras.simulate import CameraGroup
+from kilocam.core import CameraKey, GapCause, SystemClock, now_us
+from kilocam.media.codecs import PatternSpec
+from kilocam.media.rtsp import SdpMedia
+from kilocam.recording.log import (
+    Archive,
+    FileOk,
+    LogPosition,
+    LogWriter,
+    log_files,
+    replay,
+    verify_files,
+)
+from kilocam.recording.log.file_names import FileName
 
 
 def refused(

@@ -22,8 +22,8 @@ from testlib.recorder_harness import (
 from testlib.requirements import require
 from tests.acceptance.live555_film import live555_film
 
-from kilocam.media.bitstream import H264NalKind, h264_nal_kind
 from kilocam.core import CameraKey, format_time
+from kilocam.media.bitstream import H264NalKind, h264_nal_kind
 from kilocam.media.codecs import FileTrack, MediaFile, open_media
 from kilocam.recording.log import PieceRef
 

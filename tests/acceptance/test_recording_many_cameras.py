@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 from bench.thousand_cameras import fleet, prove
 
-from kilocam.media.codecs import PatternSpec
 from kilocam.cameras.simulate import FaultInterval
+from kilocam.media.codecs import PatternSpec
 
 CACHE = Path("build/bench-cache")
 

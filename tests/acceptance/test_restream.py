@@ -16,9 +16,9 @@ from testlib.restream_clients import ffmpeg
 from testlib.running_kilocam import running_kilocam
 from tests.fakes.snapshot_camera import SnapshotCamera
 
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.client import Client
 from kilocam.media.codecs import PatternSpec
-from kilocam.cameras.simulate import CameraGroup
 
 pytestmark = pytest.mark.full
 

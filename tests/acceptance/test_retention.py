@@ -10,23 +10,23 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
+from playwright.sync_api import Browser, Page, expect
 from testlib.cluster import running_cluster
 from testlib.footage import GATE, FootageSpec, store_footage
 from testlib.page_user import REFUSED, KilocamProcess
 from testlib.postgres import open_directory
 from testlib.recorder_harness import wait_until as wait_for
 from testlib.sample_windows import T0, VERSION, S, make_contribution, make_result
-from playwright.sync_api import Browser, Page, expect
 
 from kilocam.client import Client
 from kilocam.core import format_time
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import Settings
 from kilocam.core.database import TenantDatabase
+from kilocam.core.settings import Settings
 from kilocam.events import WindowWriter
+from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.fleet import load_camera_rules
 from kilocam.run.installation.installation import Installation
-from kilocam.events.retention.storage_reports import StorageReport
 
 pytestmark = pytest.mark.full
 

@@ -4,9 +4,9 @@ import time
 
 import pytest
 from bench import slow_site_link
+from bench.slow_site_link import LinkedSite, Result, list_events
 from testlib.people_scenes import street
 from testlib.recorder_harness import wait_until
-from bench.slow_site_link import LinkedSite, Result, list_events
 
 from kilocam.cameras.simulate import CameraGroup
 

@@ -4,11 +4,11 @@ import time
 
 import httpx
 import pytest
+from bench.slow_site_link import Result, compare_events, fetch_footage, list_events
 from testlib.people_scenes import street
 from testlib.recorder_harness import wait_until
 from testlib.released_code import released_python
 from testlib.running_kilocam import between, running_kilocam
-from bench.slow_site_link import Result, compare_events, fetch_footage, list_events
 
 from kilocam.cameras.simulate import CameraGroup
 

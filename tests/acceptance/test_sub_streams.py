@@ -7,10 +7,10 @@ from pathlib import Path
 
 import httpx
 import pytest
-from testlib.recorder_harness import wait_until
-from testlib.running_kilocam import between
 from bench.sub_stream import started
 from playwright.sync_api import Browser, expect
+from testlib.recorder_harness import wait_until
+from testlib.running_kilocam import between
 
 pytestmark = pytest.mark.full
 SETTINGS = "[storage]\nencrypt = true\n[machine]\nrecorders = 2\n"

@@ -17,10 +17,10 @@ from testlib.page_user import KilocamProcess
 from testlib.postgres import open_directory
 from testlib.recorder_harness import wait_until
 
-from kilocam.core.data_dir import DataDir
-from kilocam.run.engines.postgres import EmbeddedPostgres
-from kilocam.recording.footage_server import FootageClient
 from kilocam.cameras.simulate import PASSWORD_VARIABLE
+from kilocam.core.data_dir import DataDir
+from kilocam.recording.footage_server import FootageClient
+from kilocam.run.engines.postgres import EmbeddedPostgres
 
 SECRET = "a-password-of-nobody"
 FILM = "ffmpeg -v error -f lavfi -i testsrc2=size=640x360:rate=15 -t 2 -preset veryfast -bf 0"

@@ -16,12 +16,12 @@ from bench.curve.kilocam_run import measure_kilocam
 from bench.curve.points import Point
 
 from kilocam.analysis import cache_directory
+from kilocam.cameras.simulate.demo_cameras import DemoFootage
 from kilocam.cli.bench.visits.labels import read_film_set
 from kilocam.cli.bench.visits.programme import Pace, Programme, cut_film
 from kilocam.cli.bench.visits.run import measure_visits
 from kilocam.media.codecs import VideoEncoding, decode_pictures
 from kilocam.media.codecs.file_transcoder import VideoWriter
-from kilocam.cameras.simulate.demo_cameras import DemoFootage
 
 pytestmark = pytest.mark.full
 

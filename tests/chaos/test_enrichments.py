@@ -10,17 +10,17 @@ from typing import Any
 import numpy as np
 import psutil
 import pytest
+from numpy.typing import NDArray
 from testlib.drawn_car import SCENE_SIZE, draw_car, draw_passing, draw_road
 from testlib.measurements import recording_kilocam
 from testlib.process_tree import signal_processes
 from testlib.recorder_harness import wait_until
-from numpy.typing import NDArray
 
 from kilocam.analysis import cache_directory
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.core import now_us, parse_time
 from kilocam.core.types.plates import PLATE_LABELS, plate_key
 from kilocam.media.codecs import VideoEncoding, encode_media
-from kilocam.cameras.simulate import CameraGroup
 
 PLATE, ANALYST, FPS = "M AB 1230", "analyst-0", 5
 

@@ -6,8 +6,8 @@ from testlib.recorder_harness import wait_until
 from testlib.running_kilocam import POLL_S
 from testlib.small_disk import filled
 
-from kilocam.media.codecs import PatternSpec
 from kilocam.cameras.simulate import CameraGroup
+from kilocam.media.codecs import PatternSpec
 
 
 @pytest.mark.timeout(300)

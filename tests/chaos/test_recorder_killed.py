@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from bench.recorder_chaos import FROZEN_S, LOST_S, SLACK_S, prove
 
-from kilocam.media.codecs import PatternSpec
 from kilocam.cameras.simulate import CameraGroup
+from kilocam.media.codecs import PatternSpec
 
 
 def test_killed_and_frozen_recorder_leaves_gaps_with_causes(tmp_path: Path) -> None:

@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult, event_id
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
-from kilocam.core.types.geometry import Point
+from kilocam.core.bus import StreamPosition
 from kilocam.core.database import TenantDatabase
+from kilocam.core.types.geometry import Point
 from kilocam.events import WindowWriter
 from kilocam.fleet import load_camera_rules
 

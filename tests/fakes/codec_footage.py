@@ -11,12 +11,12 @@ from testlib.audio_samples import encoder_options
 from testlib.footage import open_log
 from tests.fakes.encoded_footage import T0, Recording
 
-from kilocam.core import CameraKey, CameraSession, Piece, Track
 from kilocam.cameras.ingest.packet_scanner import PieceScanner, activity_meter_for
-from kilocam.media.codecs import MediaFile, PatternSpec, draw_pattern
-from kilocam.recording.log import Archive
-from kilocam.media.rtsp import frame
 from kilocam.cameras.simulate.packetiser import build_packet_loop
+from kilocam.core import CameraKey, CameraSession, Piece, Track
+from kilocam.media.codecs import MediaFile, PatternSpec, draw_pattern
+from kilocam.media.rtsp import frame
+from kilocam.recording.log import Archive
 
 FPS = 10
 TONE_HZ = 440

@@ -14,8 +14,8 @@ from blake3 import blake3
 from tests.fakes.result_cache import encode_once
 
 from kilocam.analysis.pictures import StoredPieces
-from kilocam.media.bitstream import is_h265_key, is_idr, split_annex_b
 from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag, Track
+from kilocam.media.bitstream import is_h265_key, is_idr, split_annex_b
 from kilocam.media.rtsp import frame
 from kilocam.media.rtsp.packetize import packetize_h264, packetize_h265
 

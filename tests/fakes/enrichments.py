@@ -7,11 +7,11 @@ from typing import Any
 
 from kilocam.analysis import PieceSource
 from kilocam.analysis.detection.state_store import DetectionStateStore
-from kilocam.core import Clock, SystemClock
-from kilocam.core.settings import Settings
-from kilocam.core.database import TenantDatabase
 from kilocam.analysis.enrichments.declaration import Enrichment, EnrichmentService
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
+from kilocam.core import Clock, SystemClock
+from kilocam.core.database import TenantDatabase
+from kilocam.core.settings import Settings
 from kilocam.events import DisabledClassLog
 from kilocam.fleet import Keyring
 from kilocam.run.roles.analyst.corrections import CorrectionCache

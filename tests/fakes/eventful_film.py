@@ -6,10 +6,10 @@ from pathlib import Path
 
 import av
 import numpy as np
+from PIL import Image, ImageDraw, ImageFont
 from testlib.audio_samples import encoder_options
 from testlib.drawn_car import draw_car, draw_passing, draw_road
 from testlib.made_sounds import RATE, beeps, in_room
-from PIL import Image, ImageDraw, ImageFont
 
 from kilocam.analysis import cache_directory
 

@@ -12,8 +12,8 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from testlib.process_tree import signal_processes
 from confluent_kafka import Consumer, KafkaError, Message, Producer
+from testlib.process_tree import signal_processes
 
 _CLUSTER = "import sys; from tests.fakes.kafka import serve; serve()"
 

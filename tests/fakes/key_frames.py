@@ -6,8 +6,14 @@ import av
 import numpy as np
 import pytest
 
-from kilocam.media.bitstream import H264NalKind, build_avc_config, h264_nal_kind, join_avcc, split_annex_b
 from kilocam.core.compiled import load_compiled
+from kilocam.media.bitstream import (
+    H264NalKind,
+    build_avc_config,
+    h264_nal_kind,
+    join_avcc,
+    split_annex_b,
+)
 from kilocam.media.codecs import H264Format, Sample
 
 needs_compiled_luma = pytest.mark.skipif(

@@ -19,11 +19,11 @@ from tests.fakes.whole_api import WholeApi, ok, whole_api
 from uvicorn.protocols.http.h11_impl import H11Protocol
 from uvicorn.server import ServerState
 
-from kilocam.sites.calls.links import LinkedSite
 from kilocam.api.routes.tunnel_socket import serve_tunnel_socket
 from kilocam.core import SystemClock
 from kilocam.fleet import Role
 from kilocam.sites.bandwidth import BandwidthLimiter
+from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.tunnel_dialler import TunnelDialler
 
 

@@ -1,10 +1,10 @@
 """Operations for tests that put a part of the API together themselves."""
 
-from kilocam.fleet.accounts import UserDirectory
 from kilocam.api.app import PROBLEMS
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.problems import ProblemTranslator
 from kilocam.core.operations import OperationStore, OperationWorker
+from kilocam.fleet.accounts import UserDirectory
 
 
 def long_calls(database, fleet, folder) -> LongCalls:

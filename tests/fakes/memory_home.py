@@ -1,7 +1,7 @@
 """A `Home` without a database."""
 
-from kilocam.core import KilocamError
 from kilocam.alerts.outputs.home_assistant.interfaces import HomeCamera, HomeState
+from kilocam.core import KilocamError
 
 
 class MemoryHome:

@@ -14,7 +14,6 @@ from testlib.sample_windows import VERSION, make_contribution, make_result
 from testlib.tenant_rows import checksums, seed_windows
 
 from kilocam.core import CameraKey
-from kilocam.core.units import parse_time
 from kilocam.core.database import (
     SYSTEM,
     ControlDatabase,
@@ -24,9 +23,10 @@ from kilocam.core.database import (
     Transaction,
 )
 from kilocam.core.database.moves.tenant_move import TenantMove
+from kilocam.core.operations import OperationRecord, OperationStore, OperationWorker
+from kilocam.core.units import parse_time
 from kilocam.events import WindowWriter
 from kilocam.fleet.tenant_moves import TenantMoves
-from kilocam.core.operations import OperationRecord, OperationStore, OperationWorker
 
 _ODD_ROWS = r"""
   insert into document values ('acme', 'a', 'null', 'null'), ('acme', 'a', '"(é,\', '{"a": "\n"}');

@@ -16,7 +16,9 @@ needs_compiled_loop = pytest.mark.skipif(
 @contextmanager
 def python_loop() -> Iterator[None]:
     """Scanners that are created in this block use the loop in Python."""
-    with patch("kilocam.cameras.ingest.packet_scanner.choose_loop", lambda: LoopChoice(None, "Python")):
+    with patch(
+        "kilocam.cameras.ingest.packet_scanner.choose_loop", lambda: LoopChoice(None, "Python")
+    ):
         yield
 
 

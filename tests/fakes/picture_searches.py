@@ -4,11 +4,10 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.core import SystemClock
-from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.core.database import TenantDatabase
+from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.events import (
     EncodeImage,
     Event,
@@ -17,11 +16,12 @@ from kilocam.events import (
     HybridSearch,
     SimilarityIndex,
 )
-from kilocam.fleet.documents import DocumentStore
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visual_search.embeddings.description_search import DescriptionSearch
 from kilocam.events.visual_search.embeddings.nearest_vectors import NearestVectors
 from kilocam.events.visual_search.embeddings.on_demand import OnDemandEmbeddings
 from kilocam.events.visual_search.embeddings.same_object import SameObjectSearch
+from kilocam.fleet.documents import DocumentStore
 
 
 @dataclass

@@ -5,8 +5,8 @@ from pathlib import Path
 
 from testlib.footage import GATE, T0, FootageSpec, Truth, store_footage
 
-from kilocam.recording.playback import FootageCache, FootageRange
 from kilocam.recording.log import Archive
+from kilocam.recording.playback import FootageCache, FootageRange
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

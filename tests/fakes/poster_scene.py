@@ -11,8 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.analysis import cache_directory
-from kilocam.media.codecs import MediaFile, VideoEncoding, decode_pictures, encode_media
 from kilocam.cameras.simulate.demo_cameras import DemoFootage
+from kilocam.media.codecs import MediaFile, VideoEncoding, decode_pictures, encode_media
 
 Pixels = NDArray[np.uint8]
 FPS, WIDTH, HEIGHT = 5, 640, 360

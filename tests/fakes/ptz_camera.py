@@ -8,6 +8,9 @@ import av
 import numpy as np
 import uvicorn
 
+from kilocam.cameras.simulate.onvif import DeviceProfile, SimulatedDevice
+from kilocam.cameras.simulate.onvif.ptz import add_ptz
+from kilocam.cameras.simulate.speaker import FEATURE, SimulatedSpeaker
 from kilocam.core.network.stream_server import StreamServer
 from kilocam.media.rtsp import (
     Credentials,
@@ -18,9 +21,6 @@ from kilocam.media.rtsp import (
     TornDown,
     build_sdp,
 )
-from kilocam.cameras.simulate.onvif import DeviceProfile, SimulatedDevice
-from kilocam.cameras.simulate.onvif.ptz import add_ptz
-from kilocam.cameras.simulate.speaker import FEATURE, SimulatedSpeaker
 
 VIDEO = SdpMedia(media="video", payload_type=96, codec="h264", clock_rate=90000, control="video")
 STREAM = Description(sdp=build_sdp([VIDEO]), controls=("video",))

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import httpx
+from fastapi import FastAPI
 from testlib.clock import FakeClock
 from testlib.footage import FootageSpec, Outage, store_footage
 from testlib.postgres import Installation, PostgresServer
@@ -24,19 +25,15 @@ from testlib.sample_windows import (
     make_result,
     make_skipped_window,
 )
-from fastapi import FastAPI
 from tests.fakes.image_files import no_picture
 from tests.fakes.long_calls import long_calls
 from tests.fakes.picture_searches import PictureSearches
 
-from kilocam.fleet.accounts import UserDirectory
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import Contribution, SkipReason, TimedBox
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.ask.ask import AskEndpoints
 from kilocam.api.endpoints.ask.reads import AnswerSources
 from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
@@ -48,13 +45,10 @@ from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.api.endpoints.search.by_words import SearchEndpoints
 from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
 from kilocam.api.endpoints.system.operation_states import OperationStateEndpoints
-from kilocam.events.visibility.picture_checks import PictureChecks
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.fleet.access.rate_limit import RateLimit
-from kilocam.sites.regions.object_paths import PathLookup
 from kilocam.api.rest import mount_endpoints
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.ask import AskService
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import CameraKey, GapCause
 from kilocam.core.database import TenantDatabase
 from kilocam.events import (
@@ -65,15 +59,21 @@ from kilocam.events import (
     RuleHitStore,
     WindowWriter,
 )
-from kilocam.fleet import CameraInput, Fleet, Keyring, KeyUse, Principal, Role, load_camera_rules
-from kilocam.cameras.ingest.tenant_networks import TenantNetworks
-from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.recording.playback import MediaUrlKeys, Playback
-from kilocam.recording.log import Archive
 from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.events.reports.story.facts import PathStore
-from kilocam.run.roles.api.vision_worker import LocalVisionModel
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.picture_checks import PictureChecks
 from kilocam.events.visual_search.picture_checks.service import PictureCheckService
+from kilocam.fleet import CameraInput, Fleet, Keyring, KeyUse, Principal, Role, load_camera_rules
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.fleet.accounts.sessions import SessionManager
+from kilocam.recording.log import Archive
+from kilocam.recording.playback import MediaUrlKeys, Playback
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.run.roles.api.vision_worker import LocalVisionModel
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.object_paths import PathLookup
 
 YARD = CameraKey("default", "yard")
 VAULT = CameraKey("other", "vault")

@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import TypeVar
 
 import av
-from testlib.requirements import cache_of_tests
 from blake3 import blake3
+from testlib.requirements import cache_of_tests
 
 from kilocam.media import codecs as media
 

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import httpx
+from bench.regions import signed_in_user
 from testlib.recorder_harness import wait_until
 from testlib.running_kilocam import NO_OCR, POLL_S, RunningKilocam, running_kilocam
-from bench.regions import signed_in_user
 from tests.fakes.whole_api import ok
 
 

@@ -1,13 +1,13 @@
 """The real SigLIP2 for tests that show it the same pictures again; each takes up to a second."""
 
-from testlib.large_models import large_models_directory
 from blake3 import blake3
+from testlib.large_models import large_models_directory
 from typing_extensions import override
 
+from kilocam.analysis.enrichments.embeddings.image_model import Floats, ObjectEmbedder, Pixels
 from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.analysis.enrichments.embeddings.image_model import Floats, ObjectEmbedder, Pixels
 
 _OUTPUTS: dict[tuple[object, ...], Floats] = {}
 

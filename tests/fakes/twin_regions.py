@@ -13,15 +13,15 @@ from tests.fakes.whole_api import WholeApi, ok, whole_api
 from tests.integration.api.test_picture_checks import ScriptedVision
 
 from kilocam.analysis import TimedBox, event_id
-from kilocam.fleet.access import rate_limit
-from kilocam.sites.calls import links
-from kilocam.sites.calls import region_calls as regions
 from kilocam.core import CameraKey
 from kilocam.core.units import HOUR_US
 from kilocam.events import EventsUnavailable
 from kilocam.events.store.site_events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.fleet import load_camera_rules
+from kilocam.fleet.access import rate_limit
 from kilocam.run.roles.api import application, picture_searches
+from kilocam.sites.calls import links
+from kilocam.sites.calls import region_calls as regions
 
 CAMERAS = ("north-gate", "north-yard", "south-gate", "south-yard")
 _HOMES = ("", "north", "south", "single")

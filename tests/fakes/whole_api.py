@@ -11,17 +11,17 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 
 import httpx
+from prometheus_client import CollectorRegistry
 from testlib.footage import FootageSpec, store_footage
 from testlib.postgres import Installation as Database
 from testlib.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
-from prometheus_client import CollectorRegistry
 
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.core import CameraKey, format_time
 from kilocam.core.data_dir import DataDir
+from kilocam.core.database import TenantDatabase
 from kilocam.core.metrics import Metrics
 from kilocam.core.settings import Settings
-from kilocam.core.database import TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import SYSTEM, Principal, Role, load_camera_rules
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation

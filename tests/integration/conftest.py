@@ -8,9 +8,9 @@ from pathlib import Path
 import certifi
 import pytest
 import pytest_asyncio
+from fastapi.dependencies import models as fastapi_models
 from testlib.postgres import Installation, PostgresServer, running_postgres
 from testlib.process_tree import with_own_cpu_share
-from fastapi.dependencies import models as fastapi_models
 from tests.fakes import ordinary_worker
 from tests.fakes.whole_api import WholeApi, store_ten_seconds, whole_api
 

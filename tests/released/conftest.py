@@ -12,8 +12,8 @@ from testlib.s3 import S3Server
 from tests.released.make_data import STORE_SETTINGS, store_settings
 from tests.released.server import running
 
-from kilocam.run.engines.service_user import find_service_user
 from kilocam.recording.object_store import Bucket
+from kilocam.run.engines.service_user import find_service_user
 
 _FOLDERS = (file.parent for file in Path(__file__).parent.glob("*/data.tar.xz"))
 RELEASES = sorted(_FOLDERS, key=lambda folder: ("." in folder.name, folder.name))

@@ -32,15 +32,15 @@ from tests.released.stored import (
 )
 
 from kilocam.analysis import Contribution, StageCount, TimedBox, WindowResult, event_id
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
+from kilocam.core.bus import StreamPosition
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import load_settings
 from kilocam.core.database import ControlDatabase, TenantDatabase
+from kilocam.core.settings import load_settings
 from kilocam.events import WindowWriter
 from kilocam.fleet import load_camera_rules
-from kilocam.run.installation.installation import Installation
 from kilocam.recording.object_store import Bucket
+from kilocam.run.installation.installation import Installation
 
 HERE = Path(__file__).parent
 PORT = 18998

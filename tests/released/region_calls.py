@@ -17,15 +17,15 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from testlib.postgres import running_postgres
 from pydantic import TypeAdapter
 from pydantic.json_schema import GenerateJsonSchema
+from testlib.postgres import running_postgres
 from tests.fakes.whole_api import WholeApi, whole_api
 from tests.released.surface import Json, format_lines, includes, kinds_of
 
 from kilocam.api.catalogue import BinaryAnswer
-from kilocam.sites.calls.identity import CALLER_HEADER, CentralCaller
 from kilocam.fleet import Role
+from kilocam.sites.calls.identity import CALLER_HEADER, CentralCaller
 from kilocam.sites.tunnel import PROTOCOL, TUNNEL_PATH
 
 FILE = Path(__file__).with_name("region_calls.json")

@@ -6,13 +6,17 @@ from dataclasses import replace
 
 from kilocam.alerts.match import Check, Match, MatchScope
 from kilocam.core import Span
-from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.core.database import Row
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.plates.disclosure import disclose_plate, load_for_events
+from kilocam.events.visual_search.states.periods import (
+    MAX_PERIOD_US,
+    is_state_change,
+    is_state_history,
+)
 from kilocam.fleet.documents import list_documents
 from kilocam.fleet.people.types import KnownPerson
-from kilocam.events.visual_search.states.periods import MAX_PERIOD_US, is_state_change, is_state_history
 
 _SQL = load_queries("kilocam.alerts", "recognised.sql")
 _MAX_BREAK_US = HOUR_US

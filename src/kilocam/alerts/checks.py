@@ -5,9 +5,9 @@ from dataclasses import replace
 
 from kilocam.alerts.condition import ALL_HOURS, ANY_PLATE, Condition
 from kilocam.alerts.match import Check, Match, MatchScope, Watch
+from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.plates import match_plate
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS, EventSource
-from kilocam.core.database.named_queries import load_queries
 from kilocam.events import Event
 from kilocam.events.phrases import phrase_of
 from kilocam.events.plates.disclosure import disclose_plate, load_for_events

@@ -34,8 +34,8 @@ from kilocam.events import Event, stored_labels
 from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.vocabulary import COLOURS
 from kilocam.events.types import AttributeFilter
-from kilocam.fleet import DisplayName, InvalidField, OptionalName, Tags
 from kilocam.events.visual_search.picture_checks.questions import MAX_DESCRIPTION_LENGTH
+from kilocam.fleet import DisplayName, InvalidField, OptionalName, Tags
 
 CONDITION_VERSION = 1
 """Of stored conditions. Raise it if a field changes its meaning, but not for a new field."""

@@ -5,9 +5,9 @@ from dataclasses import dataclass, field
 from uuid import NAMESPACE_OID, uuid5
 
 from kilocam.alerts.condition import Condition
+from kilocam.core.database import Row
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.geometry import Box
-from kilocam.core.database import Row
 from kilocam.events.search.query_parser import names_any
 from kilocam.events.types import Event
 

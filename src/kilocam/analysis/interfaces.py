@@ -6,8 +6,8 @@ from typing import Protocol, TypeVar
 from kilocam.analysis.detection.motion.motion_detection import Grey
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
-from kilocam.core.bus import LeaseChange, StreamBacklog, StreamPosition
 from kilocam.core import CameraKey, GopRef, Window
+from kilocam.core.bus import LeaseChange, StreamBacklog, StreamPosition
 from kilocam.core.light_values import light_value
 from kilocam.core.types.analysis_results import (
     Contribution,

@@ -40,6 +40,7 @@ from kilocam.analysis.streams.measurement import StreamMeasurement
 from kilocam.analysis.window_spans import trace_received, traced_analysis
 from kilocam.analysis.window_tasks import plan_task
 from kilocam.analysis.workers.task_batcher import batches_per_worker
+from kilocam.core import CameraKey, Clock, GopRef
 from kilocam.core.bus import (
     LeaseGranted,
     LeaseReturnRequested,
@@ -47,7 +48,6 @@ from kilocam.core.bus import (
     StreamBacklog,
     StreamPosition,
 )
-from kilocam.core import CameraKey, Clock, GopRef
 from kilocam.core.token_bucket import TokenBucket
 from kilocam.core.types.analysis_effort import Effort, EffortReport
 from kilocam.core.types.analysis_results import Contribution, ResumePoint, SkipReason, StageCount

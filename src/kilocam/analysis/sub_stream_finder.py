@@ -17,6 +17,10 @@ from kilocam.analysis.streams.picture_matching import (
     find_same_scene,
     has_detail,
 )
+from kilocam.cameras.ingest import CertificatePins, ConnectFailed
+from kilocam.cameras.ingest.probe import CameraSample
+from kilocam.cameras.onvif import MediaProfile, OnvifError, connect_camera, read_profiles
+from kilocam.cameras.onvif.profiles import MIN_SUB_WIDTH
 from kilocam.cameras.setup.brands import known_brands
 from kilocam.cameras.setup.description import find_onvif_url
 from kilocam.cameras.setup.stream_finder import SEARCH_S, StreamPlayer
@@ -25,10 +29,6 @@ from kilocam.core import GapCause, KilocamError, redact_camera_url, url_scheme
 from kilocam.core.types.camera_url import REMOTE_SCHEMES
 from kilocam.core.types.sub_streams import ANALYSED_CODECS, StreamFit
 from kilocam.fleet.camera_logins import mark_login, split_login, url_host, with_login
-from kilocam.cameras.ingest import CertificatePins, ConnectFailed
-from kilocam.cameras.ingest.probe import CameraSample
-from kilocam.cameras.onvif import MediaProfile, OnvifError, connect_camera, read_profiles
-from kilocam.cameras.onvif.profiles import MIN_SUB_WIDTH
 from kilocam.recording.playback import first_picture
 
 PLAY_S = (1.0, 8.0)

@@ -5,8 +5,8 @@ from contextlib import ExitStack, contextmanager
 
 from kilocam.analysis.detection.pipeline import AnalysisOutcome
 from kilocam.analysis.scheduling.types import ScheduledWindow
-from kilocam.core.bus import StreamPosition
 from kilocam.core import GopRef
+from kilocam.core.bus import StreamPosition
 from kilocam.core.tracing import describe_span, is_tracing, window_span
 from kilocam.core.types.analysis_results import SkippedWindow, WindowResult
 

@@ -18,11 +18,8 @@ from starlette.types import ASGIApp, Scope
 from typing_extensions import override
 
 from kilocam import __version__
-from kilocam.fleet.accounts import ProviderFailed, UserDirectory
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.api.access_log import AccessLogMiddleware, RequestMetrics
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Catalogue, NarrowToRegion
 from kilocam.api.draining import Drain, DrainMiddleware
 from kilocam.api.endpoints.cameras.camera_controls import CONTROL_PROBLEMS
@@ -42,19 +39,16 @@ from kilocam.api.middleware import (
     PrivateByDefaultMiddleware,
 )
 from kilocam.api.openapi import PROBLEM_RESPONSE, OpenApiDocument
-from kilocam.fleet.access.peers import ApiPeers
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.api.rest import mount_endpoints
 from kilocam.api.routes.live_websocket import LiveWebSocket
 from kilocam.api.routes.sign_in import mount_sign_in
 from kilocam.api.routes.whep import mount_whep
-from kilocam.sites.calls.region_calls import CALL_PATH
 from kilocam.api.text_limits import RequestTextLimits
 from kilocam.core import KilocamError
 from kilocam.core.metrics import Metrics, collect_metrics
 from kilocam.core.types.api_model import ApiModel
-from kilocam.recording.evidence import ClipUnavailable
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import (
     DEFAULT_TENANT,
     SYSTEM,
@@ -69,7 +63,13 @@ from kilocam.fleet import (
     TokenStore,
     Unauthenticated,
 )
+from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.accounts import ProviderFailed, UserDirectory
+from kilocam.fleet.accounts.sessions import SessionManager
+from kilocam.recording.evidence import ClipUnavailable
+from kilocam.recording.log import FootageAway, FootageLocked
 from kilocam.recording.playback import (
     Busy,
     MediaUrlRefused,
@@ -81,7 +81,7 @@ from kilocam.recording.playback import (
     Playback,
     PlaybackError,
 )
-from kilocam.recording.log import FootageAway, FootageLocked
+from kilocam.sites.calls.region_calls import CALL_PATH
 
 _log = logging.getLogger(__name__)
 WebApp = FastAPI

@@ -12,9 +12,6 @@ from urllib.parse import urlsplit
 from starlette.requests import HTTPConnection
 from starlette.responses import Response
 
-from kilocam.fleet.accounts import UserDirectory
-from kilocam.fleet.accounts.sessions import LoginSession, SessionManager
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.core import check_id
 from kilocam.fleet import (
     SYSTEM,
@@ -27,6 +24,9 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem, unauthenticated_problem
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.fleet.accounts.sessions import LoginSession, SessionManager
 
 SESSION_COOKIE = "kilocam_session"
 FORWARDED_PRINCIPAL = "kilocam.forwarded"

@@ -3,10 +3,10 @@
 from contextlib import suppress
 from dataclasses import dataclass
 
-from kilocam.fleet.accounts import UserDirectory
-from kilocam.recording.evidence import Case, ShareLink
 from kilocam.fleet import DocumentStore, FleetNotFound, TokenStore
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.recording.evidence import Case, ShareLink
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,18 +6,8 @@ from typing import Annotated, Any
 
 from pydantic import BaseModel, Field
 
-from kilocam.fleet.accounts import UserDirectory
 from kilocam.api.catalogue import In
-from kilocam.events.visibility.mask_access import added_masks, adding_masks
 from kilocam.core import CameraKey, KilocamError, format_time
-from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.erasures import ERASE_KIND
-from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
-from kilocam.core.types.state_boxes import HISTORY_KIND
-from kilocam.fleet import AuditLog, Principal, Role, TokenStore
-from kilocam.fleet.access.caller import Caller, role_allows
-from kilocam.fleet.access.problem import Problem
 from kilocam.core.operations import (
     Finished,
     NewOperation,
@@ -34,6 +24,16 @@ from kilocam.core.operations import (
     OperationsUnavailable,
     OperationWorker,
 )
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.erasures import ERASE_KIND
+from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
+from kilocam.core.types.state_boxes import HISTORY_KIND
+from kilocam.events.visibility.mask_access import added_masks, adding_masks
+from kilocam.fleet import AuditLog, Principal, Role, TokenStore
+from kilocam.fleet.access.caller import Caller, role_allows
+from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.accounts import UserDirectory
 
 KINDS = (
     "look_again", "keep_footage", "export", "fetch_footage", "apply_rule", "import_cameras",

@@ -15,18 +15,22 @@ from fastapi import FastAPI, Header
 from starlette.requests import Request
 from starlette.responses import Response
 
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.api.access_log import MEDIA_CHECK_PATH, MEDIA_PATH
 from kilocam.api.authentication import FORWARDED_PRINCIPAL, CallerAuthenticator, client_address
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, Catalogue, Endpoint
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.core import CameraKey, now_us
 from kilocam.core.types.sub_streams import camera_of
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal, Role, Unauthenticated
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.recording.playback import MediaUrlRefused, NoSuchSegment, Playback
-from kilocam.recording.playback.signed_urls import decode_base64url, encode_base64url, media_url_end_us
+from kilocam.recording.playback.signed_urls import (
+    decode_base64url,
+    encode_base64url,
+    media_url_end_us,
+)
 
 _LINK = re.compile(rf'{MEDIA_PATH}(?P<token>[^/]+)/[^"\n]+')
 _QUERY = "?viewer="

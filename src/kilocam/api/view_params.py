@@ -5,8 +5,8 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.events.visibility.stream_choice import StreamParams
 from kilocam.core.types.api_model import ApiModel
+from kilocam.events.visibility.stream_choice import StreamParams
 from kilocam.fleet.access.problem import Problem
 from kilocam.media.codecs.fisheye import DewarpedArea
 from kilocam.recording.playback import ViewOptions

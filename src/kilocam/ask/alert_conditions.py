@@ -33,8 +33,8 @@ from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.plate_mentions import names_lists
 from kilocam.events.search.query_parser import SearchQuery
 from kilocam.events.search.vocabulary import COLOURS, EVENT_WORDS, SOUND_WORDS
-from kilocam.fleet import InvalidField
 from kilocam.events.visual_search.picture_checks.questions import MAX_DESCRIPTION_LENGTH
+from kilocam.fleet import InvalidField
 
 
 class MissingModel(UnusableAlert):

@@ -19,6 +19,8 @@ from kilocam.core.types.reported_status import IMPORTED_STATE
 from kilocam.core.types.state_boxes import StateBox
 from kilocam.events.backfill.requests import DisabledClassSpan
 from kilocam.events.errors import EventsError
+from kilocam.events.reports.digest.daily_digest import Digest, EventCounts
+from kilocam.events.reports.story.facts import ObjectPath
 from kilocam.events.rules.hits import HitCount
 from kilocam.events.rules.stays import ZoneVisits
 from kilocam.events.rules.track_rules import RuleHit
@@ -29,9 +31,6 @@ from kilocam.events.types import (
     SearchMatch,
     SimilarEvent,
 )
-from kilocam.fleet.rules import CameraZone
-from kilocam.events.reports.digest.daily_digest import Digest, EventCounts
-from kilocam.events.reports.story.facts import ObjectPath
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
@@ -40,6 +39,7 @@ from kilocam.events.visual_search.picture_checks.types import (
     PictureResult,
     ReportProgress,
 )
+from kilocam.fleet.rules import CameraZone
 
 MAX_READS = 120
 """Reads for one question, at most."""

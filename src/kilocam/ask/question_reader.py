@@ -36,6 +36,7 @@ from kilocam.ask.text_format import join_parts
 from kilocam.ask.types import Question, Step, Suggestion
 from kilocam.ask.wording.event_text import quote
 from kilocam.core.languages import ENGLISH, language_codes, translatable, translate
+from kilocam.core.llm import LlmError
 from kilocam.core.types.model_states import LANGUAGE_MODEL
 from kilocam.core.units import DAY_US
 from kilocam.events.errors import InvalidEventRequest
@@ -47,7 +48,6 @@ from kilocam.events.search.query_parser import (
     without_fillers,
 )
 from kilocam.events.search.vocabulary import COLOURS
-from kilocam.core.llm import LlmError
 
 
 class QuestionReader:

@@ -8,8 +8,8 @@ from typing import Literal
 from kilocam.alerts.condition import Condition
 from kilocam.ask.public_plan import Plan
 from kilocam.core.languages import ENGLISH
-from kilocam.events.types import Event
 from kilocam.events.reports.story.sentences import StoryClause
+from kilocam.events.types import Event
 
 BUILT_IN = "built-in"
 """Author of answers without a language model."""

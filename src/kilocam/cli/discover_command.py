@@ -73,9 +73,9 @@ def _choose(networks: list[str]) -> str:
 
 def _search_here(network: str) -> dict[str, Any]:
     # Imported late, so that the other commands of `kilocam camera` start quickly.
+    from kilocam.cameras.onvif.networks import own_networks
     from kilocam.cameras.setup.discovery import discover_cameras
     from kilocam.fleet import InvalidField
-    from kilocam.cameras.onvif.networks import own_networks
 
     if not network:
         return {"networks": own_networks()}

@@ -9,12 +9,15 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Never
 
+from kilocam.alerts.outputs import check_outputs
 from kilocam.analysis.detection.default_detector import (
     configured_detector,
     fallback_notice,
     missing_reason,
 )
 from kilocam.analysis.detection.plugins import check_detector
+from kilocam.analysis.enrichments.embeddings.image_model import check_embedding_model
+from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.analysis.errors import ModelError, WorkerError
 from kilocam.analysis.models.manifest import (
     ModelManifest,
@@ -25,6 +28,7 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.analysis.workers.worker_pool import PoolOptions, WorkerPool, worker_command
+from kilocam.cameras.ingest import scanner_name
 from kilocam.cli.check_result import CheckResult
 from kilocam.cli.doctor_health import examine_health
 from kilocam.cli.doctor_outputs import examine_outputs
@@ -34,18 +38,14 @@ from kilocam.cli.sub_stream_offer import examine_sub_streams
 from kilocam.core import ConfigError, url_scheme
 from kilocam.core.data_dir import DataDir
 from kilocam.core.files import read_text_or_empty
+from kilocam.core.llm import llm_endpoint
 from kilocam.core.machine.kernel_clock import synchronised_time_us
 from kilocam.core.settings import LlmSettings, Settings
 from kilocam.core.types.accelerators import Accelerator, with_accelerator
-from kilocam.analysis.enrichments.embeddings.image_model import check_embedding_model
-from kilocam.analysis.enrichments.worker import enrichment_command
-from kilocam.cameras.ingest import scanner_name
-from kilocam.run.installation.installation import Installation
-from kilocam.core.llm import llm_endpoint
 from kilocam.media.codecs.gstreamer_process import INSTALL_COMMAND, is_installed
 from kilocam.media.codecs.hwaccel import DeviceTrial, try_devices
-from kilocam.alerts.outputs import check_outputs
 from kilocam.recording.log import DiskIdentities
+from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.status import running_supervisor
 
 _MIN_OPEN_FILES = 4096

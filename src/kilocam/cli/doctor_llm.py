@@ -6,22 +6,22 @@ from collections.abc import AsyncIterator
 from dataclasses import replace
 
 from kilocam.analysis.errors import AnalysisError
+from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.analysis.models.manifest import models_directory
 from kilocam.ask.reading.rewording import TextModel, try_rewording
 from kilocam.ask.service import MODEL_TIMEOUT_S
 from kilocam.cli.check_result import CheckResult
+from kilocam.core.llm import LlmError, LlmFailure, llm_endpoint
+from kilocam.core.llm.client import LanguageModel
 from kilocam.core.machine.resources import machine_memory
 from kilocam.core.settings import LlmSettings
 from kilocam.core.types.model_states import VISION_MODEL
-from kilocam.core.llm import LlmError, LlmFailure, llm_endpoint
-from kilocam.core.llm.client import LanguageModel
-from kilocam.media.codecs import encode_jpeg
-from kilocam.analysis.model_catalogue.trial import known_picture
-from kilocam.run.roles.api.question_answering import LocalLanguageModel
-from kilocam.run.roles.api.vision_worker import LocalVisionModel
 from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointVisionModel
 from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
 from kilocam.events.visual_search.picture_checks.questions import PictureConditions
+from kilocam.media.codecs import encode_jpeg
+from kilocam.run.roles.api.question_answering import LocalLanguageModel
+from kilocam.run.roles.api.vision_worker import LocalVisionModel
 
 _PICTURES = "model and pictures"
 _KNOWN = {"a camera": True, "a dog": False}

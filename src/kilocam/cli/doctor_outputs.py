@@ -2,11 +2,11 @@
 
 import asyncio
 
+from kilocam.alerts.outputs import OutputUnavailable, check_outputs, create_output
 from kilocam.cli.check_result import CheckResult
 from kilocam.core import ConfigError, SystemClock
 from kilocam.core.settings import StreamSettings
 from kilocam.run.installation.installation import Installation
-from kilocam.alerts.outputs import OutputUnavailable, check_outputs, create_output
 from kilocam.run.supervisor.status import read_readiness, running_supervisor
 
 _REMEDIES = {

@@ -3,9 +3,9 @@
 from contextlib import suppress
 
 from kilocam.cli.check_result import CheckResult
-from kilocam.core.units import format_size
 from kilocam.core.database import HOME, ControlDatabase, DatabaseError
 from kilocam.core.database.shard_health import check_replica, shard_problem
+from kilocam.core.units import format_size
 from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.status import running_supervisor
 

@@ -9,8 +9,8 @@ from collections.abc import Collection
 from pathlib import Path
 
 from kilocam.core import ConfigError
-from kilocam.run.installation.installation import Installation
 from kilocam.recording.log import OldestFootage, list_names
+from kilocam.run.installation.installation import Installation
 
 ROLES_WITH_ENGINES = frozenset(("control", "analyst", "api", "streams", "edge"))
 """Roles that need queue and database; a recorder alone needs neither."""

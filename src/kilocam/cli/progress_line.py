@@ -9,8 +9,8 @@ import threading
 import time
 from typing import Self, TextIO
 
-from kilocam.core.units import format_size
 from kilocam.analysis.model_catalogue.progress import SetupProgress
+from kilocam.core.units import format_size
 
 TERMINAL_EVERY_S = 0.2
 LOG_EVERY_S = 3.0

@@ -6,8 +6,8 @@ why. Packages are imported only for settings that need them, because recording w
 
 from kilocam.cli.startup import check_cameras
 from kilocam.core import ConfigError
-from kilocam.core.settings import Settings
 from kilocam.core.database import check_url
+from kilocam.core.settings import Settings
 
 
 def check_settings(settings: Settings) -> None:

@@ -15,8 +15,8 @@ from kilocam.cli.database_backup import describe_dump, plan_database_restore
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.database import HOME, ControlDatabase, DatabaseError, Shard
 from kilocam.core.database.dump_export import DirectoryState, export_dump, read_directory
-from kilocam.run.engines.postgres_backup import back_up_database
 from kilocam.fleet.erasure import TenantErasure
+from kilocam.run.engines.postgres_backup import back_up_database
 from kilocam.run.installation.installation import Installation
 
 MOVE_WAIT_S = 3600.0

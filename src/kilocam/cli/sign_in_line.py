@@ -4,9 +4,9 @@ import os
 import shlex
 from typing import TextIO
 
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.core.database import SYSTEM
 from kilocam.fleet import Principal, Role
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.run.installation.installation import Installation
 
 

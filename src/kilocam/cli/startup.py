@@ -20,19 +20,19 @@ from kilocam.core.compiled import COMPILED_VARIABLE
 from kilocam.core.data_dir import data_dir_error
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import Settings
-from kilocam.run.engines.nats import NatsEngine
 from kilocam.fleet import (
     InvalidField,
     InvalidFleetRequest,
     check_camera_url,
 )
+from kilocam.recording.log import DiskIdentities, prepare_paths
+from kilocam.run.engines.nats import NatsEngine
 from kilocam.run.installation.assignment_file import declared_camera
 from kilocam.run.installation.installation import API_NAME, RECORDER_NAME, Installation
 from kilocam.run.installation.last_time import find_clock_shift, store_time_regularly
 from kilocam.run.installation.local_assignments import LocalAssignments
 from kilocam.run.installation.machine_identity import log_names, prepare_to_join
 from kilocam.run.installation.onvif_demand import OnvifDemand
-from kilocam.recording.log import DiskIdentities, prepare_paths
 from kilocam.run.supervisor.child_spec import ChildScaling, ChildSpec, ChildTimeouts, RoleChild
 from kilocam.run.supervisor.logging_setup import output_line, set_up_logging
 from kilocam.run.supervisor.memory_watch import MemoryWatch

@@ -16,10 +16,9 @@ The writers of analysis results raise `ResultDeferred` and `ResultRejected`
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from kilocam.core import database
-from kilocam.core import ConfigError, KilocamError
-from kilocam.core.types.analysis_results import ResultRejected
+from kilocam.core import ConfigError, KilocamError, database
 from kilocam.core.database import NoPartition, RowRejected, UnknownTenant
+from kilocam.core.types.analysis_results import ResultRejected
 
 
 class EventsError(KilocamError):

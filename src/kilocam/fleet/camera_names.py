@@ -1,8 +1,8 @@
 """Reads what people call the cameras of a tenant."""
 
-from kilocam.core.names import NamedCamera
 from kilocam.core.database import Transaction
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.names import NamedCamera
 from kilocam.fleet.camera_details import CameraDetails
 
 _SQL = load_queries("kilocam.fleet")

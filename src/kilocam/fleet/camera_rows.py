@@ -6,9 +6,9 @@ from dataclasses import fields, replace
 from typing import Any
 
 from kilocam.core import redact_camera_url
+from kilocam.core.database import Row
 from kilocam.core.settings import MAX_RETENTION_US, MAX_WEIGHT, MIN_WEIGHT
 from kilocam.core.types.camera_options import CameraOptions
-from kilocam.core.database import Row
 from kilocam.fleet.camera_logins import share_login, split_login
 from kilocam.fleet.camera_urls import check_camera_url
 from kilocam.fleet.errors import DecryptionFailed, InvalidField, InvalidFleetRequest

@@ -18,9 +18,6 @@ from kilocam.core.database.moves.tenant_rows import (
     row_session,
 )
 from kilocam.core.database.named_queries import load_queries
-from kilocam.fleet.errors import FleetConflict, FleetNotFound, map_fleet_errors
-from kilocam.fleet.tenant_moves import lock_moves, moving_conflict, report_rows
-from kilocam.fleet.types import DEFAULT_TENANT
 from kilocam.core.operations import (
     Finished,
     NewOperation,
@@ -30,6 +27,9 @@ from kilocam.core.operations import (
     OperationRun,
     insert_operation,
 )
+from kilocam.fleet.errors import FleetConflict, FleetNotFound, map_fleet_errors
+from kilocam.fleet.tenant_moves import lock_moves, moving_conflict, report_rows
+from kilocam.fleet.types import DEFAULT_TENANT
 
 _SQL = load_queries("kilocam.fleet", "erasure.sql")
 _FLEET_SQL = load_queries("kilocam.fleet")

@@ -15,8 +15,7 @@ KilocamError
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from kilocam.core import database
-from kilocam.core import ConfigError, KilocamError
+from kilocam.core import ConfigError, KilocamError, database
 
 
 class FleetError(KilocamError):

@@ -6,9 +6,6 @@ from functools import partial
 from typing import Literal
 
 from kilocam.core import CameraKey, Clock, SystemClock, check_id
-from kilocam.core.errors import skip_partial_outage
-from kilocam.core.names import NamedCamera
-from kilocam.core.types.camera_address import CameraHosts, connected_hosts
 from kilocam.core.database import (
     HOME,
     SYSTEM,
@@ -19,6 +16,9 @@ from kilocam.core.database import (
     load_last_known,
 )
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.errors import skip_partial_outage
+from kilocam.core.names import NamedCamera
+from kilocam.core.types.camera_address import CameraHosts, connected_hosts
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.camera_names import load_camera_names
 from kilocam.fleet.camera_rows import CameraRows, camera_from_row

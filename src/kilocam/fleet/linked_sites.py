@@ -10,9 +10,9 @@ from typing import ClassVar
 
 from kilocam.core import SITE_SCHEME, KilocamError
 from kilocam.core.cache import Cache
-from kilocam.core.settings.site import SiteAllowance, SiteEventMode
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.settings.site import SiteAllowance, SiteEventMode
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetNotFound
 from kilocam.fleet.event_sourcing import tenant_transaction

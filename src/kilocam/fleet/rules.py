@@ -15,6 +15,8 @@ from operator import itemgetter
 from typing import Any
 
 from kilocam.core import ConfigError
+from kilocam.core.database import Row, TenantDatabase, Transaction
+from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.camera_rules import (
     REDACT_ALL,
     REDACTION_KINDS,
@@ -30,8 +32,6 @@ from kilocam.core.types.camera_rules import (
 )
 from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.zone_name import ZoneName
-from kilocam.core.database import Row, TenantDatabase, Transaction
-from kilocam.core.database.named_queries import load_queries
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import (

@@ -5,13 +5,11 @@ import time
 from functools import partial
 
 from kilocam.core import check_id
-from kilocam.core.units import format_size
 from kilocam.core.database import SYSTEM, ControlDatabase, Row, Transaction
 from kilocam.core.database.moves.tenant_move import TenantMove
 from kilocam.core.database.moves.tenant_rows import CountRows, estimate_sizes
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.database.shard_survey import choose_shard
-from kilocam.fleet.errors import FleetConflict, FleetNotFound
 from kilocam.core.operations import (
     Finished,
     NewOperation,
@@ -22,6 +20,8 @@ from kilocam.core.operations import (
     insert_operation,
 )
 from kilocam.core.operations.worker import MAX_RUNNING_ALIKE
+from kilocam.core.units import format_size
+from kilocam.fleet.errors import FleetConflict, FleetNotFound
 
 _SQL = load_queries("kilocam.fleet", "tenant_moves.sql")
 _COPIED = 0.8

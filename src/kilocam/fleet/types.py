@@ -6,8 +6,8 @@ from enum import Enum, StrEnum
 from typing import Any, Generic, TypeVar
 
 from kilocam.core import CameraKey
-from kilocam.core.types.camera_options import DEFAULT_OPTIONS, CameraOptions, Transport
 from kilocam.core.database import SYSTEM
+from kilocam.core.types.camera_options import DEFAULT_OPTIONS, CameraOptions, Transport
 from kilocam.fleet.errors import Forbidden
 
 Item = TypeVar("Item")

@@ -1,8 +1,8 @@
 """The cameras whose faults, text and speech become events."""
 
-from kilocam.core.types.analysis_results import SPEECH, TEXT
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.types.analysis_results import SPEECH, TEXT
 from kilocam.fleet.event_sourcing import tenant_transaction
 
 _SQL = load_queries("kilocam.fleet", "watched_cameras.sql")

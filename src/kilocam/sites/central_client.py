@@ -17,10 +17,10 @@ from uuid import uuid4
 
 import httpx2
 
-from kilocam.core import Clock, parse_retry_after
-from kilocam.core.settings import EdgeSettings
 from kilocam.alerts.outputs.errors import OutputRefused, OutputUnavailable, RemoteDiskFull
 from kilocam.alerts.outputs.webhook import ANSWER_S, CONNECT_S, PERMANENT_STATUSES
+from kilocam.core import Clock, parse_retry_after
+from kilocam.core.settings import EdgeSettings
 from kilocam.sites.bandwidth import MIN_PART_BYTES, PART_S, BandwidthLimiter
 from kilocam.sites.central_route import CentralRoute
 from kilocam.sites.link_health import note_clock

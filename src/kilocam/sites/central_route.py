@@ -5,10 +5,10 @@ from contextlib import suppress
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from kilocam.alerts.outputs.errors import OutputUnavailable
 from kilocam.core import ConfigError
 from kilocam.core.network.outgoing import create_client_context, describe_proxy, find_cause
 from kilocam.core.settings import EdgeSettings
-from kilocam.alerts.outputs.errors import OutputUnavailable
 
 _WRONG_TIME, _WRONG_NAME = (9, 10), (62, 64)
 """OpenSSL's results of a check, from `x509_vfy.h`."""

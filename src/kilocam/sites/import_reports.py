@@ -10,9 +10,9 @@ from pathlib import Path
 from uuid import UUID, uuid5
 
 from kilocam.core import CameraKey
+from kilocam.core.database import TenantDatabase
 from kilocam.core.types.late_footage import IMPORT_EPOCH
 from kilocam.core.units import DAY_US
-from kilocam.core.database import TenantDatabase
 from kilocam.events.imported_ranges import ImportedRange, ImportedRanges
 from kilocam.events.store.site_events import imported_window_counts
 from kilocam.recording.log import Archive, coverage_records

@@ -4,9 +4,9 @@ import logging
 from dataclasses import replace
 from typing import ClassVar
 
+from kilocam.alerts.outputs import ChangeSource, OutgoingBatch
 from kilocam.core import RetryDelay, now_us
 from kilocam.fleet.documents import Document, DocumentStore
-from kilocam.alerts.outputs import ChangeSource, OutgoingBatch
 
 _log = logging.getLogger(__name__)
 

@@ -17,10 +17,10 @@ from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import InvalidStatus, ProxyError, WebSocketException
 from websockets.typing import Subprotocol
 
+from kilocam.alerts.outputs.errors import OutputUnavailable
 from kilocam.core import RetryDelay
 from kilocam.core.retry import backoff
 from kilocam.core.settings import EdgeSettings
-from kilocam.alerts.outputs.errors import OutputUnavailable
 from kilocam.sites.bandwidth import BandwidthLimiter
 from kilocam.sites.central_route import CentralRoute
 from kilocam.sites.tunnel import (

@@ -20,13 +20,13 @@ from testlib.recorder_harness import simulated_cameras, wait_until
 from tests.acceptance.page.shared_system import RunningServer
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult, cache_directory, event_id
-from kilocam.core.bus import StreamPosition
-from kilocam.client import Client
-from kilocam.core import CameraKey, Window
-from kilocam.events import WindowWriter
-from kilocam.media.codecs import MediaFile, VideoEncoding, decode_pictures, encode_media
 from kilocam.cameras.simulate import CameraGroup
 from kilocam.cameras.simulate.demo_cameras import DemoFootage
+from kilocam.client import Client
+from kilocam.core import CameraKey, Window
+from kilocam.core.bus import StreamPosition
+from kilocam.events import WindowWriter
+from kilocam.media.codecs import MediaFile, VideoEncoding, decode_pictures, encode_media
 
 FILM_S, _FIRST_PICTURE, _WIDTH, _HEIGHT = 16, 540, 640, 360
 VIEWS = {"front-door": (0, 216), "yard": (60, 200), "car-park": (128, 110)}

@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from testlib.page_user import LEAN_ARGUMENTS, launch_chromium
 from playwright.sync_api import Browser, Page
+from testlib.page_user import LEAN_ARGUMENTS, launch_chromium
 from tests.acceptance.page.screen import DESKTOP, PHONE, NewPage
 from tests.acceptance.page.shared_system import RunningSystem, running_system
 

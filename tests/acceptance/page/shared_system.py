@@ -21,16 +21,16 @@ from testlib.process_tree import ProcessTree
 from testlib.recorder_harness import simulated_cameras
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult, event_id
-from kilocam.core.bus import StreamPosition
+from kilocam.cameras.simulate import CameraGroup, Ledger
 from kilocam.core import CameraKey, Window
+from kilocam.core.bus import StreamPosition
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import Settings
 from kilocam.core.database import TenantDatabase
+from kilocam.core.settings import Settings
 from kilocam.events import WindowWriter
 from kilocam.fleet import CameraInput, Fleet, Keyring, Role
-from kilocam.run.installation.installation import Installation
 from kilocam.media.codecs import PatternSpec
-from kilocam.cameras.simulate import CameraGroup, Ledger
+from kilocam.run.installation.installation import Installation
 
 T = TypeVar("T")
 

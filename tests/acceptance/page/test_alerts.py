@@ -1,8 +1,8 @@
 """The editor of alerts: a sentence and a form for one condition, and the ways that lead to it."""
 
 import pytest
-from testlib.page_user import PASSWORD, Person
 from playwright.sync_api import expect
+from testlib.page_user import PASSWORD, Person
 from tests.acceptance.page.screen import PHONE, WIDER, NewPage, open_camera
 from tests.acceptance.page.shared_system import RunningSystem
 from tests.acceptance.page.test_cases import join  # noqa: F401

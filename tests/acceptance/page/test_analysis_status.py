@@ -9,8 +9,8 @@ from kilocam.analysis import (
     StageCount,
     WindowResult,
 )
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window, wilson_interval
+from kilocam.core.bus import StreamPosition
 from kilocam.events import WindowWriter
 
 

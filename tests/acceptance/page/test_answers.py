@@ -5,9 +5,9 @@ import re
 import time
 from typing import Any
 
+from playwright.sync_api import Locator, Page, Route, expect
 from testlib.accessibility import find_serious_faults
 from testlib.many_events import seed_installation
-from playwright.sync_api import Locator, Page, Route, expect
 from tests.acceptance.page.screen import PHONE, NewPage
 from tests.acceptance.page.shared_system import RunningSystem, see
 from tests.acceptance.page.test_cases import join  # noqa: F401

@@ -6,8 +6,8 @@ from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
 import pytest
-from testlib.page_user import Person
 from playwright.sync_api import expect
+from testlib.page_user import Person
 from tests.acceptance.page.screen import PHONE, WIDER, eventually
 from tests.acceptance.page.shared_system import see
 from tests.fakes.push_receiver import push_receiver

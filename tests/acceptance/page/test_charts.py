@@ -5,9 +5,9 @@ from datetime import datetime
 from zoneinfo import ZoneInfo
 
 import pytest
+from playwright.sync_api import Page, expect
 from testlib.accessibility import find_serious_faults
 from testlib.page_user import REFUSED
-from playwright.sync_api import Page, expect
 from tests.acceptance.page.screen import PHONE, NewPage
 from tests.acceptance.page.shared_system import RunningSystem
 from tests.fakes.chart_days import store_walks, store_windows

@@ -7,11 +7,11 @@ from contextlib import ExitStack, contextmanager
 from types import SimpleNamespace
 
 import pytest
+from playwright.sync_api import Page, expect
 from testlib.accessibility import find_serious_faults
 from testlib.page_user import CHROMIUM_ARGUMENTS, KilocamProcess
 from testlib.postgres import open_directory
 from testlib.requirements import find_chromium
-from playwright.sync_api import Page, expect
 from tests.acceptance.page.screen import PHONE, SHOWS
 from tests.fakes.ptz_camera import decode, pitch_of, tone
 

@@ -5,9 +5,9 @@ import subprocess
 import sys
 
 import pytest
-from testlib.page_user import SIZES, Person
 from bench.onvif_camera import LOGIN, empty_installation, find_cameras
 from playwright.sync_api import expect
+from testlib.page_user import SIZES, Person
 
 pytestmark = pytest.mark.full
 

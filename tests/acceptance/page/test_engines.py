@@ -11,9 +11,9 @@ from testlib.many_events import EventSeed, seed_installation
 from testlib.recorder_harness import simulated_cameras
 from tests.acceptance.page.shared_system import RunningSystem
 
+from kilocam.cameras.simulate import CameraGroup
 from kilocam.core import format_time
 from kilocam.fleet import CameraInput
-from kilocam.cameras.simulate import CameraGroup
 
 pytestmark = pytest.mark.timeout(400)
 CAMERAS = ("jitter", "skips", "g711-loss", "h265")

@@ -4,10 +4,10 @@ import time
 from contextlib import ExitStack
 
 import pytest
+from playwright.sync_api import expect
 from testlib.page_user import PASSWORD, SIZES, KilocamProcess, Person
 from testlib.postgres import open_directory
 from testlib.recorder_harness import wait_until
-from playwright.sync_api import expect
 from tests.fakes.poster_scene import poster_film
 
 pytestmark = [pytest.mark.full, pytest.mark.needs("campus-film", "models")]

@@ -10,6 +10,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
+from playwright.sync_api import expect
 from testlib.page_user import (
     CHROMIUM_ARGUMENTS,
     PASSWORD,
@@ -21,11 +22,10 @@ from testlib.page_user import (
 from testlib.postgres import open_directory
 from testlib.recorder_harness import wait_until
 from testlib.requirements import find_chromium
-from playwright.sync_api import expect
 
 from kilocam.analysis import cache_directory
-from kilocam.cameras.simulate.demo_cameras import DemoFootage
 from kilocam.api.web import page_directory
+from kilocam.cameras.simulate.demo_cameras import DemoFootage
 
 PLAN = Path(__file__).parents[3] / "src/kilocam/api/web/page/icon.png"
 

@@ -5,9 +5,9 @@ import re
 import httpx
 import numpy as np
 import pytest
+from playwright.sync_api import Page, Route, expect
 from testlib.accessibility import find_serious_faults
 from testlib.page_user import REFUSED
-from playwright.sync_api import Page, Route, expect
 from tests.acceptance.page.screen import PHONE, NewPage
 from tests.acceptance.page.shared_system import ROUTE_CAMERAS, RunningSystem
 from tests.acceptance.page.stored_route import store_route

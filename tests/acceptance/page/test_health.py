@@ -2,8 +2,8 @@
 
 import re
 
-from testlib.accessibility import find_serious_faults
 from playwright.sync_api import Page, expect
+from testlib.accessibility import find_serious_faults
 from tests.acceptance.page.large_fleet import SINCE, pretend_cameras
 from tests.acceptance.page.screen import WIDER, NewPage, advance_until
 from tests.acceptance.page.shared_system import RunningSystem

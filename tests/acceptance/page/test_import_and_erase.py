@@ -9,14 +9,14 @@ import subprocess
 from contextlib import ExitStack
 
 import pytest
+from playwright.sync_api import expect
 from testlib.page_user import PATIENCE_MS, KilocamProcess, Person
 from testlib.postgres import open_directory
-from playwright.sync_api import expect
 from tests.acceptance.page.screen import DESKTOP, PHONE, WIDER, drop_files
 
 from kilocam.analysis import cache_directory
-from kilocam.core import parse_time
 from kilocam.cameras.simulate.demo_cameras import DemoFootage
+from kilocam.core import parse_time
 
 START = "2021-03-04T10:00:00Z"
 

@@ -3,8 +3,8 @@
 import subprocess
 
 import pytest
-from testlib.page_user import PATIENCE_MS, Person
 from playwright.sync_api import expect
+from testlib.page_user import PATIENCE_MS, Person
 from tests.acceptance.page.screen import drop_files, eventually, hold_requests
 
 LIMITS = {"max_bytes": 2_000_000, "free_bytes": 1_000_000, "max_files": 2}

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from urllib.parse import urlsplit
 
 import pytest
-from testlib.tcp_relay import TcpRelay, tcp_relay
 from playwright.sync_api import Page, expect
+from testlib.tcp_relay import TcpRelay, tcp_relay
 from tests.acceptance.page.screen import advance_until
 from tests.acceptance.page.shared_system import CAMERA_COUNT, RunningSystem
 

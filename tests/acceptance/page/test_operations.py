@@ -1,7 +1,7 @@
 """The list of operations, with one that has succeeded and one that has failed."""
 
-from testlib.page_user import Person
 from playwright.sync_api import expect
+from testlib.page_user import Person
 from tests.acceptance.page.screen import WIDER
 
 from kilocam.core import format_time

@@ -1,7 +1,7 @@
 """Each view on the narrow screen of a phone."""
 
-from testlib.recorder_harness import wait_until
 from playwright.sync_api import Page, expect
+from testlib.recorder_harness import wait_until
 from tests.acceptance.page.screen import WIDER, grab, open_camera, settle
 from tests.acceptance.page.shared_system import RunningSystem, see
 

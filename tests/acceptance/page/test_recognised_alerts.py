@@ -3,8 +3,8 @@
 import re
 
 import pytest
-from testlib.page_user import PASSWORD, REFUSED, Person
 from playwright.sync_api import expect
+from testlib.page_user import PASSWORD, REFUSED, Person
 from tests.acceptance.page.screen import DESKTOP, PHONE, WIDER
 from tests.acceptance.page.test_alerts import alert_of, filled, says
 from tests.fakes.known_people import know_people

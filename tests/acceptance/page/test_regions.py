@@ -4,9 +4,9 @@ import os
 import signal
 
 import pytest
+from playwright.sync_api import expect
 from testlib.recorder_harness import wait_until
 from testlib.running_kilocam import running_kilocam
-from playwright.sync_api import expect
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 WAIT = {"timeout": 60_000}

@@ -4,10 +4,10 @@ import re
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
+from playwright.sync_api import Page, Route, expect
 from testlib.accessibility import find_serious_faults
 from testlib.many_events import EventSeed, seed_installation
 from testlib.page_user import REFUSED
-from playwright.sync_api import Page, Route, expect
 from tests.acceptance.page.screen import PHONE, WIDER, NewPage, advance_until, grab, settle
 from tests.acceptance.page.shared_system import RunningSystem, see
 

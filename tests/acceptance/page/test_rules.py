@@ -9,8 +9,8 @@ from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 import pytest
-from testlib.accessibility import find_serious_faults
 from playwright.sync_api import Page, expect
+from testlib.accessibility import find_serious_faults
 from tests.acceptance.page.screen import (
     DESKTOP,
     PHONE,
@@ -23,8 +23,8 @@ from tests.acceptance.page.screen import (
 from tests.acceptance.page.shared_system import RunningSystem
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult, event_id
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
+from kilocam.core.bus import StreamPosition
 from kilocam.core.database import TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import Keyring, load_camera_rules

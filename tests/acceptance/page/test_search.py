@@ -27,11 +27,11 @@ from kilocam.analysis import (
     load_model,
     models_directory,
 )
+from kilocam.analysis.enrichments.embeddings.image_model import UploadedImageEmbedder
+from kilocam.analysis.enrichments.embeddings.types import ImageEmbeddingTask
 from kilocam.analysis.pictures import box_slices
 from kilocam.core import Window, format_time
 from kilocam.core.database import TenantDatabase
-from kilocam.analysis.enrichments.embeddings.image_model import UploadedImageEmbedder
-from kilocam.analysis.enrichments.embeddings.types import ImageEmbeddingTask
 from kilocam.events import SimilarityIndex
 
 DROP = """([type, data]) => {

@@ -1,8 +1,8 @@
 """Retention, tokens, outputs and the table of cameras are handled in Settings."""
 
 import pytest
-from testlib.page_user import REFUSED, SIZES, Person
 from playwright.sync_api import expect
+from testlib.page_user import REFUSED, SIZES, Person
 from tests.acceptance.page.screen import WIDER
 
 from kilocam.client import Client

@@ -1,10 +1,10 @@
 """State boxes in the page."""
 
 import pytest
-from testlib.accessibility import find_serious_faults
-from testlib.state_scenes import drawn_bay
 from bench.teach_state import teach_state
 from playwright.sync_api import expect
+from testlib.accessibility import find_serious_faults
+from testlib.state_scenes import drawn_bay
 from tests.acceptance.page.screen import WIDER, open_camera
 
 CAMERA = "cam-0"

@@ -6,10 +6,10 @@ from urllib.parse import urlsplit
 
 import av
 import pytest
+from playwright.sync_api import expect
 from testlib.page_user import SIZES, KilocamProcess, Person
 from testlib.postgres import open_directory
 from testlib.recorder_harness import wait_until
-from playwright.sync_api import expect
 from tests.acceptance.page.test_discovery import kilocam
 from tests.fakes.encoded_footage import pictures_of
 

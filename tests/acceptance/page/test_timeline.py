@@ -4,8 +4,8 @@ import re
 from urllib.parse import urlencode
 
 import pytest
-from testlib.accessibility import find_serious_faults
 from playwright.sync_api import Locator, Page, expect
+from testlib.accessibility import find_serious_faults
 from tests.acceptance.page.screen import WIDER, eventually, grab, settle
 from tests.acceptance.page.shared_system import RunningSystem, see
 

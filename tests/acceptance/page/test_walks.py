@@ -10,10 +10,10 @@ from contextlib import ExitStack
 import cv2
 import numpy as np
 import pytest
-from testlib.page_user import PASSWORD, Person
-from testlib.ports import free_port
 from PIL import Image, ImageDraw
 from playwright.sync_api import expect
+from testlib.page_user import PASSWORD, Person
+from testlib.ports import free_port
 from tests.acceptance.page.campus_site import VIEWS, Visit, campus_site, store_events
 from tests.acceptance.page.screen import PHONE
 

@@ -5,8 +5,8 @@ import re
 from urllib.request import urlopen
 
 import pytest
-from testlib.accessibility import find_serious_faults
 from playwright.sync_api import Page, expect
+from testlib.accessibility import find_serious_faults
 from tests.acceptance.page.large_fleet import FROZEN, OFFLINE, pretend_cameras
 from tests.acceptance.page.screen import FIELD, NewPage, advance_until, eventually, grab, settle
 from tests.acceptance.page.shared_system import RunningSystem

@@ -4,8 +4,8 @@ import re
 from dataclasses import replace
 
 import pytest
-from testlib.accessibility import find_serious_faults
 from playwright.sync_api import Page, expect
+from testlib.accessibility import find_serious_faults
 from tests.acceptance.page.screen import WIDER, eventually
 from tests.acceptance.page.shared_system import RunningSystem
 from tests.acceptance.page.test_timeline import button, open_paused, point
@@ -18,8 +18,8 @@ from kilocam.analysis import (
     WindowResult,
     event_id,
 )
-from kilocam.core.bus import StreamPosition
 from kilocam.core import Window
+from kilocam.core.bus import StreamPosition
 from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.events import WindowWriter
 

@@ -13,6 +13,7 @@ from tests.fakes import released_matchers
 from kilocam.alerts.condition import ALL_HOURS
 from kilocam.alerts.match import Watch
 from kilocam.alerts.matcher import Matcher
+from kilocam.alerts.notifications import NotificationRule, Presence
 from kilocam.alerts.released_searches import ReleasedSearch, to_released
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core.ids import EventSource, make_timed_id
@@ -23,7 +24,6 @@ from kilocam.core.units import DAY_US, HOUR_US, SECOND_US
 from kilocam.events import EventFilter, create_partitions
 from kilocam.events.phrases import extract_phrases
 from kilocam.fleet import CameraDetails, DocumentStore
-from kilocam.alerts.notifications import NotificationRule, Presence
 
 pytestmark = pytest.mark.asyncio
 ROUNDS, EVENTS, SEARCHES, RULES = 20, 500, 250, 250

@@ -9,17 +9,17 @@ from tests.fakes.saved_sentences import save_sentence
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.alerts import saved_searches as searches_room
+from kilocam.alerts.outputs.sources import AlertSource
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core import CameraKey
-from kilocam.core.types.reported_events import EventSource, ReportedEvent
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.types.reported_events import EventSource, ReportedEvent
 from kilocam.events import (
     EventsNotFound,
     InvalidEventRequest,
     ReportedEventStore,
     create_partitions,
 )
-from kilocam.alerts.outputs.sources import AlertSource
 
 pytestmark = pytest.mark.asyncio
 FOREIGN = CameraKey("other", "gate")

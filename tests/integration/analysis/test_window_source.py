@@ -25,8 +25,8 @@ from kilocam.analysis import (
 )
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.result_writer import ResultWriterOptions
-from kilocam.core.bus import Bus, Schema, StreamPosition
 from kilocam.core import CameraKey, GopRef
+from kilocam.core.bus import Bus, Schema, StreamPosition
 from kilocam.core.types.analysis_results import ResumePoint, UnwrittenResults
 
 pytestmark = pytest.mark.asyncio

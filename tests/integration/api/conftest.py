@@ -11,35 +11,35 @@ import httpx
 import pytest
 import pytest_asyncio
 import uvicorn
-from testlib.footage import Change, FootageSpec, Loss, Outage, Truth, store_footage
-from testlib.postgres import SECRETS
 from fastapi import FastAPI
 from prometheus_client import CollectorRegistry
+from testlib.footage import Change, FootageSpec, Loss, Outage, Truth, store_footage
+from testlib.postgres import SECRETS
 from tests.fakes.image_files import no_picture
 from tests.fakes.picture_searches import PictureSearches
 
-from kilocam.fleet.accounts import UserDirectory
-from kilocam.fleet.accounts.revocations import Revocations
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.api import ApiServices, Catalogue, HealthSources, make_app
 from kilocam.api.authentication import SESSION_COOKIE
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.accounts.sign_in_links import SignInLinkEndpoints
 from kilocam.api.endpoints.accounts.tokens import TokenEndpoints
 from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
 from kilocam.api.endpoints.footage.footage import FootageEndpoints
 from kilocam.api.endpoints.system.models import ModelEndpoints
-from kilocam.events.visibility.mask_access import MaskAccess
-from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import CameraKey, CameraSession, GapCause, Piece
+from kilocam.core.database import Shard, TenantDatabase
 from kilocam.core.metrics import Metrics
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.reported_status import ReportedCameraStatus
-from kilocam.core.database import Shard, TenantDatabase
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet import Fleet, FleetUnavailable, Keyring, KeyUse, Principal, Role
-from kilocam.cameras.ingest.tenant_networks import TenantNetworks
-from kilocam.recording.playback import MediaUrlKeys, Playback
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.fleet.accounts.revocations import Revocations
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.recording.log import Archive
+from kilocam.recording.playback import MediaUrlKeys, Playback
 
 YARD = CameraKey("default", "yard")
 SITE_ZONE = ZoneInfo("Asia/Tokyo")

@@ -10,10 +10,10 @@ from urllib.parse import urlsplit
 
 import pytest
 import pytest_asyncio
+from click.testing import CliRunner
 from testlib.clock import FakeClock
 from testlib.postgres import PostgresServer
 from testlib.sample_windows import T0, S, make_result, make_skipped_window
-from click.testing import CliRunner
 from tests.fakes.question_gateway import (
     NOW,
     YARD,

@@ -28,11 +28,11 @@ from tests.fakes.question_gateway import NOW, QuestionGateway, question_gateway,
 
 from kilocam.ask import AskService, RewordingModel
 from kilocam.core import CameraKey
-from kilocam.core.settings import LlmSettings
-from kilocam.fleet import CameraInput
 from kilocam.core.llm import Endpoint
 from kilocam.core.llm.client import LanguageModel
+from kilocam.core.settings import LlmSettings
 from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointVisionModel
+from kilocam.fleet import CameraInput
 
 pytestmark = pytest.mark.asyncio
 MINUTES = "in the last 2 minutes"

@@ -8,9 +8,9 @@ from tests.integration.alerts.notifications.recognised_scenes import missing_mod
 from tests.integration.alerts.notifications.test_region_recognised import ida, let_all_happen
 from tests.integration.alerts.notifications.test_regions import linked
 
-from kilocam.sites.calls.camera_ids import to_site
 from kilocam.core import format_time
 from kilocam.core.types.state_boxes import StateExample
+from kilocam.sites.calls.camera_ids import to_site
 
 __all__ = ["ida", "linked", "missing_models"]
 pytestmark = pytest.mark.asyncio

@@ -7,15 +7,15 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
-from testlib.postgres import Installation
 from starlette.requests import HTTPConnection
+from testlib.postgres import Installation
 from tests.integration.api.conftest import GatewayFixture, Stored, open_gateway
 
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.core import CameraKey, format_time
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.fleet import SYSTEM, Role, Unauthenticated
+from kilocam.fleet.access.rate_limit import RateLimit
 
 pytestmark = pytest.mark.asyncio
 NEW = {"id": "attic", "url": "rtsp://h/"}

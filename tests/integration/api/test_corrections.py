@@ -8,8 +8,8 @@ from testlib.sample_windows import VERSION, make_result
 from tests.fakes.linked_sites import linked_sites
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import GATE, T0, VAULT, YARD, S, ok, refused_field
-from tests.integration.events.rules.test_hits import HALL, LINE, at, walk
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
+from tests.integration.events.rules.test_hits import HALL, LINE, at, walk
 
 from kilocam.core import format_time
 from kilocam.events import WindowWriter

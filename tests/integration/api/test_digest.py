@@ -9,10 +9,10 @@ from pathlib import Path
 import httpx
 import pytest
 import pytest_asyncio
+from fastapi import FastAPI
 from testlib.clock import FakeClock
 from testlib.postgres import Installation, PostgresServer
 from testlib.sample_windows import GATE, VERSION, S
-from fastapi import FastAPI
 from tests.fakes.database_templates import filled_installation
 from tests.fakes.sql_injection import run_as_admin
 from tests.integration.events.camera_days import (
@@ -25,20 +25,20 @@ from tests.integration.events.camera_days import (
     week_before,
 )
 
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.api.rest import mount_endpoints
 from kilocam.core import CameraKey, format_time
 from kilocam.events import WindowWriter
-from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role
-from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.events.reports.digest.daily_digest import DigestService
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.accounts.sessions import SessionManager
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
 NEXT = DAY + timedelta(days=1)

@@ -14,6 +14,7 @@ import httpx
 import pytest
 import pytest_asyncio
 import uvicorn
+from fastapi import FastAPI
 from testlib.postgres import Installation, PostgresServer
 from testlib.sample_windows import (
     GATE,
@@ -25,7 +26,6 @@ from testlib.sample_windows import (
     make_skipped_window,
     window_at,
 )
-from fastapi import FastAPI
 from tests.fakes.picture_searches import FakeEmbedder, PictureSearches
 from tests.fakes.saved_sentences import read_at_gate
 from tests.fakes.sql_injection import run_as_admin
@@ -33,13 +33,11 @@ from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
 
 from kilocam import events
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import ObjectEmbedding, SkipReason, StageCount, TimedBox
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.alerts.saved_searches import SavedSearchEndpoints
 from kilocam.api.endpoints.events.events import EVENT_PROBLEMS, EventEndpoints
 from kilocam.api.endpoints.search.by_words import SearchEndpoints
@@ -50,7 +48,6 @@ from kilocam.api.endpoints.search.similarity import (
 from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
 from kilocam.api.endpoints.system.privacy import PrivacyEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.api.rest import mount_endpoints
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_stream import EventStreamRoutes
@@ -63,7 +60,10 @@ from kilocam.events import (
     SimilarityIndex,
     WindowWriter,
 )
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.fleet.rules import CameraRuleStore
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 

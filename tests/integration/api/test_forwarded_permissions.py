@@ -8,9 +8,9 @@ from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import SPAN, ok
 from tests.integration.api.test_permissions import EXPECTED, USERS, build_request, is_denied
 
-from kilocam.sites.calls.identity import CentralCaller
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.identity import CentralCaller
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.full]
 AT_NAMED_SITE = {"add_camera", "discover_cameras", "probe_camera", "find_streams"}

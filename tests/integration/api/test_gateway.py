@@ -17,10 +17,10 @@ from tests.integration.api.conftest import SPEC, GatewayFixture, Stored, open_ga
 from kilocam import __version__
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.api.endpoints.search.similarity import MAX_UPLOAD_BYTES
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.core import format_time
 from kilocam.core.database import TenantDatabase
 from kilocam.fleet import SYSTEM, Principal, Role
+from kilocam.fleet.access.rate_limit import RateLimit
 
 pytestmark = pytest.mark.asyncio
 

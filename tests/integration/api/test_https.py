@@ -8,9 +8,9 @@ from contextlib import asynccontextmanager
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from testlib.ports import free_port
 from cryptography.hazmat.primitives import serialization
 from pydantic import ValidationError
+from testlib.ports import free_port
 
 from kilocam.api.endpoints.accounts.https import HttpsEndpoints, SetHttps
 from kilocam.api.https.certificates import PEM, ensure_certificate, list_hosts, read_chain

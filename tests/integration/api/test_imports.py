@@ -11,20 +11,20 @@ from tests.fakes import ordinary_worker
 from tests.fakes.whole_api import ok
 
 from kilocam.api.endpoints.erasure.schemas import ErasureOrder
+from kilocam.cameras.importing.client import ImportClient
 from kilocam.core import CameraKey, Span, format_time, now_us, parse_time
 from kilocam.core.background import cancel_tasks
 from kilocam.core.files import write_atomic
+from kilocam.core.operations import Finished, NewOperation, OperationKind
 from kilocam.core.types.erasures import ERASE_KIND, Erasure
 from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND
 from kilocam.events.imported_ranges import ImportedRanges
-from kilocam.fleet import SiteCameras
-from kilocam.cameras.importing.client import ImportClient
-from kilocam.run.installation import import_worker, imports
-from kilocam.run.installation.archives import open_archive
-from kilocam.core.operations import Finished, NewOperation, OperationKind
 from kilocam.events.retention.rule_file import rules_file
 from kilocam.events.retention.rule_store import RetentionRuleSet
+from kilocam.fleet import SiteCameras
+from kilocam.run.installation import import_worker, imports
+from kilocam.run.installation.archives import open_archive
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.needs("ffmpeg")]
 START, S = "2021-03-04T05:06:07Z", 1_000_000

@@ -5,9 +5,9 @@ from testlib.sample_windows import VERSION, make_contribution, make_result
 from tests.fakes.known_people import switch_on
 from tests.fakes.whole_api import GATE, ok
 
+from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.events import EnrichmentStore, WindowWriter
 from kilocam.events.store.faces import EventFaceStore
-from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.run.roles.edge import SiteEventSource
 
 READ_AT = [(0.975, 0.5, 0.02, 0.01), (0.975, 0.005, 0.02, 0.01)]

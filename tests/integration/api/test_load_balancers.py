@@ -11,9 +11,9 @@ from pathlib import Path
 import httpx
 import pytest
 import uvicorn
+from starlette.responses import StreamingResponse
 from testlib.clock import FakeClock
 from testlib.load_balancer import load_balancer
-from starlette.responses import StreamingResponse
 from tests.integration.api import test_proxies
 from tests.integration.api.conftest import GatewayFixture
 from websockets.asyncio.client import connect

@@ -12,9 +12,9 @@ from tests.fakes.worker_restart import ASYNC, restart_worker, stop_worker_after
 from kilocam.core.background import in_background
 from kilocam.core.data_dir import DataDir
 from kilocam.core.database import ControlDatabase, TenantDatabase
-from kilocam.recording.evidence import ClipCopies, DatabaseClips
 from kilocam.fleet import Fleet
 from kilocam.fleet.erasure import TenantErasure
+from kilocam.recording.evidence import ClipCopies, DatabaseClips
 from kilocam.run.roles.control.tenant_operations import delete_kept_clips
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.full]

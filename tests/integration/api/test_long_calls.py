@@ -9,8 +9,8 @@ from tests.fakes.whole_api import SPAN, ok, whole_api
 from tests.integration.run.roles.test_tracing import CALLER, TRACE, process
 
 from kilocam.core.database import TenantUnavailable
-from kilocam.fleet import SYSTEM
 from kilocam.core.operations import NewOperation
+from kilocam.fleet import SYSTEM
 
 pytestmark = pytest.mark.asyncio
 

@@ -18,12 +18,12 @@ from tests.integration.api.test_footage import at, between
 from typing_extensions import override
 from websockets.asyncio.client import connect
 
-from kilocam.events.visibility import mask_access
 from kilocam.api.authentication import SESSION_COOKIE
-from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.api.routes import websocket
 from kilocam.core import CameraKey
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.events.visibility import mask_access
+from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet import Role
 from kilocam.media.codecs import Pixels, read_frame_number
 

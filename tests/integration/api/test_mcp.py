@@ -15,23 +15,20 @@ import httpx
 import httpx2
 import pytest
 import pytest_asyncio
-from testlib.footage import FootageSpec, Outage, store_footage
-from testlib.postgres import Installation, PostgresServer
-from testlib.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
 from fastapi import FastAPI
 from mcp import Client, MCPError
 from mcp.client.streamable_http import streamable_http_client
 from mcp.types import BlobResourceContents, ImageContent, ResourceLink, TextContent
 from PIL import Image
+from testlib.footage import FootageSpec, Outage, store_footage
+from testlib.postgres import Installation, PostgresServer
+from testlib.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
 from tests.integration.api.conftest import FakeCameraStatuses, Replay
 from tests.integration.api.test_events import served
 
-from kilocam.fleet.accounts import UserDirectory
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
 from kilocam.api.endpoints.events.events import EventEndpoints
 from kilocam.api.endpoints.footage.footage import FootageEndpoints
@@ -39,16 +36,19 @@ from kilocam.api.endpoints.search.by_words import SearchEndpoints
 from kilocam.api.mcp_endpoint import PATH, McpEndpoint
 from kilocam.api.mcp_tools import SCHEME
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.api.rest import mount_endpoints
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import CameraKey, format_time
 from kilocam.events import ChangeFeed, EventQueries, WindowWriter
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import CameraInput, Fleet, Keyring, KeyUse, Role
-from kilocam.cameras.ingest.tenant_networks import TenantNetworks
-from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.media.codecs import read_frame_number
-from kilocam.recording.playback import MediaUrlKeys, Playback
 from kilocam.recording.log import Archive
+from kilocam.recording.playback import MediaUrlKeys, Playback
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
 VAULT = CameraKey("other", "vault")

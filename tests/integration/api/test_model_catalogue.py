@@ -15,15 +15,15 @@ from tests.fakes.whole_api import PASSWORD, ok
 from tests.fakes.worker_restart import ASYNC, wait_for_end
 from tests.integration.api.test_several_servers import until
 
-from kilocam.fleet.accounts import user_id
+from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed, models_directory
-from kilocam.core.bus import Bus
 from kilocam.core.background import in_background
+from kilocam.core.bus import Bus
+from kilocam.core.operations import NewOperation
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.fleet import SYSTEM
+from kilocam.fleet.accounts import user_id
 from kilocam.run.installation.model_manager import ModelManager, model_group
-from kilocam.analysis.model_catalogue.entries import CATALOGUE
-from kilocam.core.operations import NewOperation
 
 pytestmark = pytest.mark.asyncio
 LIST, DETR = "/v1/model-catalogue", f"/v1/model-catalogue/{STRONG_MODEL}"

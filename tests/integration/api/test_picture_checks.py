@@ -14,23 +14,23 @@ from tests.fakes.picture_searches import FakeEmbedder, PictureSearches
 from tests.integration.events.conftest import env  # noqa: F401 - a fixture
 
 from kilocam.analysis import WorkerError
-from kilocam.events.visibility import picture_checks
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.events.visibility.mask_access import MaskAccess
+from kilocam.core.llm import llm_endpoint
+from kilocam.core.llm.client import LanguageModel
 from kilocam.core.settings import LlmSettings
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
-from kilocam.fleet import FleetNotFound, Principal, Role
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
-from kilocam.core.llm import llm_endpoint
-from kilocam.core.llm.client import LanguageModel
-from kilocam.recording.playback import MediaUrlKeys, Playback
-from kilocam.recording.log import Archive
+from kilocam.events.visibility import picture_checks
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointVisionModel
 from kilocam.events.visual_search.picture_checks.service import PictureCheckService
 from kilocam.events.visual_search.picture_checks.types import ActionRequest, PictureRequest
+from kilocam.fleet import FleetNotFound, Principal, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
+from kilocam.recording.log import Archive
+from kilocam.recording.playback import MediaUrlKeys, Playback
 
 pytestmark = pytest.mark.asyncio
 OPERATOR, VIEWER = (

@@ -9,11 +9,11 @@ from testlib.sample_windows import VERSION, make_contribution, make_result
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import GATE, SPAN, T0, YARD, ok, refused_field
 
+from kilocam.alerts.outputs.interfaces import BEGINNING
+from kilocam.alerts.outputs.sources import EventChangeSource
 from kilocam.core import format_time
 from kilocam.events import EnrichmentStore, WindowWriter
 from kilocam.fleet.privacy import PrivacySwitches
-from kilocam.alerts.outputs.interfaces import BEGINNING
-from kilocam.alerts.outputs.sources import EventChangeSource
 
 pytestmark = pytest.mark.asyncio
 

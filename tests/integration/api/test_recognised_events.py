@@ -6,28 +6,28 @@ from dataclasses import replace
 from datetime import UTC
 
 import pytest
+from pyarrow import parquet
 from testlib.clock import FakeClock
 from testlib.sample_windows import make_contribution, window_at
-from pyarrow import parquet
 from tests.fakes.known_people import know_people, pass_by
 from tests.fakes.whole_api import GATE, ok
 from tests.integration.api.test_incidents import get
 
+from kilocam.alerts.outputs.cursors import make_dead_letter
+from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge
+from kilocam.alerts.outputs.parquet import ParquetOutput
+from kilocam.alerts.outputs.sources import EventChangeSource
 from kilocam.core import format_time, now_us
 from kilocam.core.settings import StreamSettings
 from kilocam.core.types.state_boxes import BoxState, PresentState, StateExample
 from kilocam.events import EnrichmentStore, EventFilter
+from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.enrichments import SoundStore
 from kilocam.events.store.lasting_events import put_lasting_contributions
 from kilocam.fleet import DocumentStore
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.run.installation.tenant_home import TenantHome
-from kilocam.alerts.outputs.cursors import make_dead_letter
-from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge
-from kilocam.alerts.outputs.parquet import ParquetOutput
-from kilocam.alerts.outputs.sources import EventChangeSource
-from kilocam.events.reports.digest.daily_digest import DigestService
 
 pytestmark = pytest.mark.asyncio
 S, T0 = 1_000_000, window_at(0).start_us

@@ -7,12 +7,12 @@ import pytest
 from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import T0, ok, refused_field
 
-from kilocam.sites.calls.region_calls import CENTRAL, SILENT_S
 from kilocam.core import format_time
 from kilocam.core.units import DAY_US
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.region_calls import CENTRAL, SILENT_S
 
 pytestmark = pytest.mark.asyncio
 
@@ -47,7 +47,9 @@ async def site_problems(client):
 
 
 async def test_regions_answer_or_are_named(postgres, tmp_path, ten_seconds, monkeypatch):
-    monkeypatch.setattr("kilocam.sites.calls.region_calls.SILENT_S", 60)  # the machine may be loaded
+    monkeypatch.setattr(
+        "kilocam.sites.calls.region_calls.SILENT_S", 60
+    )  # the machine may be loaded
     async with linked_sites(postgres, tmp_path, ten_seconds, north={"events": "stay"}) as linked:
         north, regions = linked.sites["north"], linked.centre.stores.regions
         north.api.stores.regions.share("echo", Echo, Echo, answer_at_region)

@@ -17,15 +17,15 @@ from tests.fakes.twin_regions import twin_regions
 from tests.fakes.whole_api import ok
 from tests.integration.alerts.notifications import test_digest_mailer as mail
 
-from kilocam.sites.regions.questions import inquiries
-from kilocam.sites.calls import region_calls as regions
+from kilocam.alerts.notifications.digest_mailer import DigestMailer
 from kilocam.core import format_time
 from kilocam.core.types.analysis_results import EmbeddingOutcome
+from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
-from kilocam.alerts.notifications.digest_mailer import DigestMailer
-from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.run.roles.api.digest_mail import regional_digest_mailer
+from kilocam.sites.calls import region_calls as regions
+from kilocam.sites.regions.questions import inquiries
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 

@@ -8,26 +8,26 @@ from typing import Any
 import httpx
 import pytest
 import pytest_asyncio
+from fastapi import FastAPI
 from testlib.postgres import Installation, PostgresServer
 from testlib.sample_windows import T0, VERSION, S, make_result
-from fastapi import FastAPI
 from tests.fakes.long_calls import long_calls
 from tests.integration.events.rules.test_hits import HALL, LINE, at, walk
 
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.events.apply_rule import RuleEvaluation
 from kilocam.api.endpoints.events.events import EventEndpoints
 from kilocam.api.endpoints.events.rules import RuleEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.api.rest import mount_endpoints
 from kilocam.core import CameraKey, format_time
 from kilocam.events import ChangeFeed, EventQueries, RuleHitStore, WindowWriter
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role, load_camera_rules
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.fleet.rules import find_cameras_with_rules
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 

@@ -20,9 +20,9 @@ from tests.integration.api.test_load_balancers import Backend, balanced
 from tests.integration.api.test_masks import check, masked, pictures, played
 
 from kilocam.api.authentication import SESSION_COOKIE
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.core import format_time, now_us
 from kilocam.fleet import Role
+from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.recording.playback import signed_urls
 
 pytestmark = pytest.mark.asyncio

@@ -10,25 +10,25 @@ from uuid import uuid4
 import httpx
 import pytest
 import pytest_asyncio
+from prometheus_client import CollectorRegistry
 from testlib.nats import Server
 from testlib.postgres import SECRETS
 from testlib.postgres import Installation as Database
-from prometheus_client import CollectorRegistry
 from tests.fakes.whole_api import PASSWORD, SPAN, WholeApi, ok, store_ten_seconds
 from tests.integration.api.routes.test_media_links import segment_link
 
-from kilocam.fleet.access.rate_limit import RateLimit
-from kilocam.core.bus import Bus
 from kilocam.core import CameraKey
+from kilocam.core.bus import Bus
 from kilocam.core.data_dir import DataDir
 from kilocam.core.metrics import Metrics
 from kilocam.core.settings import Settings
 from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.recording.playback import NoSuchSession
 from kilocam.run.installation.first_token import create_first_token
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.run.installation.shared_models import share_models
-from kilocam.recording.playback import NoSuchSession
 from kilocam.run.roles.api.application import build_application
 from kilocam.run.roles.api.shared_state import SharedApiState
 from kilocam.run.roles.api.stores import open_stores

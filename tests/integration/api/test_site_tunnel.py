@@ -6,20 +6,20 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 
 import pytest
-from testlib.load_balancer import load_balancer
 from fastapi import FastAPI
+from testlib.load_balancer import load_balancer
 from tests.fakes.linked_sites import linked_sites, serving, until
 from tests.fakes.whole_api import SPAN, ok
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.draining import Drain, DrainMiddleware
-from kilocam.fleet.access.rate_limit import RateLimit
-from kilocam.sites.calls.identity import CentralCaller
-from kilocam.sites.calls.links import SiteLinks, SiteSilent
 from kilocam.api.routes.tunnel_route import TunnelRoute
 from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.sites.calls.identity import CentralCaller
+from kilocam.sites.calls.links import SiteLinks, SiteSilent
 from kilocam.sites.tunnel_dialler import TunnelDialler
 
 pytestmark = pytest.mark.asyncio

@@ -10,12 +10,10 @@ from uuid import uuid4
 import httpx
 import pytest
 import pytest_asyncio
-from testlib.postgres import Installation, PostgresServer
 from fastapi import FastAPI
+from testlib.postgres import Installation, PostgresServer
 from tests.fakes.long_calls import long_calls
 
-from kilocam.fleet.accounts import UserDirectory
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
@@ -25,15 +23,17 @@ from kilocam.api.endpoints.footage.fetch_footage import FetchEndpoints
 from kilocam.api.endpoints.sites.sites import SiteCameraStatuses, SiteEndpoints
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.api.rest import mount_endpoints
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import CameraKey, format_time, make_timed_id, now_us
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import Event, EventFilter, EventQueries, SiteEventStore
 from kilocam.fleet import CameraInput, Fleet, Keyring, Role, SiteCameras, load_camera_rules
-from kilocam.cameras.ingest.tenant_networks import TenantNetworks
-from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.recording.log import FootageImporter, prepare_paths
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000

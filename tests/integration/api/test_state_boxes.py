@@ -15,13 +15,13 @@ from tests.fakes.whole_api import YARD, ok, refused_field, whole_api
 
 from kilocam.analysis import models_directory
 from kilocam.api.endpoints.people.site_copies import _server
-from kilocam.sites.regions.state_boxes import StateBoxLookup
 from kilocam.core import format_time, now_us, parse_time
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.state_boxes import HISTORY_KIND, STALE_US, PresentState, StateDoubt
 from kilocam.events import WindowWriter
-from kilocam.fleet import load_camera_rules
 from kilocam.events.visual_search.states.appearance import BoxAppearance
+from kilocam.fleet import load_camera_rules
+from kilocam.sites.regions.state_boxes import StateBoxLookup
 
 pytestmark = pytest.mark.asyncio
 BAY = drawn_bay()

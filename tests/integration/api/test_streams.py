@@ -13,10 +13,10 @@ from tests.fakes.two_streams import store_streams, stream
 from tests.fakes.whole_api import WholeApi, ok, whole_api
 from tests.integration.api.test_permissions import FRONT
 
+from kilocam.cameras.ingest import CameraState, CameraStatus
 from kilocam.cli.stream_table import stream_lines
 from kilocam.core import CameraKey, format_time
 from kilocam.fleet import Principal, Role
-from kilocam.cameras.ingest import CameraState, CameraStatus
 from kilocam.run.roles.recorder.camera_status_writer import CameraStatusWriter
 from kilocam.run.roles.recorder.recorded_cameras import SubStreamStatus
 

@@ -12,17 +12,16 @@ from tests.fakes.result_cache import film_cache
 from tests.fakes.whole_api import ok, refused_field
 from tests.integration.api.test_camera_search import LOGIN, stored_urls
 
-from kilocam.analysis import cache_directory
-from kilocam.cameras.setup import sub_stream_addresses
-from kilocam.analysis import sub_stream_finder
-from kilocam.cameras.setup.brands import CameraBrand
-from kilocam.fleet import CameraInput
+from kilocam.analysis import cache_directory, sub_stream_finder
 from kilocam.cameras.ingest import CertificatePins
-from kilocam.media.codecs import StillSpec, VideoEncoding, encode_media
-from kilocam.media.rtsp import Credentials
+from kilocam.cameras.setup import sub_stream_addresses
+from kilocam.cameras.setup.brands import CameraBrand
 from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 from kilocam.cameras.simulate.onvif import DeviceProfile, SimulatedDevice
 from kilocam.cameras.simulate.transports import SimulatedTransports
+from kilocam.fleet import CameraInput
+from kilocam.media.codecs import StillSpec, VideoEncoding, encode_media
+from kilocam.media.rtsp import Credentials
 
 pytestmark = pytest.mark.asyncio
 MAIN, SUB, OTHER_CHANNEL, BLANK, TINY, MISSING = range(6)

@@ -9,10 +9,10 @@ from tests.fakes.push_receiver import push_receiver
 from tests.fakes.snapshot_camera import SnapshotCamera, answer
 from tests.fakes.whole_api import ok, refused_field, whole_api
 
-from kilocam.core.network.network_rule import NetworkRule
-from kilocam.cameras.ingest import tenant_networks
 from kilocam.alerts.notifications import apprise_services
 from kilocam.alerts.notifications.apprise_services import ServiceSender
+from kilocam.cameras.ingest import tenant_networks
+from kilocam.core.network.network_rule import NetworkRule
 
 pytestmark = pytest.mark.asyncio
 ALLOWED = {"other": ["127.0.0.0/8"], "trusted": ["127.0.0.1"]}

@@ -7,8 +7,8 @@ import pytest
 from tests.fakes.whole_api import SPAN, T0, ok, refused_field
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
 
-from kilocam.fleet.accounts import UserDirectory
 from kilocam.core import parse_time
+from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.time_zone import ChosenTimeZone, drop_provisional_zone
 
 pytestmark = pytest.mark.asyncio

@@ -3,8 +3,8 @@
 import pytest
 from testlib.sample_windows import T0, S
 from tests.fakes.whole_api import YARD, ok
-from tests.integration.api.test_masks import NUMBER, check, pictures
 from tests.integration.alerts.notifications.recognised_scenes import hold_state
+from tests.integration.api.test_masks import NUMBER, check, pictures
 
 from kilocam.core import format_time, parse_time
 from kilocam.events.reports.timeline import event_timeline

@@ -14,10 +14,10 @@ from testlib.postgres import open_directory
 from kilocam.cli.backup import copy_footage, make_backup, read_backup, restore_backup
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import DatabaseSettings, Settings
 from kilocam.core.database import ADMIN
-from kilocam.run.engines.postgres_backup import running_database
+from kilocam.core.settings import DatabaseSettings, Settings
 from kilocam.fleet import AddressCipher
+from kilocam.run.engines.postgres_backup import running_database
 from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.status import DataLock
 

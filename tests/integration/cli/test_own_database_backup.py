@@ -13,13 +13,12 @@ from types import SimpleNamespace
 import asyncpg
 import pytest
 import pytest_asyncio
-from testlib.postgres import PostgresServer, running_postgres
 from click.testing import CliRunner
+from testlib.postgres import PostgresServer, running_postgres
 
 from kilocam.cli.main import cli
 from kilocam.core import now_us
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import load_settings
 from kilocam.core.database import (
     ADMIN,
     ControlDatabase,
@@ -30,6 +29,7 @@ from kilocam.core.database import (
     bootstrap,
     socket_url,
 )
+from kilocam.core.settings import load_settings
 from kilocam.fleet import CameraInput, Fleet
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 

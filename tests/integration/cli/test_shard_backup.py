@@ -8,21 +8,21 @@ from types import SimpleNamespace
 
 import pytest
 import pytest_asyncio
-from testlib.postgres import PostgresServer, open_directory, running_postgres
 from prometheus_client import CollectorRegistry
+from testlib.postgres import PostgresServer, open_directory, running_postgres
 from tests.integration.cli.test_own_database_backup import Site, new_site, run
 
 from kilocam.cli import shard_backup
 from kilocam.cli.backup import make_backup
 from kilocam.cli.doctor_shards import examine_shards
 from kilocam.core.background import in_background
-from kilocam.core.metrics import Metrics
 from kilocam.core.database import SYSTEM, TenantDatabase, bootstrap
-from kilocam.run.engines.postgres_backup import running_database
+from kilocam.core.metrics import Metrics
+from kilocam.core.operations import OperationStore, OperationWorker
 from kilocam.fleet import CameraInput, Fleet
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.tenant_moves import TenantMoves
-from kilocam.core.operations import OperationStore, OperationWorker
+from kilocam.run.engines.postgres_backup import running_database
 from kilocam.run.roles.control.shard_metrics import measure_shards
 from kilocam.run.supervisor.status import DataLock
 

@@ -9,10 +9,10 @@ import yaml
 from testlib.dockerfile import instructions
 
 from kilocam.analysis import cache_directory
+from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.models.manifest import SPEECH_MODEL
 from kilocam.cli.main import COMMANDS
 from kilocam.media.codecs.gstreamer_process import INSTALL_COMMAND
-from kilocam.analysis.model_catalogue.entries import CATALOGUE
 
 ROOT = Path(__file__).parents[3]
 RECIPE = ROOT / "deploy/Dockerfile"

@@ -10,6 +10,7 @@ from functools import cache
 
 import pytest
 import yaml
+from kubernetes_validate import validate
 from testlib.helm_chart import (
     CHART,
     DEPLOY,
@@ -19,7 +20,6 @@ from testlib.helm_chart import (
     rendered_secrets,
     workloads,
 )
-from kubernetes_validate import validate
 
 from kilocam import __version__
 from kilocam.cli.commands.up import parse_roles, up

@@ -3,8 +3,8 @@
 import subprocess
 
 import pytest
-from testlib.helm_chart import CHART, ChartRefused, render, workloads
 from kubernetes_validate import validate
+from testlib.helm_chart import CHART, ChartRefused, render, workloads
 
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings

@@ -8,8 +8,8 @@ from zoneinfo import ZoneInfo
 from testlib.sample_windows import VERSION, S
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult, event_id
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
+from kilocam.core.bus import StreamPosition
 from kilocam.core.database import ControlDatabase
 from kilocam.events import create_partitions
 

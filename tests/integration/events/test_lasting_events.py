@@ -4,11 +4,11 @@ import pytest
 from testlib.sample_windows import GATE, NOW_US, S
 from tests.integration.events.conftest import EventsFixture
 
+from kilocam.analysis.enrichments.audio.service import _speech_contribution
+from kilocam.analysis.enrichments.audio.types import Transcript
 from kilocam.core import Span
 from kilocam.core.types.state_boxes import PresentState, StateBox
 from kilocam.core.units import DAY_US, HOUR_US
-from kilocam.analysis.enrichments.audio.service import _speech_contribution
-from kilocam.analysis.enrichments.audio.types import Transcript
 from kilocam.events import EventFilter, drop_partitions
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.store.past_enrichments import PastAudioStore

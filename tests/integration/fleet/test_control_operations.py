@@ -7,8 +7,8 @@ import pytest
 from tests.integration.fleet.conftest import FleetFixture
 
 from kilocam.core import CameraKey
-from kilocam.core.settings import CameraSettings
 from kilocam.core.database import SYSTEM, OutboxMessage
+from kilocam.core.settings import CameraSettings
 from kilocam.fleet import (
     CameraChange,
     CameraInput,

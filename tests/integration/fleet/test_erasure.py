@@ -6,8 +6,10 @@ import pytest
 from tests.fakes.footage_keys import footage_keys
 from tests.integration.fleet.conftest import FleetFixture
 
-from kilocam.core.settings import CameraSettings, Settings
 from kilocam.core.database import DatabaseError
+from kilocam.core.operations import OperationConflict, OperationStore, OperationWorker
+from kilocam.core.settings import CameraSettings, Settings
+from kilocam.events.retention.rule_store import RetentionRuleReader, StorageDefaults
 from kilocam.fleet import (
     CameraInput,
     Fleet,
@@ -20,8 +22,6 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.keys.key_exchange import KeyExchange
-from kilocam.core.operations import OperationConflict, OperationStore, OperationWorker
-from kilocam.events.retention.rule_store import RetentionRuleReader, StorageDefaults
 
 pytestmark = pytest.mark.asyncio
 DOOR = CameraInput(id="door", url="rtsp://10.0.0.1/door")

@@ -10,8 +10,8 @@ from tests.fakes.saved_sentences import save_sentence
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core.database import BATCH_BLOBS, BATCH_ROWS, SchemaLocation
 from kilocam.events import EventQueries
-from kilocam.recording.evidence.clip_stores import DatabaseClips
 from kilocam.fleet.erasure import TenantErasure
+from kilocam.recording.evidence.clip_stores import DatabaseClips
 from kilocam.run.installation.installation import MIGRATION_PACKAGES
 
 pytestmark = pytest.mark.asyncio

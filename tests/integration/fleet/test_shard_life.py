@@ -13,33 +13,33 @@ from tests.fakes.llm_server import answers, model_server
 from tests.fakes.moving_tenant import MovingTenant, after_statement, moving_tenant
 from tests.fakes.shard_outage import refusing_connections
 from tests.fakes.whole_api import SPAN, VAULT, ok, open_api
+from tests.integration.alerts.outputs.conftest import until
 from tests.integration.cli.test_own_database_backup import Site, new_site
 from tests.integration.cli.test_shard_backup import CAMERA, problems, sharded_site, started
 from tests.integration.fleet.test_tenant_moves import move_during_own_operation
-from tests.integration.alerts.outputs.conftest import until
 
 from kilocam.core import CameraKey, SystemClock, now_us, parse_time
 from kilocam.core.background import in_background
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import Settings
-from kilocam.core.types.analysis_results import SkipReason
-from kilocam.core.types.retention_rule import RetentionRule
-from kilocam.core.units import DAY_US
 from kilocam.core.database import ADMIN, SYSTEM, SchemaLocation, Shard, bootstrap
 from kilocam.core.database.control_database import DATABASE_MIGRATIONS
 from kilocam.core.database.credentials import MIGRATE
 from kilocam.core.database.dump_export import export_dump
 from kilocam.core.database.dump_import import import_dump
 from kilocam.core.database.migration_runner import migrate
+from kilocam.core.operations import OperationStore
+from kilocam.core.settings import Settings
+from kilocam.core.types.analysis_results import SkipReason
+from kilocam.core.types.retention_rule import RetentionRule
+from kilocam.core.units import DAY_US
 from kilocam.events import PartitionMaintenance, WindowWriter
+from kilocam.events.retention.rule_store import RetentionRuleReader
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.events.store.parked_windows import deliver_parked_windows
 from kilocam.fleet import FleetControl
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.run.installation.installation import MIGRATION_PACKAGES
 from kilocam.run.installation.installation import Installation as Machine
-from kilocam.core.operations import OperationStore
-from kilocam.events.retention.rule_store import RetentionRuleReader
 from kilocam.run.roles.outputs import OutputRunner
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.full]

@@ -14,8 +14,8 @@ from kilocam.api.endpoints.sites.sites import (
     SiteEndpoints,
     SiteReport,
 )
-from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.database import TenantDatabase
+from kilocam.core.types.camera_rules import Redactions
 from kilocam.fleet import CameraRuleStore, Principal, Role, SiteCameras, StoredRule
 from kilocam.fleet.access.caller import Caller
 

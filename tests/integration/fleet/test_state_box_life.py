@@ -8,12 +8,12 @@ from tests.fakes.moving_tenant import moving_tenant
 from kilocam.core import CameraKey, now_us
 from kilocam.core.types.state_boxes import BoxState, StateDoubt, StateExample
 from kilocam.core.units import DAY_US
+from kilocam.events.retention.event_expiry import EventRetention
 from kilocam.events.state_boxes.store import StateBoxStore
+from kilocam.events.visual_search.states.encrypted_examples import EncryptedStateBoxStore
 from kilocam.fleet import CameraInput, Fleet, Keyring
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.run.installation.installation import MIGRATION_PACKAGES
-from kilocam.events.retention.event_expiry import EventRetention
-from kilocam.events.visual_search.states.encrypted_examples import EncryptedStateBoxStore
 
 LOOK = {"model": "test", "appearance": b"\0\xff"}
 ROWS = """select (select count(*) from state_box) + (select count(*) from state_example)

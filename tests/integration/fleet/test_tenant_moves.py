@@ -11,14 +11,14 @@ from testlib.tenant_rows import advance_change_numbers, checksums, seed_windows
 from tests.fakes.moving_tenant import MovingTenant, after_statement, moving_tenant
 
 from kilocam.core import KilocamError
-from kilocam.core.units import parse_time
 from kilocam.core.database import SYSTEM, DatabaseError, SchemaLocation
 from kilocam.core.database.moves.tenant_move import TenantMove
+from kilocam.core.operations import Finished, NewOperation, OperationKind
+from kilocam.core.units import parse_time
 from kilocam.events import EventQueries
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.tenant_moves import TenantMoves
 from kilocam.run.installation.installation import MIGRATION_PACKAGES
-from kilocam.core.operations import Finished, NewOperation, OperationKind
 
 pytestmark = pytest.mark.asyncio
 CHANGES = """

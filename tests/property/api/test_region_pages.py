@@ -6,9 +6,9 @@ from itertools import chain, repeat
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kilocam.sites.regions.pages import PageOrder, merge_pages, page_start
-from kilocam.sites.calls.region_calls import CENTRAL
 from kilocam.events.types import ResultPage
+from kilocam.sites.calls.region_calls import CENTRAL
+from kilocam.sites.regions.pages import PageOrder, merge_pages, page_start
 
 REGIONS = [CENTRAL, "north", "south"]
 ORDER = PageOrder(lambda item: [str(part) for part in item], lambda at: (float(at or math.inf),))

@@ -3,8 +3,8 @@
 import pytest
 
 from kilocam.alerts.condition import Condition, check_condition
-from kilocam.fleet import InvalidField
 from kilocam.alerts.notifications import RuleConditions
+from kilocam.fleet import InvalidField
 
 
 @pytest.mark.parametrize(

@@ -7,14 +7,14 @@ import pytest
 
 from kilocam.alerts.absence.quiet_times import Timetable
 from kilocam.alerts.condition import Condition, check_condition
+from kilocam.alerts.notifications import NotificationRule
 from kilocam.alerts.released_searches import to_released
 from kilocam.alerts.types import SavedSearch
 from kilocam.alerts.watch_cache import known_fields
-from kilocam.sites.regions.condition_plans import RegionView, Vocabulary, make_plan
 from kilocam.core import ConfigError, Span, parse_time
 from kilocam.core.schedules.sun import locate_zone, sun_times_s
 from kilocam.fleet import InvalidField
-from kilocam.alerts.notifications import NotificationRule
+from kilocam.sites.regions.condition_plans import RegionView, Vocabulary, make_plan
 
 BERLIN = ZoneInfo("Europe/Berlin")
 DARK = {"ranges": [{"start": "sunset", "end": "sunrise"}]}

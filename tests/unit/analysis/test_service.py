@@ -21,6 +21,7 @@ from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.result_writer import ResultWriterOptions
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.service import EXTRA_TASKS, AnalysisOptions, AnalysisService
+from kilocam.core import CameraKey, GopRef, SystemClock, Window, now_us
 from kilocam.core.bus import (
     BusUnavailable,
     LeaseChange,
@@ -30,7 +31,6 @@ from kilocam.core.bus import (
     StreamBacklog,
     StreamPosition,
 )
-from kilocam.core import CameraKey, GopRef, SystemClock, Window, now_us
 from kilocam.core.types.accelerators import DecoderDevices
 from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import (

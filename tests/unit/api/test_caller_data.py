@@ -9,12 +9,12 @@ from testlib.clock import FakeClock
 from kilocam.api.app import PROBLEMS
 from kilocam.api.endpoints.ask.caller_data import PermittedData
 from kilocam.api.problems import ProblemTranslator
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.ask import ToolRefused, TooManyCalls
 from kilocam.events import EventFilter
 from kilocam.events.errors import DayNotStored
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.rate_limit import RateLimit
 
 pytestmark = pytest.mark.asyncio
 

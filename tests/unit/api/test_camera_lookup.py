@@ -5,9 +5,9 @@ from typing import cast
 
 import pytest
 
+from kilocam.core import CameraKey
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.mask_access import MaskAccess
-from kilocam.core import CameraKey
 from kilocam.fleet import Fleet, FleetNotFound
 
 

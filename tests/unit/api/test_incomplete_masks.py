@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from kilocam.events.visibility.mask_access import IncompleteMasks, MaskAccess
 from kilocam.core import CameraKey
 from kilocam.core.types.camera_rules import REDACT_ALL
+from kilocam.events.visibility.mask_access import IncompleteMasks, MaskAccess
 from kilocam.fleet import FleetUnavailable
 
 NEAR, FAR = CameraKey("near", "gate"), CameraKey("far", "gate")

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from kilocam.events.visibility import mask_access
-from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.core import CameraKey
 from kilocam.core.types.camera_rules import REDACT_ALL, Redactions
+from kilocam.events.visibility import mask_access
+from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet import FleetUnavailable
 
 GATE = CameraKey("default", "gate")

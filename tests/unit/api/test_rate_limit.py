@@ -1,10 +1,10 @@
 import pytest
-from testlib.clock import FakeClock
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from testlib.clock import FakeClock
 
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.rate_limit import RateLimit
 
 
 def taken(limit: RateLimit, caller: str, times: int) -> int:

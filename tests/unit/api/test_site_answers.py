@@ -10,11 +10,11 @@ import pytest
 from kilocam.api.catalogue import BinaryAnswer, Endpoint
 from kilocam.api.forwarding.segments import SiteSegments
 from kilocam.api.forwarding.site_calls import MAX_ANSWER_BYTES, SiteCalls
-from kilocam.sites.calls.links import LinkedSite
 from kilocam.core import CameraKey
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Role
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.links import LinkedSite
 
 NORTH = LinkedSite(tenant="default", name="north", allow="view")
 JPEG = {"Content-Type": "image/jpeg"}

@@ -5,8 +5,13 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from kilocam.events.visibility.stream_choice import StreamChooser, StreamFigures, StreamReport, StreamRequest
 from kilocam.core import CameraKey, Span
+from kilocam.events.visibility.stream_choice import (
+    StreamChooser,
+    StreamFigures,
+    StreamReport,
+    StreamRequest,
+)
 from kilocam.recording.playback import ViewOptions
 
 LOW, MASKED = ViewOptions(low=True), ViewOptions(low=True, hidden=("people",))

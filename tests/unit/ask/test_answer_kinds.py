@@ -11,10 +11,19 @@ from kilocam.ask import CameraRule, Plan, RecordedFootage
 from kilocam.core import Gap, GapCause
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import matches_filter
-from kilocam.events.types import SimilarEvent
-from kilocam.events.reports.digest.anomalies import Anomaly, AnomalyKind, EventCountSeries, PartOfDay
+from kilocam.events.reports.digest.anomalies import (
+    Anomaly,
+    AnomalyKind,
+    EventCountSeries,
+    PartOfDay,
+)
 from kilocam.events.reports.digest.daily_digest import DigestAnomaly
-from kilocam.events.visual_search.picture_checks.types import ActionCaption, PictureModels, PictureResult
+from kilocam.events.types import SimilarEvent
+from kilocam.events.visual_search.picture_checks.types import (
+    ActionCaption,
+    PictureModels,
+    PictureResult,
+)
 
 MIDNIGHT = NOW // DAY_US * DAY_US
 """It is 14:13."""

@@ -12,9 +12,9 @@ from kilocam.ask.plan import Intent
 from kilocam.core import format_time
 from kilocam.core.units import HOUR_US
 from kilocam.events import HitCount, RuleHit
-from kilocam.fleet.rules import CameraZone
 from kilocam.events.reports.digest.daily_digest import EventCounts
 from kilocam.events.visual_search.picture_checks.types import ActionCaption
+from kilocam.fleet.rules import CameraZone
 
 IN, OUT = "left_to_right", "right_to_left"
 COMING_IN = {"rules": ["door"], "direction": IN}

@@ -33,8 +33,8 @@ from kilocam.events import (
     SimilarEvent,
 )
 from kilocam.events.types import CameraWindowCounts, ChangeCursor
-from kilocam.fleet.rules import CameraZone
 from kilocam.events.visual_search.picture_checks.types import PictureModels
+from kilocam.fleet.rules import CameraZone
 
 NOW = 1_790_000_000_000_000
 

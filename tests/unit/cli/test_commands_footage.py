@@ -4,8 +4,8 @@ import json
 from pathlib import Path
 
 import pytest
-from testlib.footage import T0, FootageSpec, Outage, store_footage
 from click.testing import CliRunner
+from testlib.footage import T0, FootageSpec, Outage, store_footage
 
 from kilocam.cli.commands.footage import camera_key, export, reader, verify
 from kilocam.core import CameraKey, ConfigError, GapCause, KilocamError, format_time

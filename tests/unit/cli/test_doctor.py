@@ -24,8 +24,8 @@ from kilocam.cli.sub_stream_offer import examine_sub_streams
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import CameraSettings, LlmSettings, Settings
-from kilocam.run.installation.installation import Installation
 from kilocam.media.codecs.hwaccel import Codec, DeviceTrial
+from kilocam.run.installation.installation import Installation
 
 
 def test_doctor_offers_sub_streams_for_cameras_without_one(tmp_path: Path) -> None:

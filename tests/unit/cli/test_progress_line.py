@@ -3,8 +3,8 @@
 import io
 import threading
 
-from kilocam.cli.progress_line import ProgressLine
 from kilocam.analysis.model_catalogue.progress import SetupProgress
+from kilocam.cli.progress_line import ProgressLine
 
 
 class Output(io.StringIO):

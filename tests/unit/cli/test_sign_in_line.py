@@ -3,10 +3,10 @@
 import io
 import os
 
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.cli.sign_in_line import sign_in_line
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.run.installation.installation import Installation
 
 

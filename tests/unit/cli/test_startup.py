@@ -11,9 +11,13 @@ from kilocam.cli.startup import ROLES, Startup, check_cameras, choose_address, l
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import CameraSettings, Settings, StreamSettings
-from kilocam.run.engines.postgres import EmbeddedPostgres
 from kilocam.fleet import AddressCipher
-from kilocam.run.installation.assignment_file import AssignedCamera, read_assignment, write_assignment
+from kilocam.run.engines.postgres import EmbeddedPostgres
+from kilocam.run.installation.assignment_file import (
+    AssignedCamera,
+    read_assignment,
+    write_assignment,
+)
 from kilocam.run.installation.installation import RECORDER_NAME, Installation
 from kilocam.run.supervisor.child_spec import ChildSpec, RoleChild
 

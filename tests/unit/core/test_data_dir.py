@@ -12,7 +12,11 @@ import pytest
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir, data_dir_error
 from kilocam.fleet import AddressCipher, Keyring
-from kilocam.run.installation.assignment_file import AssignedCamera, read_assignment, write_assignment
+from kilocam.run.installation.assignment_file import (
+    AssignedCamera,
+    read_assignment,
+    write_assignment,
+)
 
 
 def test_new_data_directory_gets_a_version_and_private_folders(tmp_path: Path) -> None:

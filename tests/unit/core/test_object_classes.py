@@ -1,5 +1,7 @@
 """All parts mean the same by a class or a group."""
 
+from kilocam.alerts.outputs.home_assistant.entities import GROUP_SENSORS
+from kilocam.alerts.outputs.home_assistant.sensor_states import _GROUP_LABELS
 from kilocam.core.types.camera_rules import BLUR_TARGETS
 from kilocam.core.types.object_classes import (
     BLURRED_KINDS,
@@ -11,8 +13,6 @@ from kilocam.core.types.object_classes import (
     UNKNOWN,
 )
 from kilocam.events import enabled_labels, stored_labels
-from kilocam.alerts.outputs.home_assistant.entities import GROUP_SENSORS
-from kilocam.alerts.outputs.home_assistant.sensor_states import _GROUP_LABELS
 
 
 def test_motorcycle_is_a_vehicle_for_users_and_a_cycle_for_tracks() -> None:

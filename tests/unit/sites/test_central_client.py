@@ -9,9 +9,9 @@ from collections.abc import Awaitable, Callable
 import pytest
 from tests.fakes.listening import listening
 
+from kilocam.alerts.outputs.errors import OutputRefused, OutputUnavailable, RemoteDiskFull
 from kilocam.core import SystemClock
 from kilocam.core.settings import EdgeSettings
-from kilocam.alerts.outputs.errors import OutputRefused, OutputUnavailable, RemoteDiskFull
 from kilocam.sites.bandwidth import BandwidthLimiter
 from kilocam.sites.central_client import CentralClient
 

@@ -5,8 +5,8 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from kilocam.events.imported_ranges import ImportedRange
 from kilocam.alerts.outputs.interfaces import OutgoingEvent
+from kilocam.events.imported_ranges import ImportedRange
 from kilocam.sites.central_client import UnknownCall
 from kilocam.sites.uplink import CentralEventOutput
 

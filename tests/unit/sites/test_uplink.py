@@ -10,10 +10,10 @@ from unittest.mock import AsyncMock, call
 
 import pytest
 
-from kilocam.core import SystemClock, now_us
-from kilocam.core.settings import EdgeSettings
 from kilocam.alerts.outputs.errors import OutputRefused
 from kilocam.alerts.outputs.interfaces import OutgoingEvent
+from kilocam.core import SystemClock, now_us
+from kilocam.core.settings import EdgeSettings
 from kilocam.sites.central_client import CentralClient, UnknownCall
 from kilocam.sites.uplink import CentralEventOutput, CentralFootageOutput, SiteSync
 

@@ -7,7 +7,12 @@ Start reading at: `rules.py`, `stored_rules.py`, then `service.py`.
 
 from kilocam.alerts.notifications.apprise_services import check_service_url
 from kilocam.alerts.notifications.inbox import Inbox, Notification
-from kilocam.alerts.notifications.rules import NotificationRule, Occurrence, Presence, RuleConditions
+from kilocam.alerts.notifications.rules import (
+    NotificationRule,
+    Occurrence,
+    Presence,
+    RuleConditions,
+)
 from kilocam.alerts.notifications.sender import NotificationSender
 from kilocam.alerts.notifications.service import NotificationService
 from kilocam.alerts.notifications.web_push import PushDevice, PushSender

@@ -14,6 +14,10 @@ from weakref import WeakKeyDictionary
 
 from kilocam.alerts.absence.evidence import MAX_UNSEEN_US, AbsenceEvidence, Fit
 from kilocam.alerts.absence.quiet_times import Timetable
+from kilocam.alerts.notifications.muted_cameras import load_muted_cameras
+from kilocam.alerts.notifications.rules import NotificationRule, Occurrence
+from kilocam.alerts.notifications.service import MAX_AGE_US, NotificationService
+from kilocam.alerts.notifications.stored_rules import RuleWatch
 from kilocam.alerts.recognised_targets import is_known_name, names_plates
 from kilocam.alerts.watch_cache import report_failed_check
 from kilocam.core import Span, format_time
@@ -21,10 +25,6 @@ from kilocam.core.background import cancel_tasks
 from kilocam.core.retry import backoff
 from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
 from kilocam.fleet import Principal
-from kilocam.alerts.notifications.muted_cameras import load_muted_cameras
-from kilocam.alerts.notifications.rules import NotificationRule, Occurrence
-from kilocam.alerts.notifications.service import MAX_AGE_US, NotificationService
-from kilocam.alerts.notifications.stored_rules import RuleWatch
 
 CHECK_S = 2
 """The pause between two looks at the clock."""

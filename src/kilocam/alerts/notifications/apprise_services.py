@@ -14,12 +14,17 @@ from typing import Any
 from urllib.parse import unquote
 from weakref import WeakValueDictionary
 
+from kilocam.alerts.notifications import apprise_delivery
+from kilocam.alerts.notifications.apprise_delivery import (
+    EXIT_CLOSED,
+    TIMEOUT_S,
+    deliver,
+    load_apprise,
+)
 from kilocam.core.background import start_in_thread
 from kilocam.core.child_process import start_process
 from kilocam.core.network.network_rule import AddressClosed, NetworkRule
 from kilocam.fleet import DEFAULT_TENANT, InvalidField
-from kilocam.alerts.notifications import apprise_delivery
-from kilocam.alerts.notifications.apprise_delivery import EXIT_CLOSED, TIMEOUT_S, deliver, load_apprise
 
 _MEMORY = "/dev/shm"  # noqa: S108 - each message gets a private folder in it
 """Apprise's plug-ins want a file, and the picture of a region must not reach a disk."""

@@ -12,16 +12,16 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from datetime import date, datetime, timedelta, tzinfo
 
+from kilocam.alerts.notifications.smtp import MailUnconfirmed, SmtpMailer
 from kilocam.core import Clock, RetryDelay, SystemClock
 from kilocam.core.failures import LastingFailure
 from kilocam.core.names import NamedCamera
 from kilocam.core.settings import MailSettings
 from kilocam.events import DayNotStored
-from kilocam.fleet import FleetError
-from kilocam.fleet.linked_sites import LinkedSite
-from kilocam.alerts.notifications.smtp import MailUnconfirmed, SmtpMailer
 from kilocam.events.reports.digest.daily_digest import Digest, DigestService
 from kilocam.events.reports.digest.digest_email import write_digest_email
+from kilocam.fleet import FleetError
+from kilocam.fleet.linked_sites import LinkedSite
 
 _log = logging.getLogger(__name__)
 _DAY_S = 86_400.0

@@ -4,11 +4,11 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.alerts.notifications.rules import NotificationRule, Occurrence
 from kilocam.core.database import Row, TenantDatabase
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.fleet import Principal, tenant_transaction
-from kilocam.alerts.notifications.rules import NotificationRule, Occurrence
 
 _SQL = load_queries("kilocam.alerts.notifications")
 

@@ -3,6 +3,9 @@
 from dataclasses import dataclass
 from datetime import datetime, tzinfo
 
+from kilocam.alerts.notifications.details import describe_detail, describe_recognised
+from kilocam.alerts.notifications.inbox import Notification
+from kilocam.alerts.notifications.problems.names import problem_of
 from kilocam.core import format_time
 from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.languages import capitalise, translatable, translate, translate_noun, use_language
@@ -11,9 +14,6 @@ from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.events import Event
 from kilocam.events.public_event import describe_plate
-from kilocam.alerts.notifications.details import describe_detail, describe_recognised
-from kilocam.alerts.notifications.inbox import Notification
-from kilocam.alerts.notifications.problems.names import problem_of
 from kilocam.events.reports.story.public_story import link_to_moment
 
 _SUBJECTS: dict[str, str] = {

@@ -5,10 +5,6 @@ from dataclasses import dataclass, replace
 from datetime import tzinfo
 
 from kilocam.alerts.condition import Condition
-from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.alerts.types import SavedSearch
-from kilocam.core.units import DAY_US
-from kilocam.fleet import Principal
 from kilocam.alerts.notifications.inbox import MAX_GROUP_US
 from kilocam.alerts.notifications.rules import (
     NotificationRule,
@@ -17,6 +13,10 @@ from kilocam.alerts.notifications.rules import (
     match_occurrence,
 )
 from kilocam.alerts.notifications.service import NotificationService
+from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.alerts.types import SavedSearch
+from kilocam.core.units import DAY_US
+from kilocam.fleet import Principal
 
 _WEEK_US = 7 * DAY_US
 _MAX_ALERTS = 500

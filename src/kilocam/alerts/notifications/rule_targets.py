@@ -6,13 +6,13 @@ from typing import Literal
 
 from kilocam.alerts.abilities import CameraAbility
 from kilocam.alerts.condition import Condition
+from kilocam.alerts.notifications.rules import RuleConditions
 from kilocam.alerts.types import SavedSearch
 from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.events import stored_labels
 from kilocam.fleet import Principal
 from kilocam.fleet.rules import CameraZone
-from kilocam.alerts.notifications.rules import RuleConditions
 
 Obstacle = Literal["no_camera", "no_zone", "other_objects", "no_search"]
 

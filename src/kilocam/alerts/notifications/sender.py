@@ -7,10 +7,18 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from kilocam.fleet.accounts import UserDirectory
+from kilocam.alerts.notifications.apprise_services import ServiceSender, messages_at_once
+from kilocam.alerts.notifications.delivery.queue import DeliveryQueue
+from kilocam.alerts.notifications.delivery.receivers import Receiver, ReceiverLines
+from kilocam.alerts.notifications.inbox import Inbox, Notification
+from kilocam.alerts.notifications.message import NotificationMessage, compose_message
+from kilocam.alerts.notifications.rules import NotificationRule, delivery_failure
+from kilocam.alerts.notifications.web_push import GONE, PushDevice, PushSender
 from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import KilocamError, now_us
 from kilocam.core.background import cancel_tasks
+from kilocam.core.database import TenantDatabase
 from kilocam.core.failures import TASK_FAILING
 from kilocam.core.languages import use_language
 from kilocam.core.network.network_rule import AddressClosed
@@ -19,19 +27,11 @@ from kilocam.core.types.analysis_results import SOUND
 from kilocam.core.types.event_attributes import PACKAGE, STATE
 from kilocam.core.types.known_names import KnownNames
 from kilocam.core.types.object_classes import SEEN_LABELS
-from kilocam.core.database import TenantDatabase
 from kilocam.events import Event, stored_labels
-from kilocam.fleet import AddressCipher, DecryptionFailed, DocumentStore, Principal, hash_secret
-from kilocam.cameras.ingest.tenant_networks import TenantNetworks
-from kilocam.alerts.notifications.apprise_services import ServiceSender, messages_at_once
-from kilocam.alerts.notifications.delivery.queue import DeliveryQueue
-from kilocam.alerts.notifications.delivery.receivers import Receiver, ReceiverLines
-from kilocam.alerts.notifications.inbox import Inbox, Notification
-from kilocam.alerts.notifications.message import NotificationMessage, compose_message
-from kilocam.alerts.notifications.rules import NotificationRule, delivery_failure
-from kilocam.alerts.notifications.web_push import GONE, PushDevice, PushSender
 from kilocam.events.reports.story.facts import NO_PATH, ObjectPath
 from kilocam.events.reports.story.sentences import join_clauses, tell_in_message
+from kilocam.fleet import AddressCipher, DecryptionFailed, DocumentStore, Principal, hash_secret
+from kilocam.fleet.accounts import UserDirectory
 
 _MAX_ATTEMPTS = 12
 """They take about an hour."""

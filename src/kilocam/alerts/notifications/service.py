@@ -7,26 +7,8 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from kilocam.fleet.accounts import UserDirectory
 from kilocam.alerts.abilities import AbilityReader
 from kilocam.alerts.match import Watches
-from kilocam.alerts.past import PastMatcher
-from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.alerts.types import Alert
-from kilocam.core import Clock, SystemClock
-from kilocam.core.background import wait_for_event
-from kilocam.core.languages import ENGLISH
-from kilocam.core.retry import RetryDelay
-from kilocam.core.types.geometry import Box
-from kilocam.core.types.known_names import KnownNames
-from kilocam.core.units import HOUR_US
-from kilocam.core.database.exclusive_work import ExclusiveLock
-from kilocam.events import ChangeCursor, ChangeFeed, Event, EventQueries
-from kilocam.fleet import (
-    DocumentStore,
-    InvalidField,
-    Principal,
-)
 from kilocam.alerts.notifications.inbox import Inbox, RuleMatch
 from kilocam.alerts.notifications.muted_cameras import load_muted_cameras
 from kilocam.alerts.notifications.problems.notifier import ProblemNotifier
@@ -41,6 +23,24 @@ from kilocam.alerts.notifications.rules import (
 )
 from kilocam.alerts.notifications.sender import NotificationSender
 from kilocam.alerts.notifications.stored_rules import RuleCursor, RuleWatch, StoredRules
+from kilocam.alerts.past import PastMatcher
+from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.alerts.types import Alert
+from kilocam.core import Clock, SystemClock
+from kilocam.core.background import wait_for_event
+from kilocam.core.database.exclusive_work import ExclusiveLock
+from kilocam.core.languages import ENGLISH
+from kilocam.core.retry import RetryDelay
+from kilocam.core.types.geometry import Box
+from kilocam.core.types.known_names import KnownNames
+from kilocam.core.units import HOUR_US
+from kilocam.events import ChangeCursor, ChangeFeed, Event, EventQueries
+from kilocam.fleet import (
+    DocumentStore,
+    InvalidField,
+    Principal,
+)
+from kilocam.fleet.accounts import UserDirectory
 
 _BATCH = 500
 MAX_AGE_US = 6 * HOUR_US

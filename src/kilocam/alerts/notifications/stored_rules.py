@@ -8,13 +8,16 @@ from dataclasses import dataclass, replace
 
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.match import Watch, Watches
+from kilocam.alerts.notifications.inbox import Inbox
+from kilocam.alerts.notifications.person_names import NameChange
+from kilocam.alerts.notifications.rules import NotificationRule, delivery_failure
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import SavedSearch
 from kilocam.alerts.watch_cache import Json, WatchCache, known_fields
 from kilocam.core.cache import Cache
-from kilocam.core.types.known_names import KnownNames
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.types.known_names import KnownNames
 from kilocam.events import EventQueries, EventsNotFound
 from kilocam.fleet import (
     Document,
@@ -25,9 +28,6 @@ from kilocam.fleet import (
     tenant_transaction,
 )
 from kilocam.fleet.plates.lists import PlateDirectory
-from kilocam.alerts.notifications.inbox import Inbox
-from kilocam.alerts.notifications.person_names import NameChange
-from kilocam.alerts.notifications.rules import NotificationRule, delivery_failure
 
 _SQL = load_queries("kilocam.alerts.notifications")
 

@@ -4,14 +4,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal
 
-from kilocam.core import now_us
-from kilocam.core.settings import StreamSettings
-from kilocam.core.database import TenantDatabase, map_database_errors
-from kilocam.core.database.named_queries import load_queries
-from kilocam.fleet import DocumentStore
 from kilocam.alerts.outputs.errors import CursorConflict, OutputNotFound, OutputStatusUnavailable
 from kilocam.alerts.outputs.interfaces import OutgoingEvent
 from kilocam.alerts.outputs.stored_outputs import CURSOR_MARK, StoredOutput
+from kilocam.core import now_us
+from kilocam.core.database import TenantDatabase, map_database_errors
+from kilocam.core.database.named_queries import load_queries
+from kilocam.core.settings import StreamSettings
+from kilocam.fleet import DocumentStore
 
 _FACE_FIELDS = ("face", "person_id", "name")
 _SQL = load_queries("kilocam.alerts.outputs")

@@ -17,10 +17,15 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Literal, Protocol
 
-from kilocam.core import Clock, KilocamError, RetryDelay
 from kilocam.alerts.outputs.cursors import OutputCursor, OutputDeadLetter, make_dead_letter
-from kilocam.alerts.outputs.errors import CursorConflict, OutputError, OutputRefused, OutputUnavailable
+from kilocam.alerts.outputs.errors import (
+    CursorConflict,
+    OutputError,
+    OutputRefused,
+    OutputUnavailable,
+)
 from kilocam.alerts.outputs.interfaces import BEGINNING, ChangeSource, OutgoingBatch, Output
+from kilocam.core import Clock, KilocamError, RetryDelay
 
 _log = logging.getLogger(__name__)
 

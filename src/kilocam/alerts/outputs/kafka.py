@@ -19,9 +19,9 @@ from urllib.parse import urlsplit
 
 from confluent_kafka import KafkaError, KafkaException, Message, Producer
 
-from kilocam.core.settings import StreamSettings
 from kilocam.alerts.outputs.errors import OutputRefused, OutputUnavailable
 from kilocam.alerts.outputs.interfaces import SCHEMA, VERSION, OutgoingEvent
+from kilocam.core.settings import StreamSettings
 
 DELIVERY_S = 30.0
 MAX_ANSWER_BYTES = 16_000_000

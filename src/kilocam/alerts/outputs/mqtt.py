@@ -18,10 +18,6 @@ from urllib.parse import urlsplit
 import aiomqtt
 from typing_extensions import override
 
-from kilocam.core import Clock
-from kilocam.core.failures import LastingFailure
-from kilocam.core.settings import StreamSettings
-from kilocam.core.units import HOUR_US
 from kilocam.alerts.outputs.errors import OutputRefused, OutputUnavailable
 from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge
 from kilocam.alerts.outputs.home_assistant.devices import MAX_TAKEN_OVER
@@ -36,6 +32,10 @@ from kilocam.alerts.outputs.home_assistant.interfaces import Home
 from kilocam.alerts.outputs.interfaces import OpenAddress, OutgoingEvent
 from kilocam.alerts.outputs.mqtt_connection import ConnectionLost, MqttConnection
 from kilocam.alerts.outputs.mqtt_limits import BrokerSizeLimit, IncomingLimit
+from kilocam.core import Clock
+from kilocam.core.failures import LastingFailure
+from kilocam.core.settings import StreamSettings
+from kilocam.core.units import HOUR_US
 
 ACKNOWLEDGED_S = 20.0
 _REMOVAL_S = 120.0

@@ -6,10 +6,10 @@ from importlib.util import find_spec
 from pathlib import Path
 from urllib.parse import SplitResult, urlsplit
 
-from kilocam.core import Clock, ConfigError
-from kilocam.core.settings import HOST_FORM, StreamSettings
 from kilocam.alerts.outputs.home_assistant.interfaces import Home
 from kilocam.alerts.outputs.interfaces import ConfiguredOutput, OpenAddress
+from kilocam.core import Clock, ConfigError
+from kilocam.core.settings import HOST_FORM, StreamSettings
 
 _NEEDS = {
     "kafka": ("confluent_kafka", "confluent-kafka"),

@@ -19,11 +19,11 @@ from typing import Any, Self
 import pyarrow as pa
 from pyarrow import parquet
 
+from kilocam.alerts.outputs.errors import OutputUnavailable
+from kilocam.alerts.outputs.interfaces import OutgoingEvent
 from kilocam.core.files import sync_directory
 from kilocam.core.settings import StreamSettings
 from kilocam.core.types.event_attributes import SHOWN_ATTRIBUTES
-from kilocam.alerts.outputs.errors import OutputUnavailable
-from kilocam.alerts.outputs.interfaces import OutgoingEvent
 
 EVERY_S = 60.0
 _MOMENT = pa.timestamp("us", tz="UTC")

@@ -2,12 +2,12 @@
 
 from collections.abc import Awaitable, Callable
 
-from kilocam.core.database import Row
-from kilocam.core.database.named_queries import load_queries
-from kilocam.events.plates.disclosure import LoadPlates
-from kilocam.core.operations import Finished, NextStep, OperationRun, OperationStore
 from kilocam.alerts.outputs.errors import OutputRefused
 from kilocam.alerts.outputs.interfaces import BEGINNING, OutgoingEvent, Output
+from kilocam.core.database import Row
+from kilocam.core.database.named_queries import load_queries
+from kilocam.core.operations import Finished, NextStep, OperationRun, OperationStore
+from kilocam.events.plates.disclosure import LoadPlates
 
 RESEND_KIND = "resend_dead_letters"
 REFUSING_KINDS = ("webhook", "kafka", "mqtt")

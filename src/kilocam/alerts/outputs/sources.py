@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
+from kilocam.alerts.outputs.interfaces import BEGINNING, OutgoingBatch, OutgoingEvent
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core import format_time
 from kilocam.core.types.known_names import NO_PEOPLE, KnownPeople
@@ -19,7 +20,6 @@ from kilocam.events.plates.disclosure import (
 )
 from kilocam.events.public_event import event_out
 from kilocam.events.types import is_unknown_thing
-from kilocam.alerts.outputs.interfaces import BEGINNING, OutgoingBatch, OutgoingEvent
 
 _PAGE = 500
 _MAX_WITHDRAWN = 2000

@@ -2,9 +2,9 @@
 
 import logging
 
-from kilocam.core import Clock, RetryDelay
 from kilocam.alerts.outputs.cursors import REPORT_EVERY_S, OutputCursorStore
 from kilocam.alerts.outputs.delivery import Delivery
+from kilocam.core import Clock, RetryDelay
 
 _log = logging.getLogger(__name__)
 

@@ -8,9 +8,9 @@ from pydantic import Field
 
 from kilocam.core import now_us
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import StreamSettings
 from kilocam.core.database import ControlDatabase
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.settings import StreamSettings
 from kilocam.fleet import AddressCipher
 from kilocam.fleet.documents import Document, random_id
 

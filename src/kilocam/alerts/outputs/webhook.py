@@ -23,11 +23,11 @@ from urllib.parse import urlsplit
 
 import httpx2
 
+from kilocam.alerts.outputs.errors import OutputRefused, OutputUnavailable
+from kilocam.alerts.outputs.interfaces import SCHEMA, VERSION, OpenAddress, OutgoingEvent
 from kilocam.core import Clock, now_us, parse_retry_after
 from kilocam.core.network.outgoing import create_client_context
 from kilocam.core.settings import StreamSettings
-from kilocam.alerts.outputs.errors import OutputRefused, OutputUnavailable
-from kilocam.alerts.outputs.interfaces import SCHEMA, VERSION, OpenAddress, OutgoingEvent
 
 CONNECT_S, ANSWER_S = 10.0, 30.0
 PERMANENT_STATUSES = frozenset((400, 413, 415, 422))

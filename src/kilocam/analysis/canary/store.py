@@ -13,8 +13,8 @@ from blake3 import blake3
 
 from kilocam.analysis.canary.verdict import CanaryCounts, CanaryLimits, CanaryVerdict, decide_trial
 from kilocam.analysis.models.manifest import ModelManifest
-from kilocam.core.bus import KeyValueStore, RevisionConflict
 from kilocam.core import Clock
+from kilocam.core.bus import KeyValueStore, RevisionConflict
 
 TRIAL_BUCKET = "model_trials_1"
 """Increase the number when the stored fields of `CanaryTrial` or `CanaryCounts` change."""

@@ -7,6 +7,8 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Generic, Literal, Protocol, TypeVar
 
+from kilocam.analysis.enrichments.database_waits import ReportingRetry, TenantTurns
+from kilocam.analysis.enrichments.work_queue import RequestT, WorkQueue
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.analysis.pictures import PieceSource, StoredPieces
@@ -16,8 +18,6 @@ from kilocam.core import CameraKey, Clock, Span, Window
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.stored_analysis import StoredAnalysis
-from kilocam.analysis.enrichments.database_waits import ReportingRetry, TenantTurns
-from kilocam.analysis.enrichments.work_queue import RequestT, WorkQueue
 
 PICTURE_US = 600_000
 """Length of the footage that is read for one picture."""

@@ -10,6 +10,9 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
+from kilocam.analysis.enrichments.database_waits import TenantTurns
+from kilocam.analysis.enrichments.declaration import DatabaseAway, Enrichment, Failure
+from kilocam.analysis.enrichments.work_queue import CameraRequest
 from kilocam.analysis.errors import (
     FootageError,
     ModelError,
@@ -23,9 +26,6 @@ from kilocam.core.ids import whole_partition
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
 from kilocam.core.types.stored_analysis import MAX_AGE_US, StoredAnalysis
-from kilocam.analysis.enrichments.database_waits import TenantTurns
-from kilocam.analysis.enrichments.declaration import DatabaseAway, Enrichment, Failure
-from kilocam.analysis.enrichments.work_queue import CameraRequest
 
 _log = logging.getLogger(__name__)
 RETRY_S = 15.0

@@ -6,12 +6,12 @@ Each is a service with a runner of its own. `released_names.py` finds them.
 from collections import Counter
 from typing import Any
 
-from kilocam.analysis.models.manifest import models_directory
 from kilocam.analysis.enrichments.captions.service import CaptionService
 from kilocam.analysis.enrichments.declaration import Enrichment, always_on
 from kilocam.analysis.enrichments.ocr.request_queue import OcrOptions
 from kilocam.analysis.enrichments.ocr.service import OcrService
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
+from kilocam.analysis.models.manifest import models_directory
 
 # `Any` in this file: the services state the types of the arguments.
 

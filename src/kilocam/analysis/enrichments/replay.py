@@ -13,13 +13,13 @@ from dataclasses import dataclass, field, replace
 from itertools import groupby
 from typing import Any, TypeVar
 
+from kilocam.analysis.enrichments.declaration import DatabaseAway, EnrichmentService, PastWindows
+from kilocam.analysis.enrichments.enrichment_loop import EnrichmentLoop, failure_of
+from kilocam.analysis.enrichments.work_queue import CameraRequest
 from kilocam.analysis.errors import FootageAwayError, FootageError, format_error
 from kilocam.core import Clock, KilocamError
 from kilocam.core.types.stored_analysis import StoredAnalysis, StoredEvent
 from kilocam.core.units import SECOND_US
-from kilocam.analysis.enrichments.declaration import DatabaseAway, EnrichmentService, PastWindows
-from kilocam.analysis.enrichments.enrichment_loop import EnrichmentLoop, failure_of
-from kilocam.analysis.enrichments.work_queue import CameraRequest
 
 _log = logging.getLogger(__name__)
 _T = TypeVar("_T")

@@ -11,6 +11,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Protocol
 
+from kilocam.analysis.enrichments.declaration import Enrichment
+from kilocam.analysis.enrichments.enrichment_loop import EnrichmentLoop
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.retry import Retry
 from kilocam.core import CameraKey, Clock, Window
@@ -18,8 +20,6 @@ from kilocam.core.machine.limits import CoreShares
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.stored_analysis import MAX_AGE_US, StoredAnalysis
 from kilocam.core.units import SECOND_US
-from kilocam.analysis.enrichments.declaration import Enrichment
-from kilocam.analysis.enrichments.enrichment_loop import EnrichmentLoop
 
 SAVE_S = 10.0
 """Between two writes of the checkpoints; one statement has all partitions."""

@@ -30,10 +30,10 @@ def enrichment_command(models: Path, kind: str, *names: str) -> tuple[str, ...]:
 
 
 def _load_ocr(models: Path) -> Callable[[Any], object]:
-    from kilocam.analysis.models.onnx_session import flush_denormals
-    from kilocam.analysis.picture_reader import PictureReader
     from kilocam.analysis.enrichments.ocr.engine import OcrEngine
     from kilocam.analysis.enrichments.plates.reader import PlateReader
+    from kilocam.analysis.models.onnx_session import flush_denormals
+    from kilocam.analysis.picture_reader import PictureReader
 
     flush_denormals()  # a tenth of the text detector's weights are denormal
     pictures = PictureReader()
@@ -41,8 +41,8 @@ def _load_ocr(models: Path) -> Callable[[Any], object]:
 
 
 def _load_audio(models: Path, model: str = "") -> Callable[[Any], object]:
-    from kilocam.analysis.models.speech_models import SpeechModelChoice
     from kilocam.analysis.enrichments.audio.speech_recognition import Transcriber
+    from kilocam.analysis.models.speech_models import SpeechModelChoice
 
     return Transcriber(SpeechModelChoice(models, model)).process
 
@@ -66,24 +66,24 @@ def _load_strong_look(models: Path) -> Callable[[Any], object]:
 
 
 def _load_grey(_models: Path) -> Callable[[Any], object]:
-    from kilocam.analysis.picture_reader import PictureReader
     from kilocam.analysis.enrichments.lasting_changes.stored_pictures import reduce_key_frame
+    from kilocam.analysis.picture_reader import PictureReader
 
     pictures = PictureReader()
     return lambda task: reduce_key_frame(pictures, task)
 
 
 def _load_crop(_models: Path) -> Callable[[Any], object]:
-    from kilocam.analysis.picture_reader import PictureReader
     from kilocam.analysis.enrichments.captions.crop import ObjectCropper
+    from kilocam.analysis.picture_reader import PictureReader
 
     return ObjectCropper(PictureReader()).cut
 
 
 def _load_embed(models: Path, model: str = EMBEDDING_MODEL) -> Callable[[Any], object]:
-    from kilocam.analysis.picture_reader import PictureReader
     from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder
     from kilocam.analysis.enrichments.states.engine import BoxViewer, BoxViewTask
+    from kilocam.analysis.picture_reader import PictureReader
 
     pictures = PictureReader()
     embedder = ObjectEmbedder(load_model(model, models), pictures)
@@ -117,15 +117,15 @@ def _load_language(models: Path) -> Callable[[Any], object]:
 
 
 def _load_faces(models: Path) -> Callable[[Any], object]:
-    from kilocam.analysis.picture_reader import PictureReader
     from kilocam.analysis.enrichments.faces.engine import FaceEngine
+    from kilocam.analysis.picture_reader import PictureReader
 
     return FaceEngine(load_model(FACE_MODEL, models), PictureReader()).do
 
 
 def _load_tag(models: Path, plugin: str) -> Callable[[Any], object]:
-    from kilocam.analysis.picture_reader import PictureReader
     from kilocam.analysis.enrichments.tags.engine import TagEngine
+    from kilocam.analysis.picture_reader import PictureReader
 
     return TagEngine(plugin, models, PictureReader()).do
 

@@ -7,6 +7,7 @@ import os
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
+from kilocam.analysis.model_catalogue.download.http_download import RemoteFile
 from kilocam.analysis.models.manifest import (
     DETECTOR_MODEL,
     EMBEDDING_MODEL,
@@ -23,7 +24,6 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.core.types.faces import FACE_MODEL
 from kilocam.core.types.model_states import DESCRIPTION_MODEL, LANGUAGE_MODEL, VISION_MODEL
-from kilocam.analysis.model_catalogue.download.http_download import RemoteFile
 
 HUGGING_FACE = "https://huggingface.co"
 NPM, PYPI = "npm", "PyPI"

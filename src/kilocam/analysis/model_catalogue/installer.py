@@ -18,17 +18,6 @@ from dataclasses import astuple, replace
 from pathlib import Path
 
 from kilocam.analysis.errors import ModelError, SetupError
-from kilocam.analysis.models.install_state import InstallFiles
-from kilocam.analysis.models.manifest import (
-    SOUND_MODEL,
-    ModelManifest,
-    is_installed,
-    load_manifest,
-    load_model,
-)
-from kilocam.core.files import sync_directory, write_atomic
-from kilocam.core.machine.process_progress import ProgressDeadline
-from kilocam.core.types.model_states import INTERRUPTED
 from kilocam.analysis.model_catalogue import preparation
 from kilocam.analysis.model_catalogue.built_in import note_removal, undo_removal
 from kilocam.analysis.model_catalogue.download.download_retries import DownloadRetries
@@ -41,6 +30,17 @@ from kilocam.analysis.model_catalogue.sources import (
     find_sources,
     installed_sources,
 )
+from kilocam.analysis.models.install_state import InstallFiles
+from kilocam.analysis.models.manifest import (
+    SOUND_MODEL,
+    ModelManifest,
+    is_installed,
+    load_manifest,
+    load_model,
+)
+from kilocam.core.files import sync_directory, write_atomic
+from kilocam.core.machine.process_progress import ProgressDeadline
+from kilocam.core.types.model_states import INTERRUPTED
 
 MAX_PREPARATION_S = 180.0
 """Without progress of a conversion or a trial, which get only the CPU time that others leave."""

@@ -13,10 +13,10 @@ from importlib import import_module
 from pathlib import Path
 
 from kilocam.analysis.errors import ModelError, format_error
-from kilocam.analysis.models.manifest import ModelManifest, file_digest, load_model
-from kilocam.core.machine.resources import die_first_without_memory
 from kilocam.analysis.model_catalogue.conversion.layout import ModelLayout
 from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry
+from kilocam.analysis.models.manifest import ModelManifest, file_digest, load_model
+from kilocam.core.machine.resources import die_first_without_memory
 
 NO_MEMORY = "this machine has too little free memory for it"
 _SIGNS_OF_NO_MEMORY = ("MemoryError", "bad_alloc", "allocate memory", "failed to map segment")

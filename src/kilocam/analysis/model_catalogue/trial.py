@@ -51,8 +51,8 @@ def try_strong_detector(model: Model) -> None:
 
 def try_embedding_model(model: Model) -> None:
     """The picture is nearer to its mirror image than to itself upside down."""
-    from kilocam.analysis.picture_reader import PictureReader
     from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder
+    from kilocam.analysis.picture_reader import PictureReader
 
     embedder = ObjectEmbedder(model, PictureReader())
     pixels = known_picture(embedder.width, embedder.height)
@@ -65,8 +65,8 @@ def try_embedding_model(model: Model) -> None:
 
 def try_ocr_model(model: Model) -> None:
     """The model finds a sign, and reads it."""
-    from kilocam.analysis.picture_reader import PictureReader
     from kilocam.analysis.enrichments.ocr.engine import OcrEngine
+    from kilocam.analysis.picture_reader import PictureReader
 
     sign = Image.new("RGB", (320, 96), "white")
     ImageDraw.Draw(sign).text((40, 20), "GATE 42", "black", font_size=48)
@@ -96,9 +96,9 @@ def try_sound_model(model: Model) -> None:
 
 def try_face_model(model: Model) -> None:
     """YuNet finds the man's face, and the vector of a pattern begins as that of dlib does."""
-    from kilocam.analysis.picture_reader import PictureReader
     from kilocam.analysis.enrichments.faces.engine import FaceEngine
     from kilocam.analysis.enrichments.faces.types import CHIP_SIDE
+    from kilocam.analysis.picture_reader import PictureReader
 
     engine = FaceEngine(model, PictureReader())
     faces = engine.detector.find(known_picture(_SIDE, _SIDE), _SIDE)
@@ -112,10 +112,10 @@ def try_face_model(model: Model) -> None:
 
 def try_joint_model(model: Model) -> None:
     """The picture is clearly nearer to its description than to other texts."""
-    from kilocam.analysis.picture_reader import PictureReader
     from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder
     from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
     from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
+    from kilocam.analysis.picture_reader import PictureReader
 
     pictures = ObjectEmbedder(model, PictureReader())
     picture = pictures.vector(known_picture(pictures.width, pictures.height))

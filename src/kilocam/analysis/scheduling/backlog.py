@@ -14,8 +14,8 @@ from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.types import PendingWindow, ScheduledWindow, WindowQueue
 from kilocam.analysis.scheduling.unchecked_windows import UncheckedWindows
 from kilocam.analysis.scheduling.window_counters import WindowCounters
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey
+from kilocam.core.bus import StreamPosition
 from kilocam.core.types.analysis_results import SkipReason
 
 BACKLOG_GROUP_US = 10_000_000

@@ -42,8 +42,8 @@ from kilocam.analysis.scheduling.types import (
 )
 from kilocam.analysis.scheduling.unchecked_windows import UNCHECKED_AFTER_US
 from kilocam.analysis.scheduling.window_counters import WindowCounters
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
+from kilocam.core.bus import StreamPosition
 from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import SkippedWindow, SkipReason
 from kilocam.core.types.device_reports import DetectionDuty

@@ -3,8 +3,8 @@
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
+from kilocam.core.bus import StreamPosition
 from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import SkipReason
 

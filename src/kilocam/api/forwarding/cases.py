@@ -10,13 +10,13 @@ from kilocam.api.endpoints.cases.case_schemas import CaseList, CaseOut, KeepFoot
 from kilocam.api.endpoints.footage.exports import ExportEndpoints
 from kilocam.api.forwarding.long_operations import RegionOperations, key_header
 from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_ids import central_id, locate
-from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import CENTRAL, Regions
+from kilocam.sites.calls.region_ids import central_id, locate
 
 _OF_ONE_CASE = (
     "keep_footage", "remove_case", "add_case_note", "get_kept_clip", "get_kept_picture",

@@ -9,16 +9,16 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, TypeAlias
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.forwarding.footage import SiteFootage
 from kilocam.api.forwarding.rules import SiteRules
 from kilocam.api.forwarding.segments import SiteSegments
 from kilocam.api.forwarding.setup import SiteCameraSetup
 from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
-from kilocam.sites.calls.links import LinkedSite
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import SiteCameras
 from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.links import LinkedSite
 
 _Handler: TypeAlias = Callable[[AnyEndpoint, Caller, LinkedSite, Any], Awaitable[object]]
 """Answers in place of this server's endpoint. `Any`, here and below: its input."""

@@ -8,7 +8,6 @@ from functools import partial
 from typing import Any
 
 from kilocam.api.byte_ranges import SizedBody
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer
 from kilocam.api.endpoints.footage.footage import FootageOut, GapOut, RangeIn, SpanOut, span_out
 from kilocam.api.endpoints.footage.stored_files import while_masks_hold
@@ -19,12 +18,13 @@ from kilocam.api.endpoints.player.analysis_details import (
 )
 from kilocam.api.forwarding.segments import SiteSegments
 from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
-from kilocam.sites.calls.links import LinkedSite, SiteSilent
 from kilocam.core import KilocamError, Span, now_us, parse_time
 from kilocam.core.spans import merge_spans
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.recording.playback import CONTENT_TYPE
+from kilocam.sites.calls.links import LinkedSite, SiteSilent
 
 _MISSING_AT_SITE = frozenset({404, 503})
 """The site's retention has ended, or it is away."""

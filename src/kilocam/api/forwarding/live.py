@@ -14,13 +14,13 @@ from pydantic import BaseModel, Field
 
 from kilocam.api.forwarding.site_answers import parse_answer, parse_problem
 from kilocam.api.forwarding.site_calls import SiteCalls, SiteRequest, site_deadline
-from kilocam.sites.calls.camera_ids import site_camera_id
-from kilocam.sites.calls.links import LinkedSite
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.recording.playback import LiveFragment, LiveInit, LiveMessage, ViewOptions
 from kilocam.recording.playback.live_broadcaster import IDLE_S, ViewerGroup, ViewerQueue
+from kilocam.sites.calls.camera_ids import site_camera_id
+from kilocam.sites.calls.links import LinkedSite
 
 _ADMISSION_S = 10.0
 

@@ -13,11 +13,11 @@ from kilocam.api.catalogue import BinaryAnswer, Catalogue
 from kilocam.api.endpoints.system.operation_states import ListOperations, OperationStatusList
 from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
 from kilocam.api.long_calls import OperationStatus
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_ids import central_id, locate
-from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.api.sse import ListenerLimit
 from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import CENTRAL, Regions
+from kilocam.sites.calls.region_ids import central_id, locate
 
 _KINDS = frozenset({"keep_footage", "export", "apply_rule"})
 _FOLLOW_S = 1.0

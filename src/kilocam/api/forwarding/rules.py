@@ -18,12 +18,12 @@ from kilocam.api.endpoints.events.rules import (
 )
 from kilocam.api.forwarding.setup import need_admin
 from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
-from kilocam.sites.calls.links import LinkedSite
 from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.rules import RuleTitle
 from kilocam.fleet.site_cameras import SITE_MASK_NAME
+from kilocam.sites.calls.links import LinkedSite
 
 _HIDING = frozenset({"mask", "blur"})
 _NamedRule: TypeAlias = OneRule | PutRule

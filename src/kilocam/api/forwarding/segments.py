@@ -12,15 +12,14 @@ from starlette.responses import Response
 
 from kilocam.api.access_log import MEDIA_PATH
 from kilocam.api.authentication import client_address
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer
 from kilocam.api.forwarding.site_answers import SAFE_HEADERS, invalid_answer
 from kilocam.api.forwarding.site_calls import SiteCalls, SiteRequest
 from kilocam.api.media_links import MediaLinks
 from kilocam.api.rest import binary_response
-from kilocam.sites.calls.links import LinkedSite
 from kilocam.core import CameraKey, now_us
 from kilocam.core.units import DAY_US
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.recording.playback import UNMASKED_VIEW, MediaUrlKeys, MediaUrlRefused, NoSuchSegment
@@ -30,6 +29,7 @@ from kilocam.recording.playback.signed_urls import (
     sign_media_url,
     verify_media_url,
 )
+from kilocam.sites.calls.links import LinkedSite
 
 _MAX_SEGMENT_BYTES = 256 << 20
 _HEADERS = SAFE_HEADERS | {"Cache-Control": "private, max-age=300"}

@@ -19,11 +19,11 @@ from kilocam.api.endpoints.cameras.cameras import (
     RestoreCamera,
 )
 from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls, site_deadline
-from kilocam.sites.calls.links import LinkedSite
 from kilocam.core import SITE_SCHEME, url_scheme
 from kilocam.fleet import FleetNotFound, InvalidField, SiteCameras, id_from_name
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.links import LinkedSite
 
 _OWN_FIELDS = frozenset({"name", "groups", "labels"})
 _SETTINGS_WAIT_S = 5.0

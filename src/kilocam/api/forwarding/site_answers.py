@@ -11,9 +11,9 @@ from typing import Annotated, TypeVar
 from pydantic import BaseModel, Field
 
 from kilocam.api.endpoints.footage.footage import GapOut
+from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.camera_ids import from_site
 from kilocam.sites.calls.links import LinkedSite
-from kilocam.fleet.access.problem import Problem
 
 SAFE_HEADERS = {"Cache-Control": "private, no-store", "X-Content-Type-Options": "nosniff"}
 _PASSED_HEADERS = {

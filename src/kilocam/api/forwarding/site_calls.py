@@ -21,12 +21,12 @@ from kilocam.api.forwarding.site_answers import (
     parse_problem,
     passed_headers,
 )
-from kilocam.sites.calls.camera_ids import site_camera_id, to_site
-from kilocam.sites.calls.links import LinkedSite, SiteLinks, SiteSilent
 from kilocam.core import format_time
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.camera_ids import site_camera_id, to_site
+from kilocam.sites.calls.links import LinkedSite, SiteLinks, SiteSilent
 
 AnyEndpoint: TypeAlias = Endpoint[Any, Any]  # `Any`: each has its own types
 MAX_ANSWER_BYTES = 16 << 20

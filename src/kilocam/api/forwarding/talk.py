@@ -7,9 +7,9 @@ from dataclasses import dataclass
 
 from kilocam.api.forwarding.site_answers import parse_problem
 from kilocam.api.forwarding.site_calls import SiteCalls, site_deadline
+from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.camera_ids import site_camera_id
 from kilocam.sites.calls.links import LinkedSite
-from kilocam.fleet.access.caller import Caller
 
 _READY_S = 20.0
 _BYTES_PER_S = 32_000

@@ -12,11 +12,8 @@ from starlette.responses import Response
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import AlertReference
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.alerts.saved_searches import alert_out
 from kilocam.api.input_checks import read_query
-from kilocam.sites.regions.alerts import AlertReader, resume_number
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.api.sse import (
     KEEPALIVE_S,
     ListenerLimit,
@@ -27,9 +24,12 @@ from kilocam.api.sse import (
 )
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events import ChangeFeed
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.alerts import AlertReader, resume_number
 
 _BATCH = 100
 _MAX_UNREAD = 500

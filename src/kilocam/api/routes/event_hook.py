@@ -16,10 +16,10 @@ from kilocam.api.authentication import CallerAuthenticator, client_address
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.endpoints.events.added_events import AddEvent
 from kilocam.api.middleware import IS_HEAD
-from kilocam.fleet.access.peers import ApiPeers
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet import Principal, Role
+from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.event_addresses import EventAddressStore
 
 MAX_AT_ONCE = 10

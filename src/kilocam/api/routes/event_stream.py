@@ -21,7 +21,6 @@ from starlette.responses import Response
 from starlette.websockets import WebSocket
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import REGION_FIELD, NarrowToRegion
 from kilocam.api.endpoints.events.events import (
     FollowEvents,
@@ -31,13 +30,11 @@ from kilocam.api.endpoints.events.events import (
 )
 from kilocam.api.input_checks import check_storable_text, read_query
 from kilocam.api.problems import ProblemTranslator
-from kilocam.sites.regions.event_feed import Changed, EventFollower, RegionalFeed
 from kilocam.api.routes.websocket import (
     SEND_TIMEOUT_S,
     closing_on_error,
     send_until_disconnect,
 )
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.api.sse import (
     KEEPALIVE_S,
     MAX_LISTENERS,
@@ -53,8 +50,11 @@ from kilocam.events import (
     EventsUnavailable,
 )
 from kilocam.events.public_event import event_out
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import FleetUnavailable, Role
 from kilocam.fleet.access.caller import Reach
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.event_feed import Changed, EventFollower, RegionalFeed
 
 RETRY_S = 2.0
 STREAM, SOCKET = "/v1/events/stream", "/v1/events/ws"

@@ -17,7 +17,6 @@ from starlette.requests import HTTPConnection, Request
 from starlette.websockets import WebSocket
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.forwarding.live import LiveAdmission, SiteLiveStreams
 from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.input_checks import parse_input
@@ -28,9 +27,10 @@ from kilocam.api.routes.websocket import (
     closing_on_error,
     send_until_disconnect,
 )
-from kilocam.events.visibility.stream_choice import StreamRequest
 from kilocam.api.view_params import ViewParams
 from kilocam.core import CameraKey
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.stream_choice import StreamRequest
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem

@@ -16,9 +16,9 @@ from starlette.responses import Response, StreamingResponse
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.problems import ProblemTranslator
-from kilocam.sites.calls.region_calls import CALL_PATH, SILENT_S, RegionCall, Regions
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.region_calls import CALL_PATH, SILENT_S, RegionCall, Regions
 
 _HEARTBEAT_S = SILENT_S / 4
 _Call = RegionCall[Any, Any]  # `Any`: each has its own types

@@ -14,8 +14,6 @@ from pydantic import Field
 from starlette.requests import Request
 from starlette.responses import Response
 
-from kilocam.fleet.accounts import verify_password
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.api.authentication import CallerAuthenticator, client_address, set_private_cookie
 from kilocam.api.catalogue import BinaryAnswer
 from kilocam.api.endpoints.accounts.account import Secret
@@ -23,11 +21,9 @@ from kilocam.api.endpoints.alerts.notification_rules import Language
 from kilocam.api.endpoints.cases.case_schemas import KeptClipOut, clip_out
 from kilocam.api.endpoints.cases.cases import clip_answer, zip_answer
 from kilocam.api.link_authors import LinkAuthors
-from kilocam.fleet.access.rate_limit import GuessLimit
 from kilocam.api.rest import binary_response
 from kilocam.core import Clock, SystemClock, format_time
 from kilocam.core.types.api_model import ApiModel
-from kilocam.recording.evidence import Case, CaseExporter, ClipFiles, Handover, ShareLink
 from kilocam.fleet import (
     DocumentStore,
     FleetNotFound,
@@ -37,6 +33,10 @@ from kilocam.fleet import (
     Role,
     Unauthenticated,
 )
+from kilocam.fleet.access.rate_limit import GuessLimit
+from kilocam.fleet.accounts import verify_password
+from kilocam.fleet.accounts.sessions import SessionManager
+from kilocam.recording.evidence import Case, CaseExporter, ClipFiles, Handover, ShareLink
 
 _PATH = "/v1/shared"
 _COOKIE = "kilocam_share"

@@ -14,11 +14,11 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, RedirectResponse, Response
 
 from kilocam import __version__
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator, client_address
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import TokenStore, Unauthenticated
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.accounts.sessions import SessionManager
 
 
 class SignIn(ApiModel):

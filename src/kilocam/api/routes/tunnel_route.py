@@ -12,10 +12,10 @@ from fastapi import FastAPI
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.sites.calls.links import SiteLinks
 from kilocam.core import KilocamError
 from kilocam.fleet import Role, Unauthenticated
 from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.links import SiteLinks
 from kilocam.sites.tunnel import HEARTBEAT_S, HELLO_S, PROTOCOL, TUNNEL_PATH, Tunnel
 
 _CHECK_S = 0.5

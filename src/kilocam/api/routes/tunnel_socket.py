@@ -16,14 +16,14 @@ from uvicorn.protocols.http.h11_impl import H11Protocol
 from uvicorn.server import ServerState
 
 from kilocam.api.authentication import FORWARDED_PRINCIPAL
-from kilocam.events.visibility.mask_access import adding_masks
 from kilocam.api.problems import problem_response
-from kilocam.sites.calls.identity import CALLER_HEADER, CentralCaller
 from kilocam.core import CameraKey
 from kilocam.core.settings import EdgeSettings
+from kilocam.events.visibility.mask_access import adding_masks
 from kilocam.fleet.access.caller import ROLE_RANK
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.privacy import switching_off
+from kilocam.sites.calls.identity import CALLER_HEADER, CentralCaller
 from kilocam.sites.tunnel import MAX_STREAMS
 
 _CAMERA = "/v1/cameras/[^/]+"

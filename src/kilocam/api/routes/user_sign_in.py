@@ -9,16 +9,16 @@ from pydantic import Field
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
-from kilocam.fleet.accounts import Credentials, OidcClient, Passkeys, UserDirectory, user_id
-from kilocam.fleet.accounts.sessions import LINK_US, SessionManager
 from kilocam.api.authentication import CallerAuthenticator, client_address, set_private_cookie
 from kilocam.api.endpoints.accounts.account import PasskeyAnswer, Secret
-from kilocam.fleet.access.rate_limit import GuessLimit
 from kilocam.api.routes.sign_in import SignedIn
 from kilocam.core import KilocamError, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import DEFAULT_TENANT, DisplayName, InvalidField, Principal, Unauthenticated
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.rate_limit import GuessLimit
+from kilocam.fleet.accounts import Credentials, OidcClient, Passkeys, UserDirectory, user_id
+from kilocam.fleet.accounts.sessions import LINK_US, SessionManager
 
 _OIDC = "/v1/session/oidc"
 _FLOW_COOKIE = "kilocam_oidc"

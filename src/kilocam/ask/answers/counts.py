@@ -13,9 +13,9 @@ from kilocam.core.languages import translate
 from kilocam.core.types.analysis_results import TEXT
 from kilocam.core.types.event_attributes import STATE
 from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF
+from kilocam.events.reports.digest.daily_digest import EventCounts
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.types import EventFilter
-from kilocam.events.reports.digest.daily_digest import EventCounts
 
 _MAX_HIT_READS = 40
 _SEEN_AS = {**CAMERA_GROUPS, "motion": tuple(KIND_OF)}

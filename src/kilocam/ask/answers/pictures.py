@@ -29,7 +29,11 @@ from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event
 from kilocam.events.visual_search.picture_checks.endpoint_model import estimate_further_tokens
-from kilocam.events.visual_search.picture_checks.types import PictureModels, PictureRequest, PictureResult
+from kilocam.events.visual_search.picture_checks.types import (
+    PictureModels,
+    PictureRequest,
+    PictureResult,
+)
 
 _NEED_ONE = frozenset({Intent.ANY, Intent.FIRST, Intent.LAST})
 _LISTED = frozenset({Intent.ANY, Intent.COUNT, Intent.FIND, Intent.SUMMARY})

@@ -34,14 +34,14 @@ from kilocam.ask.wording.match_text import describe_matches, describe_shares
 from kilocam.core.languages import capitalise, translate, translate_count
 from kilocam.core.types.analysis_results import SPEECH
 from kilocam.core.units import SECOND_US
-from kilocam.events.search.clock_times import local_time_us
-from kilocam.events.search.incidents import QUIET_US, Incident, group_incidents
-from kilocam.events.types import Event, EventFilter, SearchMatch
-from kilocam.events.weak_classes import is_weak
 from kilocam.events.reports.digest.anomalies import MIN_DAYS, describe_anomaly
 from kilocam.events.reports.digest.daily_digest import DigestAnomaly, EventCounts
 from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, StoryFacts
 from kilocam.events.reports.story.sentences import StoryClause, join_clauses, tell_story
+from kilocam.events.search.clock_times import local_time_us
+from kilocam.events.search.incidents import QUIET_US, Incident, group_incidents
+from kilocam.events.types import Event, EventFilter, SearchMatch
+from kilocam.events.weak_classes import is_weak
 
 _SHOWN = 5
 """Items of each section, at most."""

@@ -8,11 +8,11 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import chain
 
-from kilocam.core import CameraSession, Piece, PieceFlag, Span
 from kilocam.cameras.importing.errors import VideoRefused
 from kilocam.cameras.importing.free_space import ImportSpace
 from kilocam.cameras.importing.messages import ImportReport, UploadedFile
 from kilocam.cameras.importing.stored_times import SESSION_SPREAD_US, StoredTimes, TimeUse
+from kilocam.core import CameraSession, Piece, PieceFlag, Span
 from kilocam.recording.log import LateFootageWriter
 from kilocam.recording.log.index import JITTER_TOLERANCE_US
 

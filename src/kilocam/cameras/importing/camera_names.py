@@ -2,10 +2,10 @@
 
 import re
 
-from kilocam.fleet.camera_details import convert_id
 from kilocam.cameras.importing.folders import frigate_camera
 from kilocam.cameras.importing.start_times import text_around_time
 from kilocam.cameras.importing.time_patterns import MONTHS
+from kilocam.fleet.camera_details import convert_id
 
 _PLAIN_WORD = re.compile(
     r"(?:dcim|private|avchd|bdmv|stream|root|media|sd|card|data|files?|dav|mp4|mp4record|ro|rw|lock"

@@ -5,7 +5,6 @@ import hashlib
 import secrets
 from collections.abc import AsyncIterable, Callable, Iterable, Mapping
 
-from kilocam.core import CameraKey, Span
 from kilocam.cameras.importing.errors import (
     ImportUnavailable,
     NoRoomForImport,
@@ -21,6 +20,7 @@ from kilocam.cameras.importing.messages import (
     UploadedFile,
     VideoFacts,
 )
+from kilocam.core import CameraKey, Span
 
 _PART_BYTES = 768 << 10
 """A request to a footage server has 1 MiB at most."""

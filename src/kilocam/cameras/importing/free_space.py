@@ -8,12 +8,17 @@ from collections.abc import Callable, Sequence
 from itertools import chain
 from pathlib import Path
 
-from kilocam.core.units import format_size
 from kilocam.cameras.importing.errors import ImportingError, ImportUnavailable, NoRoomForImport
+from kilocam.core.units import format_size
 from kilocam.recording.log import DiskIdentities
 from kilocam.recording.log.copy_marks import list_marks
 from kilocam.recording.log.disk import Disk
-from kilocam.recording.log.file_names import DISK_FULL_ERRNOS, OPEN_SUFFIX, SEALED_SUFFIX, read_directory
+from kilocam.recording.log.file_names import (
+    DISK_FULL_ERRNOS,
+    OPEN_SUFFIX,
+    SEALED_SUFFIX,
+    read_directory,
+)
 from kilocam.recording.log.late_writer import IMPORT_FILES, spare_bytes, unfinished_files
 
 _MAX_SIZE_SHARE = 0.95

@@ -6,12 +6,12 @@ import threading
 from dataclasses import dataclass
 from typing import get_args
 
-from kilocam.core import RetryDelay, now_us
 from kilocam.cameras.importing.errors import ImportingError
 from kilocam.cameras.importing.free_space import ImportSpace, storage_error
 from kilocam.cameras.importing.messages import HostAnswer, HostRequest, WorkerAction
 from kilocam.cameras.importing.uploads import UploadFolder
 from kilocam.cameras.importing.workers import ImportWorkers
+from kilocam.core import RetryDelay, now_us
 
 _POLL_S = 0.5
 _ABANDONED_S = 60.0

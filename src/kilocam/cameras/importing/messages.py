@@ -8,8 +8,8 @@ from typing import Literal, Self
 
 from pydantic import BaseModel
 
-from kilocam.core import Span
 from kilocam.cameras.importing.errors import ImportingError, ImportUnavailable
+from kilocam.core import Span
 
 _MAX_NOTES = 20
 WorkerAction = Literal["describe", "store", "stored", "try_shift", "shift"]

@@ -10,9 +10,6 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
 from typing import Literal
 
-from kilocam.core import ConfigError, parse_time
-from kilocam.core.types.late_footage import DEVICE_TAG
-from kilocam.core.units import HOUR_US, MINUTE_US, SECOND_US
 from kilocam.cameras.importing.folders import FRIGATE_PATH
 from kilocam.cameras.importing.time_patterns import (
     DAY_FOLDERS,
@@ -25,6 +22,9 @@ from kilocam.cameras.importing.time_patterns import (
     ZONE_HOURS,
     ZONES_AFTER_CLOCK,
 )
+from kilocam.core import ConfigError, parse_time
+from kilocam.core.types.late_footage import DEVICE_TAG
+from kilocam.core.units import HOUR_US, MINUTE_US, SECOND_US
 
 Origin = Literal["name", "metadata", "frigate", "file"]
 _Parts = Mapping[str, str | None]

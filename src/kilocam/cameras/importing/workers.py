@@ -8,9 +8,9 @@ import asyncio
 import signal
 from collections.abc import Callable, Sequence
 
-from kilocam.core.child_process import ChildProcess, start_process
 from kilocam.cameras.importing.errors import ImportUnavailable, VideoRefused
 from kilocam.cameras.importing.messages import HostAnswer, HostRequest
+from kilocam.core.child_process import ChildProcess, start_process
 
 _IDLE_S = 30.0
 _MAX_RESTARTS = 20

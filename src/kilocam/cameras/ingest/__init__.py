@@ -7,7 +7,13 @@ It knows neither files nor the message queue, and decodes nothing. Start reading
 
 from kilocam.cameras.ingest.camera_status import CameraSpec, CameraState, CameraStatus
 from kilocam.cameras.ingest.compiled_loop import scanner_name
-from kilocam.cameras.ingest.connect import CameraConnection, Dialler, PipelineHandle, TcpDialler, connect
+from kilocam.cameras.ingest.connect import (
+    CameraConnection,
+    Dialler,
+    PipelineHandle,
+    TcpDialler,
+    connect,
+)
 from kilocam.cameras.ingest.connection_manager import ConnectionManager
 from kilocam.cameras.ingest.errors import ConnectFailed
 from kilocam.cameras.ingest.gstreamer_source import connect_camera

@@ -10,7 +10,7 @@
  * The data is untrusted. It is read in four places, and each states its bound: `read_packet`,
  * `payload_offset`, `find_slice` and `copy_slice_head`.
  */
-#include "../core/compiled.h"
+#include "../../core/compiled.h"
 #include <math.h>
 
 #define MASK 0xFFFFFFFFLL

@@ -4,7 +4,7 @@
  * The Python methods are the reference, and the names here are their names. Change both together:
  * tests/property/cameras/ingest/test_compiled_stamps.py compares them.
  */
-#include "../core/compiled.h"
+#include "../../core/compiled.h"
 
 #define MAX_TS (1LL << 41) /* no time in microseconds overflows; 280 days at 90 kHz */
 enum { SECOND = 1000000, MIN_GAP_US = SECOND, FLAG_KEY = 1 };

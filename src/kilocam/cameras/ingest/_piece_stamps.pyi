@@ -1,6 +1,6 @@
-from kilocam.core import Piece
 from kilocam.cameras.ingest.packet_scanner import ScannedPiece
 from kilocam.cameras.ingest.piece_stamper import PieceStamper
+from kilocam.core import Piece
 
 SOURCE_CRC: int
 

@@ -3,8 +3,6 @@
 from collections.abc import Callable
 from typing import TypeAlias
 
-from kilocam.core import CameraSession
-from kilocam.core.types.camera_options import Transport
 from kilocam.cameras.ingest.connect import HANDSHAKE_S, CameraConnection, Dialler
 from kilocam.cameras.ingest.errors import ConnectFailed
 from kilocam.cameras.ingest.gstreamer_source import PipelineRunner, connect_camera
@@ -15,6 +13,8 @@ from kilocam.cameras.ingest.snapshot_address import SnapshotAddress, parse_snaps
 from kilocam.cameras.ingest.snapshot_session import SnapshotConnection, SnapshotSession
 from kilocam.cameras.ingest.transport.certificate_pins import CertificatePins
 from kilocam.cameras.ingest.transport.choice import TransportChoice
+from kilocam.core import CameraSession
+from kilocam.core.types.camera_options import Transport
 
 AnyConnection: TypeAlias = CameraConnection | SnapshotConnection
 AnySession: TypeAlias = RtspSession | SnapshotSession
@@ -46,7 +46,10 @@ async def _fetch_first(
     address: SnapshotAddress, dialler: Dialler, pins: CertificatePins | None, within_s: float
 ) -> SnapshotConnection | None:
     """None if the address only looked like a snapshot address."""
-    from kilocam.cameras.ingest.snapshot_client import NoSnapshotAddress, SnapshotClient  # imports h11
+    from kilocam.cameras.ingest.snapshot_client import (  # imports h11
+        NoSnapshotAddress,
+        SnapshotClient,
+    )
 
     client = SnapshotClient(address, dialler, pins, within_s)
     try:

@@ -11,9 +11,6 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Protocol
 
-from kilocam.core import GapCause, SystemClock, Track
-from kilocam.core.network.network_rule import AddressClosed, NetworkRule
-from kilocam.core.types.camera_options import Transport
 from kilocam.cameras.ingest.errors import ConnectFailed, NotRtsp, TransportRefused
 from kilocam.cameras.ingest.transport.certificate_pins import CertificatePins
 from kilocam.cameras.ingest.transport.choice import TransportChoice
@@ -22,6 +19,9 @@ from kilocam.cameras.ingest.transport.link_opener import LinkOpener
 from kilocam.cameras.ingest.transport.links import Link, receive, send_all
 from kilocam.cameras.ingest.transport.srtp_link import SrtpLink
 from kilocam.cameras.ingest.transport.udp import UdpLink, UdpPorts
+from kilocam.core import GapCause, SystemClock, Track
+from kilocam.core.network.network_rule import AddressClosed, NetworkRule
+from kilocam.core.types.camera_options import Transport
 from kilocam.media.rtsp import (
     LIVE_MEDIA,
     NEED_DATA,

@@ -12,7 +12,6 @@ from functools import cache, partial
 from pathlib import Path
 from random import Random
 
-from kilocam.core import CameraKey, CameraSession, Clock, Gap, GapCause, redact_camera_url
 from kilocam.cameras.ingest.any_camera import (
     AnyConnection,
     AnySession,
@@ -35,6 +34,7 @@ from kilocam.cameras.ingest.poll_wheel import PollWheel
 from kilocam.cameras.ingest.reconnect import ReconnectLimiter, backoff_s, failures_after_session
 from kilocam.cameras.ingest.transport.certificate_pins import CertificatePins
 from kilocam.cameras.ingest.transport.choice import TransportChoice
+from kilocam.core import CameraKey, CameraSession, Clock, Gap, GapCause, redact_camera_url
 
 log = logging.getLogger(__name__)
 

@@ -12,6 +12,18 @@ from ipaddress import ip_address
 from typing import Protocol
 from urllib.parse import parse_qs, quote, unquote, unquote_to_bytes, urlsplit
 
+from kilocam.cameras.ingest.connect import (
+    HANDSHAKE_S,
+    CameraConnection,
+    Dialler,
+    PipelineHandle,
+    TcpDialler,
+    connect,
+    limit_connections,
+)
+from kilocam.cameras.ingest.errors import ConnectFailed
+from kilocam.cameras.ingest.transport.certificate_pins import CertificatePins
+from kilocam.cameras.ingest.transport.choice import TransportChoice
 from kilocam.core import (
     AMBIGUOUS_URL_HINT,
     URL_PLACEHOLDER,
@@ -26,18 +38,6 @@ from kilocam.core import (
 )
 from kilocam.core.network.network_rule import AddressClosed, NetworkRule
 from kilocam.core.types.camera_options import Transport
-from kilocam.cameras.ingest.connect import (
-    HANDSHAKE_S,
-    CameraConnection,
-    Dialler,
-    PipelineHandle,
-    TcpDialler,
-    connect,
-    limit_connections,
-)
-from kilocam.cameras.ingest.errors import ConnectFailed
-from kilocam.cameras.ingest.transport.certificate_pins import CertificatePins
-from kilocam.cameras.ingest.transport.choice import TransportChoice
 from kilocam.media.rtsp.access_unit_reader import is_known_codec
 
 _TIMEOUT_FACTOR = 2

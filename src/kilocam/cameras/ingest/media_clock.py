@@ -9,8 +9,8 @@ media. After Moonfire NVR's `design/time.md`.
 
 from collections import deque
 
-from kilocam.core.compiled import shared_with
 from kilocam.cameras.ingest.compiled_loop import compiled_stamps
+from kilocam.core.compiled import shared_with
 
 WINDOW_US = 60_000_000
 BUCKET_US = 5_000_000

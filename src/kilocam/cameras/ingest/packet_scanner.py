@@ -15,8 +15,6 @@ from dataclasses import dataclass
 from functools import lru_cache, partial
 from typing import NamedTuple
 
-from kilocam.core import PieceFlag, Track
-from kilocam.core.compiled import shared_with
 from kilocam.cameras.ingest.activity.frame_complexity import (
     BEGIN,
     NO_COMPLEXITY,
@@ -33,6 +31,8 @@ from kilocam.cameras.ingest.activity.jpeg import KEY_SPACING_S, JpegKeyFrames
 from kilocam.cameras.ingest.activity.mpeg4 import Mpeg4ActivityMeter
 from kilocam.cameras.ingest.compiled_loop import choose_loop, compiled_packet_loop
 from kilocam.cameras.ingest.errors import EndlessGarbage
+from kilocam.core import PieceFlag, Track
+from kilocam.core.compiled import shared_with
 from kilocam.media.rtsp import (
     RTCP,
     TrackPacketFilter,

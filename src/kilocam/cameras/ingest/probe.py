@@ -5,16 +5,6 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from kilocam.media.bitstream import (
-    BitstreamError,
-    jpeg_size,
-    parse_h264_sps,
-    parse_h265_sps,
-    parse_mpeg4_layer,
-)
-from kilocam.core import CameraSession, Gap, GapCause, Piece, SystemClock
-from kilocam.core.types.camera_options import Transport
-from kilocam.core.types.sub_streams import ANALYSED_CODECS
 from kilocam.cameras.ingest.any_camera import (
     AnyConnection,
     AnySession,
@@ -29,6 +19,16 @@ from kilocam.cameras.ingest.media_clock import ArrivalClock
 from kilocam.cameras.ingest.poll_wheel import PollWheel
 from kilocam.cameras.ingest.rtsp_session import reference_track
 from kilocam.cameras.ingest.transport.certificate_pins import CertificatePins
+from kilocam.core import CameraSession, Gap, GapCause, Piece, SystemClock
+from kilocam.core.types.camera_options import Transport
+from kilocam.core.types.sub_streams import ANALYSED_CODECS
+from kilocam.media.bitstream import (
+    BitstreamError,
+    jpeg_size,
+    parse_h264_sps,
+    parse_h265_sps,
+    parse_mpeg4_layer,
+)
 from kilocam.media.rtsp import AccessUnit, AccessUnitReader, UnitKind
 
 _FIRST_S = 10.0

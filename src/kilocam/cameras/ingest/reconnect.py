@@ -10,8 +10,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from random import Random
 
-from kilocam.core import Clock, GapCause
 from kilocam.cameras.ingest.errors import ConnectFailed, EndlessGarbage
+from kilocam.core import Clock, GapCause
 
 HANDSHAKES_PER_HOST = 50
 HANDSHAKES_PER_SECOND = 500

@@ -12,8 +12,6 @@ import struct
 import termios
 from collections.abc import Callable
 
-from kilocam.core import CameraSession, GapCause, PieceFlag, Track
-from kilocam.core.compiled import shared_with
 from kilocam.cameras.ingest.activity.frame_complexity import ActivityMeter
 from kilocam.cameras.ingest.compiled_loop import compiled_stamps
 from kilocam.cameras.ingest.connect import CameraConnection
@@ -30,6 +28,8 @@ from kilocam.cameras.ingest.piece_stamper import PieceStamper
 from kilocam.cameras.ingest.playable_share import PlayableShare
 from kilocam.cameras.ingest.poll_wheel import ROUND_US
 from kilocam.cameras.ingest.sender_clock import clock_offset_s
+from kilocam.core import CameraSession, GapCause, PieceFlag, Track
+from kilocam.core.compiled import shared_with
 from kilocam.media.rtsp import RECEIVER_SSRC, packet_filter_for
 
 log = logging.getLogger(__name__)

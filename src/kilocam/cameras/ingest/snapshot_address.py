@@ -4,8 +4,8 @@ import re
 from dataclasses import dataclass, field
 from urllib.parse import quote
 
-from kilocam.core import GapCause, is_ambiguous_url, redact_camera_url, url_scheme
 from kilocam.cameras.ingest.errors import ConnectFailed
+from kilocam.core import GapCause, is_ambiguous_url, redact_camera_url, url_scheme
 from kilocam.media.rtsp import CameraUrl, LocalProtocolError, parse_url
 
 DEFAULT_FPS, MIN_FPS, MAX_FPS = 1.0, 0.1, 25.0

@@ -7,15 +7,15 @@ much for many cameras.
 import asyncio
 import secrets
 
-from kilocam.media.bitstream import BitstreamError, jpeg_size, split_jpeg
-from kilocam.media.bitstream.jpeg import END_OF_IMAGE
-from kilocam.core import GapCause
 from kilocam.cameras.ingest.connect import Dialler
 from kilocam.cameras.ingest.errors import ConnectFailed, HttpAnswerInvalid, HttpAnswerTooLarge
 from kilocam.cameras.ingest.http_answer import HttpHead
 from kilocam.cameras.ingest.http_client import CameraHttpClient, HttpAnswer, HttpOrigin
 from kilocam.cameras.ingest.snapshot_address import SnapshotAddress
 from kilocam.cameras.ingest.transport.certificate_pins import CertificatePins
+from kilocam.core import GapCause
+from kilocam.media.bitstream import BitstreamError, jpeg_size, split_jpeg
+from kilocam.media.bitstream.jpeg import END_OF_IMAGE
 from kilocam.media.rtsp.auth import Authenticator
 from kilocam.media.rtsp.depacketize_jpeg import MAX_JPEG_BYTES
 

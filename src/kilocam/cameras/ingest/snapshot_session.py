@@ -10,11 +10,11 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from kilocam.core import CameraSession, Gap, GapCause, Piece, PieceFlag, Track
 from kilocam.cameras.ingest.activity.jpeg import KEY_SPACING_S
 from kilocam.cameras.ingest.errors import ConnectFailed
 from kilocam.cameras.ingest.media_clock import ArrivalClock
 from kilocam.cameras.ingest.piece_sink import PieceSink
+from kilocam.core import CameraSession, Gap, GapCause, Piece, PieceFlag, Track
 from kilocam.media.rtsp import RtpPacket, SdpMedia, build_rtp, build_sdp, frame
 from kilocam.media.rtsp.packetize_jpeg import packetize_jpeg_file
 

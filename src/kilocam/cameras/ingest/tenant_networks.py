@@ -12,12 +12,12 @@ from typing import TypeAlias
 
 import psutil
 
+from kilocam.cameras.ingest.connect import TcpDialler, limit_connections
+from kilocam.cameras.ingest.transport.dns import Address, DnsResolver, system_lookup
 from kilocam.core import CameraKey
 from kilocam.core.network.network_rule import DEFAULT_NETWORKS, NetworkRule, plain_address
 from kilocam.core.types.camera_address import CameraHosts
 from kilocam.core.types.sub_streams import camera_of
-from kilocam.cameras.ingest.connect import TcpDialler, limit_connections
-from kilocam.cameras.ingest.transport.dns import Address, DnsResolver, system_lookup
 
 _CACHED_HOSTS = 32_768
 _LOAD_EVERY_S = 5.0

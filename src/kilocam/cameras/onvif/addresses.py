@@ -7,8 +7,8 @@ login sent there.
 import re
 from urllib.parse import SplitResult, quote, urlsplit
 
-from kilocam.core import redact_camera_url
 from kilocam.cameras.onvif.errors import OnvifAnswerError, OnvifError
+from kilocam.core import redact_camera_url
 
 MAX_ADDRESS_LENGTH = 2000
 _DEFAULT_PORTS = {"http": 80, "https": 443}

@@ -14,12 +14,6 @@ from functools import partial
 from pathlib import Path
 from urllib.parse import parse_qsl, urlsplit
 
-from kilocam.core import CameraKey, KilocamError
-from kilocam.core.background import cancel_tasks
-from kilocam.core.types.camera_options import Transport
-from kilocam.fleet import Assignment
-from kilocam.fleet.camera_logins import split_login, with_login
-from kilocam.fleet.control_leases import ControlLeases
 from kilocam.cameras.ingest import CameraConnection, CertificatePins, TcpDialler, connect
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.onvif.device import OnvifDevice
@@ -28,6 +22,12 @@ from kilocam.cameras.onvif.profiles import MediaProfile, read_profiles
 from kilocam.cameras.onvif.ptz import Preset, PtzAbilities, Velocity, open_head
 from kilocam.cameras.onvif.ptz_driver import PtzDriver
 from kilocam.cameras.onvif.speaker import CameraSpeaker, SessionOpener, has_speaker, open_speaker
+from kilocam.core import CameraKey, KilocamError
+from kilocam.core.background import cancel_tasks
+from kilocam.core.types.camera_options import Transport
+from kilocam.fleet import Assignment
+from kilocam.fleet.camera_logins import split_login, with_login
+from kilocam.fleet.control_leases import ControlLeases
 from kilocam.media.rtsp import SessionRequest
 
 MAX_MOVE_S = 10.0

@@ -14,9 +14,9 @@ visit before it, so an end counts only once no beginning has followed at once.
 from collections import deque
 from dataclasses import dataclass, field, replace
 
+from kilocam.cameras.onvif.detections import CONTACTS, INPUT, CameraDetection
 from kilocam.core import CameraKey
 from kilocam.core.types.reported_events import EventSource, ReportedEvent
-from kilocam.cameras.onvif.detections import CONTACTS, INPUT, CameraDetection
 
 JOIN_US = 5_000_000
 EXTEND_EVERY_US = 10_000_000

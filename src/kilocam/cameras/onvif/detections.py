@@ -8,8 +8,8 @@ import re
 from dataclasses import dataclass
 from xml.etree.ElementTree import Element
 
-from kilocam.core.types.object_classes import ANIMAL, VEHICLE
 from kilocam.cameras.onvif.xml_values import clean_text, find_all, find_one, local_name, read_text
+from kilocam.core.types.object_classes import ANIMAL, VEHICLE
 
 DOORBELL, INPUT, LINE, MOTION = "doorbell", "input", "line", "motion"
 CONTACTS = (INPUT, DOORBELL)

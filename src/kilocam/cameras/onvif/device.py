@@ -12,8 +12,6 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import SplitResult
 from xml.etree.ElementTree import Element
 
-from kilocam.core import Clock, SystemClock
-from kilocam.fleet.camera_logins import split_login
 from kilocam.cameras.ingest import CertificatePins, ConnectFailed
 from kilocam.cameras.ingest.http_client import HttpAnswer
 from kilocam.cameras.onvif.addresses import (
@@ -33,6 +31,8 @@ from kilocam.cameras.onvif.errors import (
 )
 from kilocam.cameras.onvif.http_post import HttpPoster, request_target
 from kilocam.cameras.onvif.xml_values import clean_text, find_all, local_name, read_text
+from kilocam.core import Clock, SystemClock
+from kilocam.fleet.camera_logins import split_login
 from kilocam.media.rtsp import Credentials
 from kilocam.media.rtsp.auth import Authenticator
 

@@ -6,11 +6,11 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from time import monotonic
 
+from kilocam.cameras.onvif.errors import OnvifError
+from kilocam.cameras.onvif.ptz import PtzHead, Velocity
 from kilocam.core import CameraKey, KilocamError
 from kilocam.fleet import FleetUnavailable
 from kilocam.fleet.control_leases import ControlLeases
-from kilocam.cameras.onvif.errors import OnvifError
-from kilocam.cameras.onvif.ptz import PtzHead, Velocity
 
 STOP_RETRY_S = 1.0
 _STOP_ATTEMPTS = 30

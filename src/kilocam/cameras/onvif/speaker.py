@@ -6,10 +6,10 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from typing import TypeAlias
 
-from kilocam.core import Clock, GapCause, SystemClock
 from kilocam.cameras.ingest import CameraConnection, ConnectFailed
-from kilocam.media.codecs.speech_encoder import SpeechEncoder
 from kilocam.cameras.onvif.errors import OnvifError, OnvifUnreachableError, OnvifUnsupportedError
+from kilocam.core import Clock, GapCause, SystemClock
+from kilocam.media.codecs.speech_encoder import SpeechEncoder
 from kilocam.media.rtsp import Demultiplexer, Message, Sdp, SdpMedia, SessionRequest
 from kilocam.media.rtsp.back_channel import (
     BACK_CHANNEL,

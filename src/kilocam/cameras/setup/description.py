@@ -5,7 +5,6 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
-from kilocam.cameras.setup.brands import CameraBrand
 from kilocam.cameras.ingest import CertificatePins
 from kilocam.cameras.onvif import (
     MediaProfile,
@@ -15,6 +14,7 @@ from kilocam.cameras.onvif import (
     connect_device,
     read_profiles,
 )
+from kilocam.cameras.setup.brands import CameraBrand
 
 _ONVIF_PATH = "/onvif/device_service"
 _GUESS_S = 3.0

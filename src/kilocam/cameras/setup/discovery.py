@@ -2,12 +2,12 @@
 
 import asyncio
 
-from kilocam.cameras.setup.brands import identify_brand
-from kilocam.core import ConfigError
-from kilocam.fleet import InvalidField
 from kilocam.cameras.onvif import OnvifUnreachableError
 from kilocam.cameras.onvif.discovery import discover_devices
 from kilocam.cameras.onvif.networks import own_interfaces, own_networks, plan_discovery
+from kilocam.cameras.setup.brands import identify_brand
+from kilocam.core import ConfigError
+from kilocam.fleet import InvalidField
 
 __all__ = ["discover_cameras", "own_networks"]
 

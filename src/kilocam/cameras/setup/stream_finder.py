@@ -12,6 +12,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
+from kilocam.cameras.ingest import CertificatePins, ConnectFailed
+from kilocam.cameras.ingest.probe import CameraSample, TrackReport, play_camera
+from kilocam.cameras.ingest.rtsp_greeting import read_greeting
+from kilocam.cameras.onvif import OnvifError, OnvifLoginError, choose_streams
 from kilocam.cameras.setup.brands import (
     RTSP_PORT,
     CameraBrand,
@@ -30,11 +34,7 @@ from kilocam.core import GapCause, redact_camera_url
 from kilocam.core.types.camera_address import CameraHost, is_onvif_address, parse_camera_host
 from kilocam.core.types.camera_options import Transport
 from kilocam.fleet.camera_logins import mark_login, split_login, url_host, with_login
-from kilocam.cameras.ingest import CertificatePins, ConnectFailed
-from kilocam.cameras.ingest.probe import CameraSample, TrackReport, play_camera
-from kilocam.cameras.ingest.rtsp_greeting import read_greeting
 from kilocam.media.codecs import GStreamerPipelines
-from kilocam.cameras.onvif import OnvifError, OnvifLoginError, choose_streams
 
 SEARCH_S = 60.0
 _SUB_STREAM_S = 2.0

@@ -7,9 +7,9 @@ stream, so the login goes to no other server and is never less encrypted.
 import re
 from collections.abc import Iterable, Iterator, Sequence
 
-from kilocam.cameras.setup.brands import StreamPair, known_brands
 from kilocam.cameras.onvif import MediaProfile, choose_streams
 from kilocam.cameras.onvif.profiles import find_other_sources
+from kilocam.cameras.setup.brands import StreamPair, known_brands
 
 _ADDRESS = re.compile(r"([^/]*//[^/?#]*)([^#]*)(.*)", re.DOTALL)
 _VARIABLE = re.compile(r"(\d+|\{user\}|\{password\})")

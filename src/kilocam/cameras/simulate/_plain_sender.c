@@ -4,7 +4,7 @@
  * tests/property/cameras/simulate/test_compiled_player.py compares them. `_plain_sender.pyi` describes the
  * methods. All of them keep the GIL, so nobody changes a template between stamping and sending.
  */
-#include "../core/compiled.h"
+#include "../../core/compiled.h"
 
 #include <math.h>
 #include <sys/socket.h>
@@ -216,7 +216,8 @@ static PyMethodDef methods[] = {
 };
 static PyType_Slot slots[] = {{Py_tp_methods, methods}, {Py_tp_dealloc, free_sender}, {0}};
 static PyType_Spec sender_spec = {
-    "kilocam.cameras.simulate._plain_sender.PlainRuns", sizeof(Sender), 0, Py_TPFLAGS_DEFAULT, slots,
+    "kilocam.cameras.simulate._plain_sender.PlainRuns", sizeof(Sender), 0, Py_TPFLAGS_DEFAULT,
+    slots,
 };
 static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "_plain_sender", .m_size = -1};
 

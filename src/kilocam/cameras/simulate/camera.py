@@ -5,7 +5,6 @@ import random
 from collections.abc import Callable
 from typing import Protocol
 
-from kilocam.media.rtsp import Description, ServerQuirk
 from kilocam.cameras.simulate.connection_history import CameraTimeline
 from kilocam.cameras.simulate.faults import FaultInterval, Faults
 from kilocam.cameras.simulate.fleet import CameraSpecification
@@ -13,6 +12,7 @@ from kilocam.cameras.simulate.packet_loop import PacketLoop
 from kilocam.cameras.simulate.packetiser import describe_loop
 from kilocam.cameras.simulate.player import CameraBehaviour
 from kilocam.cameras.simulate.speaker import SimulatedSpeaker
+from kilocam.media.rtsp import Description, ServerQuirk
 
 
 class CameraClient(Protocol):

@@ -12,12 +12,12 @@ from functools import cache
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from kilocam.core.compiled import CompiledModule, load_compiled
 from kilocam.cameras.simulate.client_socket import ClientSocket
 from kilocam.cameras.simulate.connection_history import ConnectionHistory
 from kilocam.cameras.simulate.packet_loop import PacketBlock, PacketLoop
 from kilocam.cameras.simulate.player import LATE_S, Player
 from kilocam.cameras.simulate.timer_wheel import SLOT_S, TimerWheel
+from kilocam.core.compiled import CompiledModule, load_compiled
 
 if TYPE_CHECKING:
     from kilocam.cameras.simulate._plain_sender import PlainRuns

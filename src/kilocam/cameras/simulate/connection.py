@@ -15,18 +15,6 @@ from collections.abc import Callable
 from functools import partial
 from typing import Protocol
 
-from kilocam.media.rtsp import (
-    Credentials,
-    Description,
-    PlayRequested,
-    RemoteProtocolError,
-    RtpInfo,
-    RtspServer,
-    ServerQuirk,
-    ServerTransports,
-    SrtpCipher,
-    TornDown,
-)
 from kilocam.cameras.simulate.camera import SimulatorCamera
 from kilocam.cameras.simulate.client_socket import ClientSocket
 from kilocam.cameras.simulate.compiled_player import MAX_TRACKS, CompiledPlayer, PlainSender
@@ -39,6 +27,18 @@ from kilocam.cameras.simulate.speaker import BackChannel
 from kilocam.cameras.simulate.timer_wheel import TimerWheel
 from kilocam.cameras.simulate.transports import SessionKeys, SimulatedTransports
 from kilocam.cameras.simulate.udp_sender import ServerPorts, UdpSender
+from kilocam.media.rtsp import (
+    Credentials,
+    Description,
+    PlayRequested,
+    RemoteProtocolError,
+    RtpInfo,
+    RtspServer,
+    ServerQuirk,
+    ServerTransports,
+    SrtpCipher,
+    TornDown,
+)
 
 _FIRST_LINE = re.compile(rb"[A-Z_]+ (?:rtsps?://[^/\s]*)?(/cam/\d+)?[^\r\n]*\r?\n")
 _PLAIN_TCP = SimulatedTransports()

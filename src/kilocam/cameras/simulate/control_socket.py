@@ -19,10 +19,10 @@ import json
 from pathlib import Path
 from typing import Any
 
-from kilocam.core.network.stream_server import StreamServer
 from kilocam.cameras.simulate.camera import SimulatorCamera
 from kilocam.cameras.simulate.errors import SimulateError
 from kilocam.cameras.simulate.server import Simulator
+from kilocam.core.network.stream_server import StreamServer
 
 _MAX_LINE = 4096
 

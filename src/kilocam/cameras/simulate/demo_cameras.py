@@ -10,10 +10,10 @@ from pathlib import Path
 
 import numpy as np
 
+from kilocam.cameras.simulate import CameraGroup, SimulatedFleet
 from kilocam.core import ConfigError
 from kilocam.core.settings import CameraSettings
 from kilocam.media.codecs import MediaFile, VideoEncoding, decode_pictures, encode_media, open_media
-from kilocam.cameras.simulate import CameraGroup, SimulatedFleet
 
 _OUTDOOR = VideoEncoding(width=640, height=480, bitrate_kbps=700, key_interval_s=2.0)
 _TALK = VideoEncoding(width=352, height=288, fps=Fraction(15), bitrate_kbps=300, key_interval_s=2.0)

@@ -3,8 +3,8 @@
 from dataclasses import dataclass
 from enum import StrEnum
 
-from kilocam.media.rtsp import ServerQuirk
 from kilocam.cameras.simulate.errors import SimulateError
+from kilocam.media.rtsp import ServerQuirk
 
 
 class OfflineMode(StrEnum):

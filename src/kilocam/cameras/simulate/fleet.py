@@ -5,6 +5,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeAlias
 
+from kilocam.cameras.simulate.errors import SimulateError
+from kilocam.cameras.simulate.faults import Faults
+from kilocam.cameras.simulate.packet_loop import PacketLoop
+from kilocam.cameras.simulate.packetiser import build_packet_loop
 from kilocam.media.codecs import (
     MediaFile,
     PatternSpec,
@@ -14,10 +18,6 @@ from kilocam.media.codecs import (
     pattern_media,
     still_media,
 )
-from kilocam.cameras.simulate.errors import SimulateError
-from kilocam.cameras.simulate.faults import Faults
-from kilocam.cameras.simulate.packet_loop import PacketLoop
-from kilocam.cameras.simulate.packetiser import build_packet_loop
 
 FootageInput: TypeAlias = Path | PatternSpec | StillSpec | MediaFile
 _GOLDEN = 0.618_033_988_749_895

@@ -8,7 +8,6 @@ import ssl
 from collections import deque
 from collections.abc import Callable, Mapping
 
-from kilocam.media.rtsp import Demultiplexer, Frame, SrtpCipher, frame
 from kilocam.cameras.simulate.client_socket import ClientSocket
 from kilocam.cameras.simulate.tunnel_server import (
     REFUSAL,
@@ -19,6 +18,7 @@ from kilocam.cameras.simulate.tunnel_server import (
     session_cookie,
 )
 from kilocam.cameras.simulate.udp_sender import UdpSender
+from kilocam.media.rtsp import Demultiplexer, Frame, SrtpCipher, frame
 
 _MAX_HEAD_BYTES = 8192
 _ALL_CHANNELS = frozenset(range(256))

@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Literal, Self, TypeAlias
 
-from kilocam.core.files import write_atomic
 from kilocam.cameras.simulate.connection_history import (
     CameraTimeline,
     ConnectionHistory,
@@ -24,6 +23,7 @@ from kilocam.cameras.simulate.connection_history import (
 )
 from kilocam.cameras.simulate.errors import LedgerError
 from kilocam.cameras.simulate.packet_loop import PacketLoop
+from kilocam.core.files import write_atomic
 
 _VERSION = 1
 SentUntil: TypeAlias = Literal["acknowledged", "written"]

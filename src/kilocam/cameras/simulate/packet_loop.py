@@ -22,8 +22,8 @@ from typing import BinaryIO, NamedTuple, Self
 
 from blake3 import blake3
 
-from kilocam.core.files import write_atomic
 from kilocam.cameras.simulate.errors import LedgerError
+from kilocam.core.files import write_atomic
 
 FRAME_HEADER = 4
 RTP_HEADER = 12

@@ -4,7 +4,14 @@ from collections import deque
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.media.bitstream import build_stream_mux, h265_nal_kind, mpeg4_config, parse_audio_config
+from kilocam.cameras.simulate.errors import SimulateError
+from kilocam.cameras.simulate.packet_loop import LoopTrack, PacketLoop, RawBlock
+from kilocam.media.bitstream import (
+    build_stream_mux,
+    h265_nal_kind,
+    mpeg4_config,
+    parse_audio_config,
+)
 from kilocam.media.codecs import FileSample, FileTrack, MediaFile
 from kilocam.media.rtsp import (
     H265_SPROPS,
@@ -18,8 +25,6 @@ from kilocam.media.rtsp import (
 from kilocam.media.rtsp.fmtp import aac_fmtp, h264_fmtp, h265_fmtp
 from kilocam.media.rtsp.packetize import packetize_bytes, packetize_latm
 from kilocam.media.rtsp.packetize_jpeg import packetize_jpeg
-from kilocam.cameras.simulate.errors import SimulateError
-from kilocam.cameras.simulate.packet_loop import LoopTrack, PacketLoop, RawBlock
 
 _VIDEO_TYPE, _AUDIO_TYPE = 96, 97
 _JPEG_TYPE = 26

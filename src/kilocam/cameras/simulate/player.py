@@ -13,12 +13,12 @@ from itertools import pairwise
 from operator import attrgetter
 from typing import Protocol
 
-from kilocam.media.rtsp import ServerQuirk, frame
 from kilocam.cameras.simulate.ack_tracker import AckTracker
 from kilocam.cameras.simulate.client_socket import BlockWire
 from kilocam.cameras.simulate.connection_history import ConnectionHistory, SkipCause
 from kilocam.cameras.simulate.packet_loop import STAMP_AT, PacketBlock, PacketLoop
 from kilocam.cameras.simulate.rtcp_reports import REPORT_PERIOD_US
+from kilocam.media.rtsp import ServerQuirk, frame
 
 LATE_S = 0.1
 """A block that is later than this is recorded with its time."""

@@ -8,13 +8,13 @@ from collections.abc import Callable, Coroutine, Sequence
 from contextlib import AsyncExitStack
 from pathlib import Path
 
-from kilocam.media.rtsp import Credentials
 from kilocam.cameras.simulate.control_socket import ControlSocket
 from kilocam.cameras.simulate.errors import SimulateError
 from kilocam.cameras.simulate.fleet import CameraGroup, FootageInput, SimulatedFleet
 from kilocam.cameras.simulate.onvif.fleet import OnvifOptions, serve_devices, with_sub_streams
 from kilocam.cameras.simulate.server import Simulator
 from kilocam.cameras.simulate.transports import SimulatedTransports
+from kilocam.media.rtsp import Credentials
 
 PASSWORD_VARIABLE = "KILOCAM_SIMULATE_PASSWORD"  # noqa: S105 - the variable's name, not a password
 _SAVE_EVERY_S = 10.0

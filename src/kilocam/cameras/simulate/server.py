@@ -13,8 +13,6 @@ from functools import partial
 from pathlib import Path
 from typing import Self
 
-from kilocam.core.files import write_atomic
-from kilocam.media.rtsp import Credentials
 from kilocam.cameras.simulate.camera import SimulatorCamera
 from kilocam.cameras.simulate.compiled_player import PlainSender
 from kilocam.cameras.simulate.connection import ClientConnection
@@ -26,6 +24,8 @@ from kilocam.cameras.simulate.player import SAMPLE_S, SimulatorClock
 from kilocam.cameras.simulate.timer_wheel import TimerWheel
 from kilocam.cameras.simulate.transports import SimulatedTransports
 from kilocam.cameras.simulate.udp_sender import ServerPorts
+from kilocam.core.files import write_atomic
+from kilocam.media.rtsp import Credentials
 
 BACKLOG = 256 * 1024
 """Maximum size of a client's backlog, in addition to the socket's buffer."""

@@ -10,6 +10,7 @@ from datetime import UTC, datetime, timedelta
 from enum import StrEnum
 from pathlib import Path
 
+from kilocam.cameras.simulate.errors import SimulateError
 from kilocam.media.rtsp import (
     Description,
     ServedTrack,
@@ -18,7 +19,6 @@ from kilocam.media.rtsp import (
     build_mikey,
     parse_key_header,
 )
-from kilocam.cameras.simulate.errors import SimulateError
 
 TRANSPORT_NAMES = ("tcp", "udp", "http", "websocket")
 

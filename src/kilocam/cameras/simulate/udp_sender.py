@@ -7,8 +7,8 @@ import socket
 from collections import deque
 from collections.abc import Iterable, Sequence
 
-from kilocam.media.rtsp import Frame, ServedTrack
 from kilocam.cameras.simulate.connection_history import ConnectionHistory
+from kilocam.media.rtsp import Frame, ServedTrack
 
 _SEND_BUFFER_BYTES = 4 << 20
 _MAX_OVERTAKERS = 3

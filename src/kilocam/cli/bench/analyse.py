@@ -20,13 +20,13 @@ import psutil
 from kilocam.analysis import DETECTOR_MODEL, AnalysisPool, PoolOptions, load_model
 from kilocam.analysis.detection.pipeline import AnalysisTask, DetectionState
 from kilocam.analysis.scheduling.activity_threshold import ActivityThreshold
+from kilocam.cameras.simulate.demo_cameras import DemoFootage
 from kilocam.cli.bench.cpu_usage import ProcessUsage, UsageMeter, busy_percent
 from kilocam.cli.bench.looped_windows import LoopedWindows
 from kilocam.core import ConfigError
 from kilocam.core.types.accelerators import Accelerator, with_accelerator
 from kilocam.core.types.analysis_results import StageCount
 from kilocam.media.codecs import FileTrack, StillSpec, VideoEncoding, open_media, still_media
-from kilocam.cameras.simulate.demo_cameras import DemoFootage
 
 _WARM_UP = 10
 """Number of windows before the measurement, in which activity threshold and background adapt."""

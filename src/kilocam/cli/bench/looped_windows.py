@@ -5,13 +5,13 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from kilocam.analysis import StoredPieces
-from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag, Track, Window
 from kilocam.cameras.ingest.activity.frame_complexity import KEY, NO_COMPLEXITY, OTHER
 from kilocam.cameras.ingest.activity.h264 import H264ActivityMeter
 from kilocam.cameras.ingest.activity.h265 import H265ActivityMeter
+from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag, Track, Window
 from kilocam.media.codecs import FileTrack
-from kilocam.recording.log.gop_tracker import GopTracker
 from kilocam.media.rtsp import frame, packetize_h264, packetize_h265
+from kilocam.recording.log.gop_tracker import GopTracker
 
 _T0 = 1_700_000_000_000_000
 _HEAD_US = 600_000

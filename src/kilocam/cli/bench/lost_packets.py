@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from kilocam.cameras.simulate import ConnectionHistory, Ledger
 from kilocam.core import CameraKey, CameraSession, Piece
 from kilocam.recording.log import Archive
-from kilocam.cameras.simulate import ConnectionHistory, Ledger
 
 EVER = (0, 1 << 52)
 

@@ -18,12 +18,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
+from kilocam.cameras.ingest import scanner_name
+from kilocam.cameras.simulate import Ledger
 from kilocam.cli.bench.cpu_usage import UsageMeter, busy_percent
 from kilocam.cli.bench.lost_packets import count_lost
 from kilocam.cli.bench.recorder_process import process, recorder
 from kilocam.core import ConfigError, KilocamError
-from kilocam.cameras.ingest import scanner_name
-from kilocam.cameras.simulate import Ledger
 
 FFMPEGS = 20
 _START_S = 180.0

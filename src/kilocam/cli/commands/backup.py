@@ -7,8 +7,8 @@ import click
 from kilocam.cli.backup import make_backup
 from kilocam.cli.options import config_option, data_option
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import load_settings
 from kilocam.core.database import HOME, redact_url
+from kilocam.core.settings import load_settings
 from kilocam.run.installation.installation import Installation
 
 

@@ -6,6 +6,7 @@ import click
 from click.core import ParameterSource
 
 from kilocam.analysis.models.manifest import cache_directory
+from kilocam.cameras.simulate.demo_cameras import DemoFootage, demo_cameras
 from kilocam.cli.options import config_option, data_option, default_option, start_option
 from kilocam.cli.settings_check import check_settings
 from kilocam.cli.startup import ROLES, Startup, choose_address, listen_address
@@ -13,7 +14,6 @@ from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.run.installation.installation import Installation
-from kilocam.cameras.simulate.demo_cameras import DemoFootage, demo_cameras
 from kilocam.run.supervisor.child_spec import ChildTimeouts, RoleChild
 
 

@@ -26,10 +26,6 @@ from kilocam.core import (
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.core.types.sub_streams import camera_of, describe_stream, is_sub_stream, sub_stream_key
-from kilocam.run.installation.archives import open_archive
-from kilocam.run.installation.installation import Installation
-from kilocam.recording.playback import ExportResult, FootageCache, FootageRange, NotPlayable, playable_tracks
-from kilocam.recording.playback import export as write_mp4
 from kilocam.recording.log import (
     Archive,
     Damage,
@@ -39,6 +35,16 @@ from kilocam.recording.log import (
     log_files,
     verify_files,
 )
+from kilocam.recording.playback import (
+    ExportResult,
+    FootageCache,
+    FootageRange,
+    NotPlayable,
+    playable_tracks,
+)
+from kilocam.recording.playback import export as write_mp4
+from kilocam.run.installation.archives import open_archive
+from kilocam.run.installation.installation import Installation
 
 FILE = click.Path(path_type=Path, dir_okay=False)
 _MAX_GAP_LINES = 20

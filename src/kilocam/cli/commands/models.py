@@ -6,15 +6,15 @@ from pathlib import Path
 
 import click
 
+from kilocam.analysis.model_catalogue.entries import CATALOGUE
+from kilocam.analysis.model_catalogue.installer import ModelInstaller
+from kilocam.analysis.model_catalogue.status import catalogue_status, entry_status
 from kilocam.analysis.models.manifest import SPEECH_MODELS, cache_directory
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.options import json_option
 from kilocam.cli.progress_line import ProgressLine
 from kilocam.core.types.model_states import CatalogueStatus
 from kilocam.core.units import format_size
-from kilocam.analysis.model_catalogue.entries import CATALOGUE
-from kilocam.analysis.model_catalogue.installer import ModelInstaller
-from kilocam.analysis.model_catalogue.status import catalogue_status, entry_status
 
 _FORMER_NAMES = {each.replaces: each.name for each in CATALOGUE.values() if each.replaces}
 _name = click.argument(

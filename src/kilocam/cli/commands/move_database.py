@@ -9,10 +9,10 @@ import click
 from kilocam.cli.options import config_option, data_option
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import load_settings
 from kilocam.core.database import ADMIN, redact_url
 from kilocam.core.database.dump_export import export_dump, read_directory
 from kilocam.core.database.dump_import import import_dump
+from kilocam.core.settings import load_settings
 from kilocam.run.engines.postgres import EmbeddedPostgres
 from kilocam.run.engines.postgres_backup import running_database
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation

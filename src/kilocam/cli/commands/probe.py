@@ -8,6 +8,7 @@ from typing import get_args
 
 import click
 
+from kilocam.cameras.ingest import TrackReport, advise_on_track
 from kilocam.cameras.setup.stream_finder import FoundCamera, StreamFinder, open_player
 from kilocam.cli.login_prompt import brand_option, prompt_password, user_option
 from kilocam.cli.options import default_option, json_option
@@ -15,7 +16,6 @@ from kilocam.cli.url_prompt import prompt_url
 from kilocam.core import redact_camera_url
 from kilocam.core.types.camera_options import Transport
 from kilocam.fleet.camera_logins import address_with_login
-from kilocam.cameras.ingest import TrackReport, advise_on_track
 
 
 @click.command(epilog="\b\nExample:\n  kilocam probe 192.168.1.10 --user admin")

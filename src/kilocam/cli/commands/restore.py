@@ -9,8 +9,8 @@ from kilocam.cli.options import config_option, data_option
 from kilocam.cli.shard_backup import restore_shard
 from kilocam.core import format_time
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import load_settings
 from kilocam.core.database import HOME, redact_url
+from kilocam.core.settings import load_settings
 from kilocam.run.installation.installation import Installation
 
 

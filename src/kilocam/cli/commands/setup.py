@@ -5,6 +5,9 @@ from pathlib import Path
 import click
 
 from kilocam.analysis.errors import SetupError
+from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry
+from kilocam.analysis.model_catalogue.installer import ModelInstaller
+from kilocam.analysis.model_catalogue.progress import SetupProgress, ShowProgress
 from kilocam.analysis.models.install_state import InstallFiles
 from kilocam.analysis.models.manifest import (
     SOUND_MODEL,
@@ -14,9 +17,6 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.progress_line import ProgressLine
-from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry
-from kilocam.analysis.model_catalogue.installer import ModelInstaller
-from kilocam.analysis.model_catalogue.progress import SetupProgress, ShowProgress
 
 
 @click.command(epilog="\b\nExample:\n  kilocam setup --no-footage")

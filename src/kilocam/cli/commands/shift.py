@@ -36,9 +36,9 @@ def shift(
 
     The old time is erased for good. If the new time is not free, the footage gets a new camera.
     """
+    from kilocam.cameras.importing.start_times import parse_start
     from kilocam.cli.operation_progress import wait_for_operation
     from kilocam.cli.video_import.transfer import CameraImport
-    from kilocam.cameras.importing.start_times import parse_start
 
     if (by is None) == (start is None):
         raise click.UsageError("give either --by or --start")

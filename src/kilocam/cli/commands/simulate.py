@@ -7,15 +7,15 @@ from pathlib import Path
 import click
 import uvloop
 
-from kilocam.cli.options import default_option
-from kilocam.media.codecs import PatternSpec, open_media
-from kilocam.media.codecs.file_transcoder import ENCODINGS
 from kilocam.cameras.simulate import PASSWORD_VARIABLE, Simulator, run_simulator, run_until_signal
 from kilocam.cameras.simulate.faults import Faults
 from kilocam.cameras.simulate.onvif.fleet import OnvifOptions
 from kilocam.cameras.simulate.packetiser import as_latm
 from kilocam.cameras.simulate.run import fleet_from_files, read_credentials
 from kilocam.cameras.simulate.transports import TRANSPORT_NAMES, SimulatedTransports, SrtpMode
+from kilocam.cli.options import default_option
+from kilocam.media.codecs import PatternSpec, open_media
+from kilocam.media.codecs.file_transcoder import ENCODINGS
 from kilocam.run.supervisor.open_file_limit import raise_file_limit
 
 _SHARE = click.FloatRange(0, 1, max_open=True)

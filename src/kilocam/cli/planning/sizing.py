@@ -4,10 +4,10 @@ import math
 from dataclasses import dataclass
 from functools import lru_cache
 
-from kilocam.core.bus import DIVIDE_ABOVE
 from kilocam.cli.planning import costs
 from kilocam.cli.planning.costs import LOAD
 from kilocam.cli.planning.workload import Demand, Workload, enough
+from kilocam.core.bus import DIVIDE_ABOVE
 from kilocam.core.ids import PARTITIONS, SUBPARTITIONS
 from kilocam.core.machine import limits
 from kilocam.core.machine.limits import MachineLimits, machine_limits

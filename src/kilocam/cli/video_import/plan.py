@@ -10,14 +10,19 @@ from pathlib import Path
 
 import click
 
+from kilocam.cameras.importing.camera_names import suggest_camera
+from kilocam.cameras.importing.folders import find_videos, frigate_camera
+from kilocam.cameras.importing.start_times import (
+    StartCandidate,
+    find_start,
+    format_start,
+    parse_start,
+)
 from kilocam.cli.api_client import one_line
 from kilocam.cli.progress_line import ProgressLine
 from kilocam.core import ConfigError, KilocamError, check_id, now_us
 from kilocam.core.units import MINUTE_US, SECOND_US, format_size
 from kilocam.fleet.camera_details import convert_id
-from kilocam.cameras.importing.camera_names import suggest_camera
-from kilocam.cameras.importing.folders import find_videos, frigate_camera
-from kilocam.cameras.importing.start_times import StartCandidate, find_start, format_start, parse_start
 from kilocam.media.codecs import VideoFileError, describe_video_file
 
 _MAX_LINES = 20

@@ -11,6 +11,7 @@ from kilocam.core.imports import deferred_import
 with deferred_import("aiohttp"):
     from kilocam.core.bus.bus import Bus
 
+from kilocam.core import StreamPosition
 from kilocam.core.bus.connection import BusTarget
 from kilocam.core.bus.dead_letters import DeadLetter, DeadLetterQueue
 from kilocam.core.bus.errors import (
@@ -35,7 +36,6 @@ from kilocam.core.bus.message_codec import Schema
 from kilocam.core.bus.ordered_consumer import DeliveredMessage, StreamBacklog
 from kilocam.core.bus.partition_division import DIVIDE_ABOVE
 from kilocam.core.bus.peers import PeerGroup
-from kilocam.core import StreamPosition
 
 __all__ = [
     "DEAD_LETTERS_STREAM",

@@ -9,6 +9,7 @@ from typing import TypeVar
 
 import nats.errors
 
+from kilocam.core import Clock, StreamPosition, SystemClock
 from kilocam.core.bus.broadcast import Broadcast, watch_subject
 from kilocam.core.bus.connection import BusConnection, BusSession, BusTarget, map_nats_errors
 from kilocam.core.bus.dead_letters import DeadLetterQueue
@@ -39,7 +40,6 @@ from kilocam.core.bus.partition_division import DIVIDE_ABOVE
 from kilocam.core.bus.peers import PeerGroup
 from kilocam.core.bus.publisher import EXPECTED_ID_HEADER, ID_HEADER, Publisher
 from kilocam.core.bus.task_restarter import TaskRestarter
-from kilocam.core import Clock, StreamPosition, SystemClock
 from kilocam.core.failures import task_failure
 from kilocam.core.ids import PARTITIONS
 from kilocam.core.metrics import Metrics

@@ -19,8 +19,8 @@ import nats.js.errors
 from nats.aio.client import Client
 from nats.aio.transport import TcpTransport
 
-from kilocam.core.bus.errors import BusConflict, BusError, BusUnavailable
 from kilocam.core.background import wait_for_event
+from kilocam.core.bus.errors import BusConflict, BusError, BusUnavailable
 from kilocam.core.retry import backoff
 
 _CONNECT_S = 5

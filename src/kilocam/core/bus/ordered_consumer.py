@@ -11,6 +11,7 @@ from nats.js.api import AckPolicy, ConsumerConfig, DeliverPolicy
 from nats.js.errors import NotFoundError
 from nats.js.manager import JetStreamManager
 
+from kilocam.core import RetryDelay, StreamPosition
 from kilocam.core.bus.connection import BusConnection, BusSession, map_nats_errors
 from kilocam.core.bus.dead_letters import DeadLetterQueue
 from kilocam.core.bus.errors import BusUnavailable, UnreadableMessage
@@ -22,7 +23,6 @@ from kilocam.core.bus.pull_consumer import (
     read_sessions,
     to_microseconds,
 )
-from kilocam.core import RetryDelay, StreamPosition
 
 _FORGOTTEN_AFTER_S = 30.0
 _UNREAD_S = 5.0

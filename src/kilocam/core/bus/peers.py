@@ -13,10 +13,10 @@ from dataclasses import dataclass, field
 
 from nats.aio.msg import Msg
 
-from kilocam.core.bus.connection import BusConnection, BusSession, map_nats_errors
-from kilocam.core.bus.errors import BusError
 from kilocam.core import Clock, KilocamError
 from kilocam.core.background import wait_for_event
+from kilocam.core.bus.connection import BusConnection, BusSession, map_nats_errors
+from kilocam.core.bus.errors import BusError
 
 _SENDER, _CHANGES = "Kilocam-Peer", "Kilocam-Changes"
 _HEARTBEAT, _GOODBYE = "heartbeat", "goodbye"

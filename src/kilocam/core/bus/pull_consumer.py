@@ -13,9 +13,9 @@ from nats.aio.msg import Msg
 from nats.js.api import ConsumerConfig
 from nats.js.manager import JetStreamManager
 
+from kilocam.core import RetryDelay
 from kilocam.core.bus.connection import BusConnection, BusSession, map_nats_errors
 from kilocam.core.bus.errors import BusError, BusUnavailable
-from kilocam.core import RetryDelay
 
 _BATCH = 256
 _EXPIRES_S = 30

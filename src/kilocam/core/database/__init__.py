@@ -8,7 +8,11 @@ Start reading at: `tenant_database.py`, then `migrations/0001_base.sql`.
 
 from kilocam.core.database.batches import BATCH_BLOBS, BATCH_ROWS, delete_in_batches
 from kilocam.core.database.bootstrap import bootstrap, has_other_keys
-from kilocam.core.database.control_database import ControlDatabase, last_migrations, load_fenced_tenants
+from kilocam.core.database.control_database import (
+    ControlDatabase,
+    last_migrations,
+    load_fenced_tenants,
+)
 from kilocam.core.database.credentials import (
     ADMIN,
     DatabaseSecrets,

@@ -29,7 +29,12 @@ from kilocam.core.database.named_queries import load_queries
 from kilocam.core.database.pool import PoolLimits, using_connection
 from kilocam.core.database.primary import connect_to_primary, host_urls
 from kilocam.core.database.tenant_database import TenantProofSigner
-from kilocam.core.database.tenant_placement import EXTENSION_SCHEMAS, HOME, MAIN_SCHEMA, check_shard_name
+from kilocam.core.database.tenant_placement import (
+    EXTENSION_SCHEMAS,
+    HOME,
+    MAIN_SCHEMA,
+    check_shard_name,
+)
 
 _log = logging.getLogger(__name__)
 _SQL = load_queries("kilocam.core.database")

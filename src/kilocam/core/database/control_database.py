@@ -34,7 +34,7 @@ from kilocam.core.database.transaction import Row, Transaction
 _SQL = load_queries("kilocam.core.database")
 _log = logging.getLogger(__name__)
 
-DATABASE_MIGRATIONS = MigrationPackage("database")
+DATABASE_MIGRATIONS = MigrationPackage("core.database", recorded_as="database")
 
 
 @cache

@@ -10,7 +10,6 @@ from typing import Any, BinaryIO, cast
 import asyncpg
 from asyncpg import exceptions as pg
 
-from kilocam.core.files import write_atomic
 from kilocam.core.database.bootstrap import UNFINISHED_IMPORT
 from kilocam.core.database.credentials import MIGRATE, DatabaseSecrets, redact_url, with_login
 from kilocam.core.database.dump import (
@@ -27,6 +26,7 @@ from kilocam.core.database.errors import DatabaseError, DatabaseUnavailable
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.database.pool import PoolLimits, connect, using_connection
 from kilocam.core.database.tenant_placement import HOME, MAIN_SCHEMA, check_shard_name
+from kilocam.core.files import write_atomic
 
 _SQL = load_queries("kilocam.core.database", "dump.sql")
 _DATABASE_SQL = load_queries("kilocam.core.database")

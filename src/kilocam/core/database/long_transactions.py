@@ -7,9 +7,9 @@ another application on the same server can delay them.
 import logging
 
 from kilocam.core import Clock, SystemClock
-from kilocam.core.failures import task_failure
 from kilocam.core.database.control_database import ControlDatabase
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.failures import task_failure
 
 _SQL = load_queries("kilocam.core.database")
 

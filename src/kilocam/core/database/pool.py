@@ -20,7 +20,11 @@ import asyncpg
 
 from kilocam.core import CircuitBreaker, SystemClock
 from kilocam.core.database.credentials import redact_url
-from kilocam.core.database.error_mapping import CONNECTION_ERRORS, connection_error, map_driver_errors
+from kilocam.core.database.error_mapping import (
+    CONNECTION_ERRORS,
+    connection_error,
+    map_driver_errors,
+)
 from kilocam.core.database.errors import DatabaseBusy, DatabaseError, DatabaseUnavailable
 from kilocam.core.database.primary import connect_to_primary
 from kilocam.core.database.transaction import Transaction

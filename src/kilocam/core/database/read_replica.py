@@ -7,11 +7,11 @@ from collections.abc import Awaitable, Callable, Coroutine
 from functools import wraps
 from typing import Any, ParamSpec, TypeVar
 
-from kilocam.core.failures import task_failure
 from kilocam.core.database.errors import DatabaseError, ReplicaFailed
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.database.pool import Pool
 from kilocam.core.database.transaction import Transaction
+from kilocam.core.failures import task_failure
 
 _SQL = load_queries("kilocam.core.database")
 _log = logging.getLogger(__name__)

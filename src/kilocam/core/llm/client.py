@@ -18,12 +18,6 @@ from typing import Self
 import httpx2
 
 from kilocam.core import Clock, SystemClock, parse_retry_after
-from kilocam.core.network.outgoing import (
-    create_client_context,
-    describe_proxy,
-    find_cause,
-)
-from kilocam.core.tracing import child_span, describe_span
 from kilocam.core.llm.dialect import (
     RequestDialect,
     has_reasoned,
@@ -43,6 +37,12 @@ from kilocam.core.llm.requests import (
     parse_sentence,
 )
 from kilocam.core.llm.yes_no import ANSWER_TOKENS, TOP_TOKENS, parse_yes_no
+from kilocam.core.network.outgoing import (
+    create_client_context,
+    describe_proxy,
+    find_cause,
+)
+from kilocam.core.tracing import child_span, describe_span
 
 _log = logging.getLogger(__name__)
 

@@ -5,11 +5,11 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import NoReturn
 
-from kilocam.core.retry import backoff
 from kilocam.core.database import Row, Transaction
 from kilocam.core.operations.errors import OperationInterrupted, OperationsUnavailable
 from kilocam.core.operations.store import POLL_S, SQL, OperationStore, read_record
 from kilocam.core.operations.types import LEASE_S, Finished, NextStep, Values
+from kilocam.core.retry import backoff
 
 _FIRST_RETRY_S, _LONGEST_RETRY_S = 1.0, 60.0
 

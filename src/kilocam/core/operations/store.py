@@ -6,7 +6,6 @@ from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import AbstractContextManager, asynccontextmanager
 from dataclasses import fields
 
-from kilocam.core.tracing import current_traceparent
 from kilocam.core.database import Row, TenantDatabase, Transaction, map_database_errors
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.operations.errors import (
@@ -16,6 +15,7 @@ from kilocam.core.operations.errors import (
     OperationsUnavailable,
 )
 from kilocam.core.operations.types import LEASE_S, NewOperation, OperationRecord, OperationState
+from kilocam.core.tracing import current_traceparent
 
 MAX_OPEN = 100
 """Of one tenant; a list has as many."""

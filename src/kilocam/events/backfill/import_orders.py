@@ -5,17 +5,22 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import date
 
-from kilocam.core.bus import Bus
 from kilocam.core import CameraKey, Span
-from kilocam.core.units import DAY_US
+from kilocam.core.bus import Bus
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.operations import (
+    NewOperation,
+    OperationRecord,
+    OperationStore,
+    OperationsUnavailable,
+)
+from kilocam.core.units import DAY_US
 from kilocam.events.partitions import (
     MAX_REQUESTED_DAYS,
     PARTITIONED_TABLES,
     request_partitions,
     valid_day,
 )
-from kilocam.core.operations import NewOperation, OperationRecord, OperationStore, OperationsUnavailable
 
 ANALYSE_IMPORT_KIND = "analyse_import"
 ORDER_TOPIC = "analysis-orders"

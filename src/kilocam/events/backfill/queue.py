@@ -16,11 +16,18 @@ from itertools import islice
 from operator import itemgetter
 
 from kilocam.core import CameraKey, Clock, Window
+from kilocam.core.database import (
+    DatabaseUnavailable,
+    Row,
+    TenantDatabase,
+    Transaction,
+    UnknownTenant,
+)
+from kilocam.core.database.named_queries import load_queries
+from kilocam.core.operations import OperationStore
 from kilocam.core.types.analysis_results import BackfillRange, BackfillResult, Contribution
 from kilocam.core.types.geometry import Box, iou
 from kilocam.core.types.object_classes import SEEN_LABELS, UNKNOWN
-from kilocam.core.database import DatabaseUnavailable, Row, TenantDatabase, Transaction, UnknownTenant
-from kilocam.core.database.named_queries import load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.requests import BACKFILL_KIND, read_scope, scope_parameters
 from kilocam.events.columns import load_event_queries
@@ -29,7 +36,6 @@ from kilocam.events.search.query_parser import similar_labels
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.enrichment_progress import note_backfilled
 from kilocam.events.transactions import storage_transaction
-from kilocam.core.operations import OperationStore
 
 _SQL = load_queries("kilocam.events.backfill")
 

@@ -12,11 +12,11 @@ from typing import Any
 from kilocam.core import Span
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.operations import NewOperation, OperationState, insert_operation
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.missing_windows import find_missing_windows
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.transactions import event_transaction
-from kilocam.core.operations import NewOperation, OperationState, insert_operation
 
 _SQL = load_queries("kilocam.events.backfill")
 

@@ -4,6 +4,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from kilocam.core import CameraKey, Window
+from kilocam.core.database import Row, Transaction
+from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.analysis_results import (
     Contribution,
     OfferedWindow,
@@ -11,8 +13,6 @@ from kilocam.core.types.analysis_results import (
     SkippedWindow,
     WindowResult,
 )
-from kilocam.core.database import Row, Transaction
-from kilocam.core.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.hits import LoadRules, apply_rules

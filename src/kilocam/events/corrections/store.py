@@ -12,13 +12,13 @@ from itertools import pairwise
 from uuid import UUID
 
 from kilocam.core import CameraKey, Window
+from kilocam.core.database import Row, TenantDatabase, Transaction
+from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.corrections import EventCorrection, PatternGrid, PlacePattern
 from kilocam.core.types.event_attributes import ATTRIBUTES
 from kilocam.core.types.geometry import Box, iou
 from kilocam.core.units import HOUR_US, SECOND_US
-from kilocam.core.database import Row, TenantDatabase, Transaction
-from kilocam.core.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.partitions import earliest_row_us

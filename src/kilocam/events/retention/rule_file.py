@@ -13,18 +13,18 @@ from pathlib import Path
 
 from kilocam.core import CameraKey, ConfigError
 from kilocam.core.data_dir import DataDir
+from kilocam.core.database import ControlDatabase
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import CameraSettings, Settings
 from kilocam.core.types.retention_rule import RetentionRule
-from kilocam.core.database import ControlDatabase
-from kilocam.fleet import DocumentStore
-from kilocam.recording.log import RetentionPolicy
 from kilocam.events.retention.rule_store import (
     CameraRetention,
     RetentionRuleReader,
     RetentionRuleSet,
     RetentionValues,
 )
+from kilocam.fleet import DocumentStore
+from kilocam.recording.log import RetentionPolicy
 
 
 def rules_file(data: DataDir) -> Path:

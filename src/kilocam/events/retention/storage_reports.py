@@ -6,14 +6,14 @@ from typing import Self
 
 from pydantic import Field
 
-from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.core.database import SYSTEM, ControlDatabase
 from kilocam.core.database.named_queries import load_queries
-from kilocam.fleet.documents import Document, DocumentStore
-from kilocam.fleet.reports import Report
+from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.events.retention.forecast import forecast_retention
 from kilocam.events.retention.rule_store import CameraRetention
 from kilocam.events.retention.store_reports import StoreReport
+from kilocam.fleet.documents import Document, DocumentStore
+from kilocam.fleet.reports import Report
 
 _SQL = load_queries("kilocam.fleet")
 

@@ -5,10 +5,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import tzinfo
 
-from kilocam.core.schedules.weekly import ActiveTimes
-from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.core.database import Transaction
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.schedules.weekly import ActiveTimes
+from kilocam.core.units import MINUTE_US, SECOND_US
 
 _SQL = load_queries("kilocam.events.rules")
 

@@ -7,9 +7,9 @@ from functools import partial
 from uuid import UUID
 
 from kilocam.core import Clock, Span, SystemClock, now_us
+from kilocam.core.database import Row, TenantDatabase, Transaction, repeat_on_primary
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.analysis_results import StageCount, TimedBox
-from kilocam.core.database import Row, TenantDatabase, Transaction, repeat_on_primary
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.imported_ranges import ImportedRanges

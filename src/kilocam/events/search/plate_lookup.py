@@ -3,8 +3,8 @@
 from collections.abc import Collection
 from dataclasses import replace
 
-from kilocam.core.types.plates import PlateFilter, near_keys
 from kilocam.core.database import Transaction
+from kilocam.core.types.plates import PlateFilter, near_keys
 from kilocam.events.columns import load_event_queries
 from kilocam.events.types import Event, EventFilter, event_from_row
 

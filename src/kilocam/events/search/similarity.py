@@ -9,9 +9,9 @@ from dataclasses import replace
 from itertools import accumulate, chain
 
 from kilocam.core import Clock, SystemClock, format_duration
+from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultDeferred
 from kilocam.core.units import DAY_US
-from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import InvalidEventRequest, NoVectorSupport
 from kilocam.events.imported_ranges import ImportedRanges

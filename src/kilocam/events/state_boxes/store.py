@@ -6,6 +6,8 @@ from collections.abc import Sequence
 from dataclasses import asdict
 
 from kilocam.core import CameraKey
+from kilocam.core.database import Row, TenantDatabase, Transaction
+from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.state_boxes import (
     BoxState,
@@ -16,8 +18,6 @@ from kilocam.core.types.state_boxes import (
     StateWords,
     TaughtBox,
 )
-from kilocam.core.database import Row, TenantDatabase, Transaction
-from kilocam.core.database.named_queries import load_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.transactions import event_transaction
 

@@ -6,14 +6,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from kilocam.core import CameraKey, Window
-from kilocam.core.ids import PARTITIONS, SUBPARTITIONS, subpartitions_of, whole_partition
-from kilocam.core.types.analysis_results import BackfillRange, Contribution, TimedBox
-from kilocam.core.types.stored_analysis import (
-    MAX_AGE_US,
-    ChangedWindow,
-    StoredAnalysis,
-    StoredEvent,
-)
 from kilocam.core.database import (
     SYSTEM,
     Row,
@@ -21,6 +13,14 @@ from kilocam.core.database import (
     TenantUnavailable,
     Transaction,
     UnknownTenant,
+)
+from kilocam.core.ids import PARTITIONS, SUBPARTITIONS, subpartitions_of, whole_partition
+from kilocam.core.types.analysis_results import BackfillRange, Contribution, TimedBox
+from kilocam.core.types.stored_analysis import (
+    MAX_AGE_US,
+    ChangedWindow,
+    StoredAnalysis,
+    StoredEvent,
 )
 from kilocam.events.columns import load_event_queries
 from kilocam.events.store.window_writer import resume_position

@@ -13,6 +13,8 @@ from contextlib import suppress
 from datetime import date
 
 from kilocam.core import CameraKey, Window
+from kilocam.core.database import DatabaseError, Row, TenantDatabase
+from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.analysis_results import (
     TEXT,
     AudioProgress,
@@ -23,8 +25,6 @@ from kilocam.core.types.analysis_results import (
 )
 from kilocam.core.types.event_attributes import MAX_EVENT_TAGS, format_boxes
 from kilocam.core.types.geometry import Box
-from kilocam.core.database import DatabaseError, Row, TenantDatabase
-from kilocam.core.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.store.contributions import (

@@ -7,6 +7,7 @@ locks in the same order. So it either finds the event, or the id is not saved.
 from collections.abc import Collection, Sequence
 
 from kilocam.core import CameraKey
+from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.types.event_attributes import (
     FACE_KNOWN,
     FACE_NOT_SEEN,
@@ -15,7 +16,6 @@ from kilocam.core.types.event_attributes import (
 )
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.known_names import PERSON_KIND
-from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.store.contributions import publish_changes

@@ -6,11 +6,11 @@ So they neither fill the analyst's memory nor hold back the checkpoint that tena
 from collections.abc import Awaitable, Callable, Sequence
 from uuid import UUID
 
-from kilocam.core.bus import StreamPosition
 from kilocam.core import Window
-from kilocam.core.types.analysis_results import SkippedWindow, SkipReason
+from kilocam.core.bus import StreamPosition
 from kilocam.core.database import SYSTEM, TenantDatabase, TenantUnavailable
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.types.analysis_results import SkippedWindow, SkipReason
 
 _SQL = load_queries("kilocam.events.store", "parked_windows.sql")
 _LAST_ID = UUID("f" * 32)

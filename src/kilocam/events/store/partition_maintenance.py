@@ -28,9 +28,9 @@ from datetime import date, timedelta
 
 from blake3 import blake3
 
+from kilocam.core.database import ControlDatabase, DatabaseError, Row, SchemaLocation, Transaction
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.units import HOUR_US, SECOND_US
-from kilocam.core.database import ControlDatabase, DatabaseError, Row, SchemaLocation, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import day_of, day_start_us
 from kilocam.events.store.window_folding import fold_closed_days

@@ -10,12 +10,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from kilocam.core import CameraKey, Span, SystemClock, Window
+from kilocam.core.database import NoPartition, TenantDatabase, Transaction
 from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT, Contribution, TimedBox
 from kilocam.core.types.event_attributes import STATE
 from kilocam.core.types.reported_status import CameraFault
 from kilocam.core.units import DAY_US
-from kilocam.core.database import NoPartition, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import InvalidEventRequest, map_event_errors
 from kilocam.events.imported_ranges import ImportedRange, ImportedRanges, load_last_imports

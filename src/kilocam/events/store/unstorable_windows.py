@@ -10,8 +10,8 @@ from datetime import date, timedelta
 from typing import NoReturn
 
 from kilocam.core import Clock, Window
-from kilocam.core.types.analysis_results import ResultAway, ResultDeferred, ResultRejected
 from kilocam.core.database import DatabaseError, TenantDatabase
+from kilocam.core.types.analysis_results import ResultAway, ResultDeferred, ResultRejected
 from kilocam.events.partitions import day_of, request_partitions
 
 _MAX_FAILED_WINDOWS = 10_000

@@ -14,8 +14,6 @@ from collections.abc import Sequence
 from contextlib import suppress
 from datetime import date
 
-from kilocam.core.types.analysis_results import OfferedWindow
-from kilocam.core.units import HOUR_US
 from kilocam.core.database import (
     ControlDatabase,
     SchemaLocation,
@@ -24,6 +22,8 @@ from kilocam.core.database import (
     load_fenced_tenants,
 )
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.types.analysis_results import OfferedWindow
+from kilocam.core.units import HOUR_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import DROP_WAIT_MS
 

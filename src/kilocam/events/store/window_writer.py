@@ -15,20 +15,8 @@ from datetime import date
 from operator import attrgetter
 from typing import TypeVar
 
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Clock, ConfigError, SystemClock, Window, check_id
-from kilocam.core.ids import subpartitions_of, whole_partition
-from kilocam.core.types.analysis_results import (
-    Contribution,
-    OfferedWindow,
-    ResultDeferred,
-    ResultRejected,
-    ResumePoint,
-    SkippedWindow,
-    UnwrittenResults,
-    WindowResult,
-)
-from kilocam.core.units import DAY_US, MINUTE_US
+from kilocam.core.bus import StreamPosition
 from kilocam.core.database import (
     SYSTEM,
     DatabaseError,
@@ -41,6 +29,18 @@ from kilocam.core.database import (
     Transaction,
     UnknownTenant,
 )
+from kilocam.core.ids import subpartitions_of, whole_partition
+from kilocam.core.types.analysis_results import (
+    Contribution,
+    OfferedWindow,
+    ResultDeferred,
+    ResultRejected,
+    ResumePoint,
+    SkippedWindow,
+    UnwrittenResults,
+    WindowResult,
+)
+from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import day_of, valid_day
 from kilocam.events.rules.hits import LoadRules, apply_rules

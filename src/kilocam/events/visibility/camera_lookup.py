@@ -8,8 +8,6 @@ from datetime import tzinfo
 from functools import cached_property, partial
 from typing import Any, ClassVar, Protocol, TypeVar
 
-from kilocam.events.visibility.mask_access import MaskAccess, sees_unmasked
-from kilocam.events.visibility.stream_choice import StreamChooser, StreamRequest
 from kilocam.core import CameraKey, check_id
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.camera_rules import Redactions
@@ -32,6 +30,8 @@ from kilocam.events.plates.disclosure import (
     is_masked,
     load_for_events,
 )
+from kilocam.events.visibility.mask_access import MaskAccess, sees_unmasked
+from kilocam.events.visibility.stream_choice import StreamChooser, StreamRequest
 from kilocam.fleet import Fleet, FleetNotFound, FleetUnavailable
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem

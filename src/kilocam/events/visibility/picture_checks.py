@@ -4,15 +4,11 @@ import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 
-from kilocam.events.visibility.camera_lookup import CameraLookup, hides_picture
 from kilocam.core import CameraKey, now_us
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.units import MINUTE_US
 from kilocam.events import Event
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
-from kilocam.media.codecs import ObjectCrop
-from kilocam.recording.playback import UNALTERED_VIEW, Playback, PlaybackError, ViewOptions
+from kilocam.events.visibility.camera_lookup import CameraLookup, hides_picture
 from kilocam.events.visual_search.picture_checks.interfaces import PermittedPictures
 from kilocam.events.visual_search.picture_checks.questions import MIN_CONTRAST
 from kilocam.events.visual_search.picture_checks.service import PictureCheckService
@@ -24,6 +20,10 @@ from kilocam.events.visual_search.picture_checks.types import (
     PictureResult,
     ReportProgress,
 )
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
+from kilocam.media.codecs import ObjectCrop
+from kilocam.recording.playback import UNALTERED_VIEW, Playback, PlaybackError, ViewOptions
 
 _MAX_AGE_US = MINUTE_US
 

@@ -8,8 +8,8 @@ from typing import Any, Generic, TypeVar
 
 from pydantic import TypeAdapter
 
-from kilocam.core.bus import PeerGroup
 from kilocam.core import RetryDelay
+from kilocam.core.bus import PeerGroup
 
 _T = TypeVar("_T")
 _log = logging.getLogger(__name__)

@@ -11,10 +11,10 @@ from collections import Counter
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
-from kilocam.fleet.access.peers import ApiPeers
 from kilocam.core import Clock, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.token_bucket import TokenBucket
+from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.access.problem import Problem
 
 _MAX_CALLERS = 10_000

@@ -5,15 +5,6 @@ import base64
 import hmac
 import secrets
 
-from kilocam.fleet.accounts.directory import UserDirectory
-from kilocam.fleet.accounts.passwords import (
-    code_generator,
-    find_code_step,
-    hash_password,
-    verify_password,
-)
-from kilocam.fleet.accounts.sessions import SessionManager
-from kilocam.fleet.accounts.user import User, user_id
 from kilocam.core import Clock, SystemClock
 from kilocam.core.units import DAY_US
 from kilocam.fleet import (
@@ -24,6 +15,15 @@ from kilocam.fleet import (
     hash_secret,
     random_id,
 )
+from kilocam.fleet.accounts.directory import UserDirectory
+from kilocam.fleet.accounts.passwords import (
+    code_generator,
+    find_code_step,
+    hash_password,
+    verify_password,
+)
+from kilocam.fleet.accounts.sessions import SessionManager
+from kilocam.fleet.accounts.user import User, user_id
 
 INVITATION_US = 7 * DAY_US
 

@@ -14,7 +14,6 @@ from pathlib import Path
 
 from pydantic import BaseModel, TypeAdapter
 
-from kilocam.fleet.accounts.user import User
 from kilocam.core.background import wait_for_event
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import task_failure
@@ -28,6 +27,7 @@ from kilocam.fleet import (
     Principal,
     Unauthenticated,
 )
+from kilocam.fleet.accounts.user import User
 from kilocam.fleet.time_zone import ChosenTimeZone
 
 _REFRESH_S = 30

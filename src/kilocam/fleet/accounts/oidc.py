@@ -15,6 +15,9 @@ from urllib.parse import urlencode
 
 from blake3 import blake3
 
+from kilocam.core import now_us
+from kilocam.core.settings import OidcSettings
+from kilocam.fleet import Principal, Unauthenticated
 from kilocam.fleet.accounts.directory import UserDirectory
 from kilocam.fleet.accounts.oidc_groups import (
     explain_missing_groups,
@@ -22,12 +25,14 @@ from kilocam.fleet.accounts.oidc_groups import (
     has_too_many_groups,
     list_names,
 )
-from kilocam.fleet.accounts.oidc_provider import Json, OidcProvider, ProviderFailed, provider_refusal
+from kilocam.fleet.accounts.oidc_provider import (
+    Json,
+    OidcProvider,
+    ProviderFailed,
+    provider_refusal,
+)
 from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.fleet.accounts.user import Grant, User
-from kilocam.core import now_us
-from kilocam.core.settings import OidcSettings
-from kilocam.fleet import Principal, Unauthenticated
 
 _FLOW_US = 600_000_000
 _log = logging.getLogger(__name__)

@@ -10,11 +10,11 @@ from contextlib import contextmanager
 from typing import Any
 from urllib.parse import urlsplit
 
+from kilocam.core import now_us
+from kilocam.fleet import InvalidField, Principal, Unauthenticated
 from kilocam.fleet.accounts.directory import UserDirectory
 from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.fleet.accounts.user import Passkey, User
-from kilocam.core import now_us
-from kilocam.fleet import InvalidField, Principal, Unauthenticated
 
 MAX_PASSKEYS = 20
 _CHALLENGE_US = 300_000_000

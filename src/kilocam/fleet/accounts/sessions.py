@@ -13,9 +13,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from kilocam.fleet.accounts.revocations import Revocations
 from kilocam.core import Clock, SystemClock
 from kilocam.core.units import DAY_US, HOUR_US
+from kilocam.fleet.accounts.revocations import Revocations
 from kilocam.fleet.errors import Unauthenticated
 from kilocam.fleet.keys.keyring import Keyring, KeyUse
 from kilocam.fleet.types import Principal, Role

@@ -9,12 +9,12 @@ import logging
 from contextlib import suppress
 from pathlib import Path
 
-from kilocam.fleet.accounts.revocations import Revocations
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.core import RetryDelay, check_id, now_us
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.units import DAY_US
 from kilocam.fleet import FleetConflict, FleetNotFound, FleetUnavailable, TokenStore, token_subject
+from kilocam.fleet.accounts.revocations import Revocations
+from kilocam.fleet.accounts.sessions import SessionManager
 
 _UNSTORED = "unstored "
 """Begins the name of an entry; tenant, token and actor follow."""

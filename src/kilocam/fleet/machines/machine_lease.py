@@ -3,8 +3,8 @@
 import secrets
 from dataclasses import dataclass
 
-from kilocam.core.bus import RevisionConflict
 from kilocam.core import Clock
+from kilocam.core.bus import RevisionConflict
 from kilocam.fleet.machines.records import MachineOrder, MachineReport, NameClaim
 from kilocam.fleet.machines.registry import MachineRegistry
 

@@ -6,9 +6,9 @@ from contextlib import suppress
 from dataclasses import astuple
 
 from kilocam.core.cache import Cache
-from kilocam.core.types.known_names import name_key
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.types.known_names import name_key
 from kilocam.fleet.documents import (
     DocumentStore,
     change_document,

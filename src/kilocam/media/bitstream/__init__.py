@@ -6,7 +6,12 @@ Never does: packets, files, input or output; it imports no other Kilocam package
 Start reading at: `h264_nal.py`, then `h264_sps.py`.
 """
 
-from kilocam.media.bitstream.aac import AudioSpecificConfig, parse_adts, parse_audio_config, split_adts
+from kilocam.media.bitstream.aac import (
+    AudioSpecificConfig,
+    parse_adts,
+    parse_audio_config,
+    split_adts,
+)
 from kilocam.media.bitstream.avc_config import build_avc_config, parse_avc_config
 from kilocam.media.bitstream.bit_reader import BitReader, BitWriter
 from kilocam.media.bitstream.errors import BitsExhausted, BitstreamError
@@ -45,7 +50,12 @@ from kilocam.media.bitstream.h265_sps import (
 )
 from kilocam.media.bitstream.hvc_config import build_h265_config, parse_h265_config
 from kilocam.media.bitstream.jpeg import jpeg_size, split_jpeg
-from kilocam.media.bitstream.latm import StreamMuxConfig, build_stream_mux, parse_stream_mux, read_latm
+from kilocam.media.bitstream.latm import (
+    StreamMuxConfig,
+    build_stream_mux,
+    parse_stream_mux,
+    read_latm,
+)
 from kilocam.media.bitstream.mpeg4_video import mpeg4_config, parse_mpeg4_layer
 from kilocam.media.bitstream.opus import opus_samples
 from kilocam.media.bitstream.slice_qp import H264QpReader, H265QpReader

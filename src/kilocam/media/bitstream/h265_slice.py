@@ -6,7 +6,12 @@ from enum import IntEnum
 from kilocam.media.bitstream.bit_reader import BitReader
 from kilocam.media.bitstream.errors import BitstreamError
 from kilocam.media.bitstream.h264_nal import unescape
-from kilocam.media.bitstream.h265_nal import H265NalKind, h265_nal_kind, is_h265_base, is_h265_picture
+from kilocam.media.bitstream.h265_nal import (
+    H265NalKind,
+    h265_nal_kind,
+    is_h265_base,
+    is_h265_picture,
+)
 from kilocam.media.bitstream.h265_pps import H265Pps
 from kilocam.media.bitstream.h265_ref_pic_sets import read_ref_pic_set
 from kilocam.media.bitstream.h265_sps import H265SliceContext

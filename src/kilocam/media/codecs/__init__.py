@@ -12,7 +12,12 @@ from kilocam.media.codecs.audio_decoder import (
     Waveform,
     decode_audio_file,
 )
-from kilocam.media.codecs.audio_transcoder import AAC_FRAME, AudioTranscoder, aac_format_for, silent_frame
+from kilocam.media.codecs.audio_transcoder import (
+    AAC_FRAME,
+    AudioTranscoder,
+    aac_format_for,
+    silent_frame,
+)
 from kilocam.media.codecs.codec_config import (
     aac_format,
     h264_format,

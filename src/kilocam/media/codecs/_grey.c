@@ -1,5 +1,5 @@
 /* Reduces a plane of brightness to a few cells; see grey.py, which has the reference. */
-#include "../core/compiled.h"
+#include "../../core/compiled.h"
 
 enum { MAX_SIZE = 1 << 15, RUN = 16, MAX_ROWS = UINT16_MAX / UINT8_MAX };
 

@@ -19,7 +19,13 @@ from av.stream import Stream
 from numpy.typing import NDArray
 
 from kilocam.core import ConfigError
-from kilocam.media.codecs.samples import PCM_CODECS, AacFormat, AnyAudioFormat, OpusFormat, PcmFormat
+from kilocam.media.codecs.samples import (
+    PCM_CODECS,
+    AacFormat,
+    AnyAudioFormat,
+    OpusFormat,
+    PcmFormat,
+)
 
 DECODED_AUDIO_RATE = 16_000
 _MIN_CHUNK_SAMPLES = DECODED_AUDIO_RATE // 4

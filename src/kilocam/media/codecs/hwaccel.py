@@ -4,7 +4,7 @@ Devices are tested in another process with generated video, because a driver may
 a new process continues with the next device. A device must give the same pictures as software. It
 is used if it takes less CPU time, including the time to open a decoder.
 
-`python -m kilocam.media.codecs.hwaccel DEVICE...` writes one line at the start of each device, and one for
+Run with the names of devices, this module writes one line at the start of each device, and one for
 each codec that works.
 """
 
@@ -27,10 +27,10 @@ from av.packet import Packet
 from av.video.codeccontext import VideoCodecContext
 from blake3 import blake3
 
-from kilocam.media.bitstream import join_avcc
 from kilocam.core.child_process import start_process
 from kilocam.core.machine.process_progress import ProgressDeadline, progress_timeout
 from kilocam.core.types.accelerators import DecoderDevices
+from kilocam.media.bitstream import join_avcc
 from kilocam.media.codecs.codec_config import h264_format, h265_format
 from kilocam.media.codecs.file_transcoder import H265Encoding, VideoEncoding
 from kilocam.media.codecs.media_file import encode_media

@@ -27,6 +27,7 @@ from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 from blake3 import blake3
 
+from kilocam.core import ConfigError
 from kilocam.media.bitstream import (
     BitstreamError,
     H265NalKind,
@@ -38,7 +39,6 @@ from kilocam.media.bitstream import (
     split_annex_b,
     split_avcc,
 )
-from kilocam.core import ConfigError
 from kilocam.media.codecs.codec_config import h264_parameter_sets
 from kilocam.media.codecs.file_transcoder import VideoEncoding, VideoWriter, add_aac, transcode
 

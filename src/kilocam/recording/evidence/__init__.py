@@ -6,7 +6,14 @@ Never does: read the footage log; decide who may see a case.
 Start reading at: `cases.py`.
 """
 
-from kilocam.recording.evidence.cases import Case, CaseEvent, CaseNote, KeptClip, ShareLink, StoredFile
+from kilocam.recording.evidence.cases import (
+    Case,
+    CaseEvent,
+    CaseNote,
+    KeptClip,
+    ShareLink,
+    StoredFile,
+)
 from kilocam.recording.evidence.clip_copies import ClipCopies, ClipUnavailable
 from kilocam.recording.evidence.clip_files import ClipFiles, copy_clips
 from kilocam.recording.evidence.clip_stores import (

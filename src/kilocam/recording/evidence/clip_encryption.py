@@ -4,8 +4,6 @@ import asyncio
 from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing
 
-from kilocam.recording.evidence.cases import StoredFile
-from kilocam.recording.evidence.clip_copies import ClipUnavailable
 from kilocam.fleet import DecryptionFailed, FootageKeys
 from kilocam.fleet.keys.blob_encryption import (
     BLOB_OVERHEAD,
@@ -13,6 +11,8 @@ from kilocam.fleet.keys.blob_encryption import (
     encrypt_blob,
     is_encrypted_blob,
 )
+from kilocam.recording.evidence.cases import StoredFile
+from kilocam.recording.evidence.clip_copies import ClipUnavailable
 
 _PART_BYTES = 256 << 10
 """Plain bytes in each blob but the last; part of the stored format."""

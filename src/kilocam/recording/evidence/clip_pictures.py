@@ -3,9 +3,9 @@
 import asyncio
 
 from kilocam.core.cache import Cache
+from kilocam.media.codecs.clip_picture import take_clip_picture
 from kilocam.recording.evidence.cases import Case, KeptClip
 from kilocam.recording.evidence.clip_files import ClipFiles
-from kilocam.media.codecs.clip_picture import take_clip_picture
 
 _HEAD_BYTES = 16 << 20
 _WIDTH = 640

@@ -7,10 +7,10 @@ from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing
 from dataclasses import dataclass
 
+from kilocam.core.operations import NextStep, OperationRun
 from kilocam.recording.evidence.cases import StoredFile
 from kilocam.recording.evidence.clip_copies import ClipUnavailable
 from kilocam.recording.evidence.clip_files import ClipFiles
-from kilocam.core.operations import NextStep, OperationRun
 
 _log = logging.getLogger(__name__)
 

@@ -10,8 +10,8 @@ from itertools import groupby
 from pathlib import Path
 
 from kilocam.core import KilocamError
-from kilocam.recording.evidence.cases import Case
 from kilocam.fleet import DocumentStore
+from kilocam.recording.evidence.cases import Case
 
 _EARLIER_CLIPS = f"*.{'[0-9a-f]' * 16}.mp4"
 _log = logging.getLogger(__name__)

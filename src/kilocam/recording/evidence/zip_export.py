@@ -12,11 +12,11 @@ from importlib.resources import files
 from typing_extensions import override
 
 from kilocam.core.languages import use_language
+from kilocam.fleet import Keyring
 from kilocam.recording.evidence.clip_files import ClipFiles
 from kilocam.recording.evidence.clip_pictures import ClipPictures
 from kilocam.recording.evidence.report import Handover, write_readme, write_report
 from kilocam.recording.evidence.signing import derive_signing_keys
-from kilocam.fleet import Keyring
 
 
 class _Pipe(io.BytesIO):
@@ -71,7 +71,9 @@ class CaseExporter:
                 "README.txt": write_readme(key.fingerprint).encode(),
                 "report.html": write_report(handover, pictures, key.fingerprint).encode(),
                 "case.json": handover.description.encode(),
-                "verify.py": files("kilocam.recording.evidence").joinpath("verifier.py").read_bytes(),
+                "verify.py": files("kilocam.recording.evidence")
+                .joinpath("verifier.py")
+                .read_bytes(),
                 "public-key.pem": key.public_key(),
             }
         hashes = {clip.file_name: clip.sha256 for clip in handover.case.clips}

@@ -20,7 +20,13 @@ from kilocam.core import CameraKey, CameraSession, ConfigError, Piece, check_id
 from kilocam.core.types.sub_streams import SUB_STREAM_SUFFIX
 from kilocam.recording.footage_server.errors import InvalidResponseError, RequestRefusedError
 from kilocam.recording.log import DiskStatus, IndexEntry, LogStatus, UnsealedFile, UnsealedFileList
-from kilocam.recording.log.format import HeaderTemplate, PackedSession, RecordKind, pack_piece, pack_record
+from kilocam.recording.log.format import (
+    HeaderTemplate,
+    PackedSession,
+    RecordKind,
+    pack_piece,
+    pack_record,
+)
 from kilocam.recording.log.read.batch_reader import CameraRange, UnsealedEntries
 
 LINE_LIMIT = 64 << 10

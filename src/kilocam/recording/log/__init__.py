@@ -20,11 +20,21 @@ from kilocam.recording.log.maintain.footage_transfer import (
     tolerated_ahead_us,
 )
 from kilocam.recording.log.maintain.retention_clock import BootTimeClock, RetentionClock
-from kilocam.recording.log.maintain.retention_policy import EventTimes, RetentionPolicy, plan_rewrite
+from kilocam.recording.log.maintain.retention_policy import (
+    EventTimes,
+    RetentionPolicy,
+    plan_rewrite,
+)
 from kilocam.recording.log.maintain.rewrite import origin_of, read_contents, rewrite_file
 from kilocam.recording.log.maintain.storage_usage import StorageUsage
 from kilocam.recording.log.maintain.thinner import Thinner
-from kilocam.recording.log.maintain.verify import Damage, FileOk, RecordLine, list_records, verify_files
+from kilocam.recording.log.maintain.verify import (
+    Damage,
+    FileOk,
+    RecordLine,
+    list_records,
+    verify_files,
+)
 from kilocam.recording.log.options import LogOptions
 from kilocam.recording.log.read.archive import Archive, PieceRef
 from kilocam.recording.log.read.replay import replay

@@ -8,7 +8,7 @@
  * tests/property/recording/log/test_compiled_records.py compares the files that they write.
  * docs/reference/log-format.md has the bytes.
  */
-#include "../core/compiled.h"
+#include "../../core/compiled.h"
 
 #define MAX_TIME (1LL << 61) /* the sum of two times does not overflow */
 #define MAX_PAYLOAD_BYTES (1 << 30)

@@ -34,7 +34,12 @@ from kilocam.recording.log.index import compiled_records
 from kilocam.recording.log.maintain.retention import Retention
 from kilocam.recording.log.maintain.retention_clock import BootTimeClock
 from kilocam.recording.log.options import LogOptions
-from kilocam.recording.log.unsealed_files import DiskStatus, LogStatus, UnsealedFile, UnsealedFileList
+from kilocam.recording.log.unsealed_files import (
+    DiskStatus,
+    LogStatus,
+    UnsealedFile,
+    UnsealedFileList,
+)
 from kilocam.recording.log.write.disk_writer import DiskWriter
 from kilocam.recording.log.write.disk_writer_pool import DiskWriterPool
 from kilocam.recording.log.write.recovery import RecoveryResult

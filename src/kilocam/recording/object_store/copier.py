@@ -8,11 +8,6 @@ from dataclasses import dataclass, field, replace
 
 from kilocam.core import Clock
 from kilocam.core.erasure_list import NO_ERASURES, ErasureList
-from kilocam.recording.object_store.catalogue.describe import describe, identity_of
-from kilocam.recording.object_store.catalogue.format import Identity, PageRef, StoredFile
-from kilocam.recording.object_store.catalogue.writer import CatalogueWriter
-from kilocam.recording.object_store.excerpt import RecordFollower, memory_file, write_excerpt
-from kilocam.recording.object_store.parts import PART_BYTES
 from kilocam.recording.log import FormatError
 from kilocam.recording.log.file_names import FileName
 from kilocam.recording.log.format import RecordKind
@@ -20,6 +15,11 @@ from kilocam.recording.log.index import entry_of
 from kilocam.recording.log.read.erased import is_erased
 from kilocam.recording.log.read.file_listing import LogFile
 from kilocam.recording.log.scan import ScannedRecord
+from kilocam.recording.object_store.catalogue.describe import describe, identity_of
+from kilocam.recording.object_store.catalogue.format import Identity, PageRef, StoredFile
+from kilocam.recording.object_store.catalogue.writer import CatalogueWriter
+from kilocam.recording.object_store.excerpt import RecordFollower, memory_file, write_excerpt
+from kilocam.recording.object_store.parts import PART_BYTES
 
 _MAX_TAIL_BYTES = 2 * PART_BYTES
 _CACHED_FOR_US = 900_000_000

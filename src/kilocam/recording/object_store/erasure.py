@@ -11,6 +11,9 @@ from pathlib import Path
 
 from kilocam.core import CameraKey, Clock
 from kilocam.core.types.erasures import Erasure
+from kilocam.recording.log import FormatError, IndexEntry
+from kilocam.recording.log.erase.disk_eraser import TURN_S, ErasurePass
+from kilocam.recording.log.erase.search import BorderEntries, ErasureSearch
 from kilocam.recording.object_store.catalogue.format import PageRef, Root, StoredFile
 from kilocam.recording.object_store.catalogue.heads import PageHeads
 from kilocam.recording.object_store.catalogue.writer import CatalogueWriter
@@ -19,9 +22,6 @@ from kilocam.recording.object_store.expiry import download_file, replace_stored
 from kilocam.recording.object_store.footage import StoredFootage
 from kilocam.recording.object_store.service import StoreService
 from kilocam.recording.object_store.trial import may_keep_versions
-from kilocam.recording.log import FormatError, IndexEntry
-from kilocam.recording.log.erase.disk_eraser import TURN_S, ErasurePass
-from kilocam.recording.log.erase.search import BorderEntries, ErasureSearch
 
 SILENT_AFTER_US = 90_000_000
 """A machine writes its root every 30 s. After this time another one erases in its folder."""

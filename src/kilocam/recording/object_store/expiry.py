@@ -14,13 +14,6 @@ from pathlib import Path
 from kilocam.core import CameraKey
 from kilocam.core.types.retention_rule import FootageParts
 from kilocam.core.units import DAY_US
-from kilocam.recording.object_store.bucket import Bucket
-from kilocam.recording.object_store.catalogue.describe import describe
-from kilocam.recording.object_store.catalogue.format import PageHead, PageRef, StoredFile, camera_key
-from kilocam.recording.object_store.catalogue.writer import CatalogueWriter
-from kilocam.recording.object_store.errors import ObjectMissing
-from kilocam.recording.object_store.local_files import LocalFiles
-from kilocam.recording.object_store.parts import download, part_keys
 from kilocam.recording.log import FormatError
 from kilocam.recording.log.file_names import FileName, parse_name
 from kilocam.recording.log.maintain.retention_policy import (
@@ -30,6 +23,18 @@ from kilocam.recording.log.maintain.retention_policy import (
     plan_rewrite,
 )
 from kilocam.recording.log.maintain.rewrite import origin_of, read_contents
+from kilocam.recording.object_store.bucket import Bucket
+from kilocam.recording.object_store.catalogue.describe import describe
+from kilocam.recording.object_store.catalogue.format import (
+    PageHead,
+    PageRef,
+    StoredFile,
+    camera_key,
+)
+from kilocam.recording.object_store.catalogue.writer import CatalogueWriter
+from kilocam.recording.object_store.errors import ObjectMissing
+from kilocam.recording.object_store.local_files import LocalFiles
+from kilocam.recording.object_store.parts import download, part_keys
 
 _REWRITES_A_PASS = 8
 """Then deletions come first again."""

@@ -15,15 +15,21 @@ from kilocam.core import CameraKey, Gap, GapCause, Span
 from kilocam.core.background import start_in_thread
 from kilocam.core.cache import Cache
 from kilocam.core.settings import StorageSettings
+from kilocam.recording.log import CameraEntries, FormatError, IndexEntry, SourceEntries
+from kilocam.recording.log.format import RecordKind, unpack_header
+from kilocam.recording.log.index import FOOTER_LENGTH, IndexHead, unpack_entries
 from kilocam.recording.object_store.bucket import Bucket
-from kilocam.recording.object_store.catalogue.format import PageHead, PageRef, Root, StoredFile, camera_key
+from kilocam.recording.object_store.catalogue.format import (
+    PageHead,
+    PageRef,
+    Root,
+    StoredFile,
+    camera_key,
+)
 from kilocam.recording.object_store.catalogue.heads import PageHeads
 from kilocam.recording.object_store.catalogue.reader import CatalogueReader
 from kilocam.recording.object_store.errors import ObjectMissing, ObjectStoreError
 from kilocam.recording.object_store.parts import read_ranges
-from kilocam.recording.log import CameraEntries, FormatError, IndexEntry, SourceEntries
-from kilocam.recording.log.format import RecordKind, unpack_header
-from kilocam.recording.log.index import FOOTER_LENGTH, IndexHead, unpack_entries
 
 READ_TIMEOUT_S = 10.0
 _SMALL_INDEX_BYTES = 256 << 10

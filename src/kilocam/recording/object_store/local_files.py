@@ -13,12 +13,12 @@ from kilocam.core import Clock
 from kilocam.core.erasure_list import NO_ERASURES, ErasureList
 from kilocam.core.files import write_atomic
 from kilocam.core.units import format_time
-from kilocam.recording.object_store.catalogue.format import Identity
-from kilocam.recording.object_store.catalogue.reader import MAX_AGE_S
 from kilocam.recording.log.copy_marks import add_mark, list_marks, remove_mark
 from kilocam.recording.log.file_names import FileName
 from kilocam.recording.log.read.erased import has_erased
 from kilocam.recording.log.read.file_listing import LogFile, StorageDirectory
+from kilocam.recording.object_store.catalogue.format import Identity
+from kilocam.recording.object_store.catalogue.reader import MAX_AGE_S
 
 MARK_DELAY_US = int(2 * MAX_AGE_S * 1e6)
 """A local file may go only after all readers have learnt of its copy."""

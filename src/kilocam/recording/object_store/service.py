@@ -18,6 +18,9 @@ from kilocam.core.erasure_list import NO_ERASURES, ErasureList
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import StorageSettings
 from kilocam.core.units import HOUR_US
+from kilocam.recording.log import RetentionClock
+from kilocam.recording.log.file_names import FileName
+from kilocam.recording.log.maintain.retention_policy import RetentionPolicy
 from kilocam.recording.object_store.bucket import Bucket
 from kilocam.recording.object_store.catalogue.format import FOOTAGE, ROOTS, PageRef, Root
 from kilocam.recording.object_store.catalogue.heads import PageHeads
@@ -33,9 +36,6 @@ from kilocam.recording.object_store.errors import (
 from kilocam.recording.object_store.expiry import StoredExpiry, Thinning
 from kilocam.recording.object_store.health import CopyHealth
 from kilocam.recording.object_store.local_files import Backlog, LocalFiles
-from kilocam.recording.log import RetentionClock
-from kilocam.recording.log.file_names import FileName
-from kilocam.recording.log.maintain.retention_policy import RetentionPolicy
 
 GONE_AFTER_US = HOUR_US
 """Then another machine applies the rules to the files of a silent one. Clocks differ by less."""

@@ -29,7 +29,13 @@ from kilocam.recording.playback.live_fragments import LiveFragment, LiveInit, Li
 from kilocam.recording.playback.playable_tracks import playable_tracks
 from kilocam.recording.playback.segment_muxer import SegmentMuxer, init_name, make_init
 from kilocam.recording.playback.segmenter import Segment, SegmentName, SegmentPlan
-from kilocam.recording.playback.service import UNMASKED_VIEW, ClipStream, Jpeg, Playback, masked_view
+from kilocam.recording.playback.service import (
+    UNMASKED_VIEW,
+    ClipStream,
+    Jpeg,
+    Playback,
+    masked_view,
+)
 from kilocam.recording.playback.signed_urls import MediaUrlKeys, sign_media_url, verify_media_url
 from kilocam.recording.playback.snapshot import first_picture, snapshot
 from kilocam.recording.playback.timeline import FootageTimeline, footage

@@ -10,12 +10,12 @@ from dataclasses import dataclass
 
 from kilocam.core import CameraSession, Piece
 from kilocam.media.codecs import UNALTERED_VIEW, FootageReader, ViewOptions
+from kilocam.media.rtsp import AccessUnit, AccessUnitReader
 from kilocam.recording.playback.audio_formats import AudioUse
 from kilocam.recording.playback.browser_transcoding import BrowserTranscoder, TranscoderPool
 from kilocam.recording.playback.errors import NotPlayable
 from kilocam.recording.playback.footage_source import pieces_have_break
 from kilocam.recording.playback.playable_tracks import playable_tracks
-from kilocam.media.rtsp import AccessUnit, AccessUnitReader
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -2,8 +2,8 @@
 
 from enum import Enum
 
-from kilocam.media.bitstream import parse_audio_config
 from kilocam.core import Track
+from kilocam.media.bitstream import parse_audio_config
 from kilocam.media.codecs import (
     AAC_FRAME,
     AacFormat,

@@ -9,9 +9,9 @@ from dataclasses import replace
 
 from kilocam.core import CameraKey, CameraSession, GapCause
 from kilocam.core.cache import Cache
+from kilocam.media.rtsp import SYNC_PERIOD_US, SYNC_WINDOW_US, AvSync, measure_av_sync
 from kilocam.recording.playback.footage_source import FootageSource
 from kilocam.recording.playback.playable_tracks import playable_tracks
-from kilocam.media.rtsp import SYNC_PERIOD_US, SYNC_WINDOW_US, AvSync, measure_av_sync
 
 _MAX_CACHED = 4096
 _LEAP_S = 0.5

@@ -25,11 +25,11 @@ from kilocam.media.codecs import (
     picture_size,
     shown_size,
 )
+from kilocam.media.rtsp import AccessUnit, UnitKind
 from kilocam.recording.playback.audio_formats import AudioUse, becomes_aac, sent_audio_format
 from kilocam.recording.playback.errors import Busy
 from kilocam.recording.playback.playable_tracks import PlayableTracks, recorded_format
 from kilocam.recording.playback.start_points import StartPoints, is_browser_start
-from kilocam.media.rtsp import AccessUnit, UnitKind
 
 TRANSCODER_CAPACITY = float(max(2, len(os.sched_getaffinity(0))))
 """Cameras of 1920x1080 or more that can be transcoded at once. Smaller ones count less."""

@@ -8,8 +8,13 @@ from operator import attrgetter
 from kilocam.core.types.footage import MAX_PAUSE_US
 from kilocam.core.types.late_footage import IMPORT_EPOCH
 from kilocam.media.codecs import Mp4AudioFormat, PcmFormat, PictureFormat, ViewOptions
+from kilocam.recording.log.read.archive import LISTED_US
 from kilocam.recording.playback.access_units import TimedAccessUnitReader
-from kilocam.recording.playback.audio_formats import AudioUse, audio_format_for, audio_transcoding_note
+from kilocam.recording.playback.audio_formats import (
+    AudioUse,
+    audio_format_for,
+    audio_transcoding_note,
+)
 from kilocam.recording.playback.errors import PlaybackError
 from kilocam.recording.playback.footage_cache import FootageCache, FootageRange
 from kilocam.recording.playback.footage_source import FootageSource
@@ -27,7 +32,6 @@ from kilocam.recording.playback.playable_tracks import (
     playable_tracks,
     reorder_depth,
 )
-from kilocam.recording.log.read.archive import LISTED_US
 
 _REORDER_US = 1_000_000
 _ONCE_UNMARKED = frozenset({"jpeg", "mp4v-es"})

@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 from kilocam.core import CameraKey, CameraSession, Gap, Piece, PieceFlag, Span, Track
 from kilocam.core.cache import Cache
-from kilocam.recording.playback.footage_source import DISCONTINUITY, FootageSource
 from kilocam.recording.log import PieceRef
+from kilocam.recording.playback.footage_source import DISCONTINUITY, FootageSource
 
 _BREAK = PieceFlag.DISCONTINUITY | PieceFlag.LOST
 _HEADER = struct.Struct(">xBHII")

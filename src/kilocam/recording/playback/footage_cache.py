@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from kilocam.core import CameraKey
 from kilocam.core.erasure_list import NO_ERASURES
 from kilocam.media.codecs import UNALTERED_VIEW, ViewOptions
+from kilocam.recording.log import Archive
 from kilocam.recording.playback.av_sync_cache import AvSyncCache
 from kilocam.recording.playback.browser_transcoding import TranscoderPool
 from kilocam.recording.playback.discontinuity_filter import DiscontinuityFilter
@@ -13,7 +14,6 @@ from kilocam.recording.playback.footage_source import FootageSource
 from kilocam.recording.playback.keyframe_index import KeyframeIndex
 from kilocam.recording.playback.segment_muxer import SegmentMuxer
 from kilocam.recording.playback.segmenter import Segmenter
-from kilocam.recording.log import Archive
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -19,6 +19,9 @@ from kilocam.media.codecs import (
     timestamp_at,
     transcoded_format,
 )
+from kilocam.media.rtsp import AccessUnit, AccessUnitReader
+from kilocam.recording.log import PieceRef
+from kilocam.recording.log.gop_tracker import MAX_PLAYED_GOP_US
 from kilocam.recording.playback.audio_formats import AudioUse
 from kilocam.recording.playback.errors import NotPlayable
 from kilocam.recording.playback.footage_source import MAX_JITTER_US, FootageSource, has_break
@@ -29,9 +32,6 @@ from kilocam.recording.playback.playable_tracks import (
     recorded_format,
 )
 from kilocam.recording.playback.start_points import StartPoints, is_browser_start
-from kilocam.recording.log import PieceRef
-from kilocam.recording.log.gop_tracker import MAX_PLAYED_GOP_US
-from kilocam.media.rtsp import AccessUnit, AccessUnitReader
 
 GOP_SEARCH_US = 90_000_000
 """How far to search for a key frame at first. Some cameras send one a minute to save bit rate."""

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import lru_cache
 
+from kilocam.core import CameraSession, Track
 from kilocam.media.bitstream import (
     BitstreamError,
     H264NalKind,
@@ -18,7 +19,6 @@ from kilocam.media.bitstream import (
     parse_mpeg4_layer,
     player_sps,
 )
-from kilocam.core import CameraSession, Track
 from kilocam.media.codecs import (
     AacFormat,
     H264Format,
@@ -30,8 +30,6 @@ from kilocam.media.codecs import (
     h264_format,
     rtp_picture_format,
 )
-from kilocam.recording.playback.audio_formats import AudioUse, audio_format_for, sent_audio_format
-from kilocam.recording.playback.errors import NotPlayable
 from kilocam.media.rtsp import (
     AccessUnit,
     UnitKind,
@@ -39,6 +37,8 @@ from kilocam.media.rtsp import (
     sprop_parameter_sets,
 )
 from kilocam.media.rtsp.depacketize_mpeg4 import mpeg4_parameter_sets
+from kilocam.recording.playback.audio_formats import AudioUse, audio_format_for, sent_audio_format
+from kilocam.recording.playback.errors import NotPlayable
 
 VIDEO_TRACK_ID, AUDIO_TRACK_ID = 1, 2
 MAX_REORDER_DEPTH = 16

@@ -7,9 +7,17 @@ one session in which media time continues without a break.
 from bisect import insort
 from collections import deque
 
-from kilocam.media.bitstream import H264NalKind, h264_nal_kind, join_avcc, player_sps
 from kilocam.core import Track
-from kilocam.media.codecs import AacFormat, H264Format, OpusFormat, PictureFormat, Sample, silent_frame
+from kilocam.media.bitstream import H264NalKind, h264_nal_kind, join_avcc, player_sps
+from kilocam.media.codecs import (
+    AacFormat,
+    H264Format,
+    OpusFormat,
+    PictureFormat,
+    Sample,
+    silent_frame,
+)
+from kilocam.media.rtsp import AccessUnit, UnitKind
 from kilocam.recording.playback.audio_formats import AudioUse, audio_format_for, frame_ticks
 from kilocam.recording.playback.playable_tracks import (
     AUDIO_TRACK_ID,
@@ -18,7 +26,6 @@ from kilocam.recording.playback.playable_tracks import (
     parameter_sets_of,
     reorder_depth,
 )
-from kilocam.media.rtsp import AccessUnit, UnitKind
 
 _MAX_SILENT_FRAMES = 4096
 """Longest gap that is filled with silence: 87 s at 48 kHz. A longer gap stays."""

@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from itertools import takewhile
 
-from kilocam.media.bitstream import BitstreamError, parse_avc_config, parse_h265_config
 from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag
 from kilocam.core.cache import Cache
+from kilocam.media.bitstream import BitstreamError, parse_avc_config, parse_h265_config
 from kilocam.media.codecs import (
     UNALTERED_VIEW,
     FootageReader,
@@ -27,16 +27,6 @@ from kilocam.media.codecs import (
     mp4_audio_format,
     timestamp_at,
 )
-from kilocam.recording.playback.audio_formats import AudioUse, becomes_aac, frame_ticks
-from kilocam.recording.playback.av_sync_cache import AvSyncCache
-from kilocam.recording.playback.browser_transcoding import BrowserTranscoder, TranscoderPool
-from kilocam.recording.playback.errors import NoSuchSegment
-from kilocam.recording.playback.footage_source import FootageSource, pieces_have_break
-from kilocam.recording.playback.keyframe_index import keyframe_timestamp
-from kilocam.recording.playback.playable_tracks import keyframe_format, media_tracks, playable_tracks
-from kilocam.recording.playback.sample_builder import VideoSampleBuilder, audio_sample_builder
-from kilocam.recording.playback.segmenter import Segment, SegmentName
-from kilocam.recording.playback.signed_urls import decode_base64url, encode_base64url
 from kilocam.media.rtsp import (
     AccessUnit,
     AccessUnitReader,
@@ -46,6 +36,20 @@ from kilocam.media.rtsp import (
     TrackLike,
     depacketizer_for,
 )
+from kilocam.recording.playback.audio_formats import AudioUse, becomes_aac, frame_ticks
+from kilocam.recording.playback.av_sync_cache import AvSyncCache
+from kilocam.recording.playback.browser_transcoding import BrowserTranscoder, TranscoderPool
+from kilocam.recording.playback.errors import NoSuchSegment
+from kilocam.recording.playback.footage_source import FootageSource, pieces_have_break
+from kilocam.recording.playback.keyframe_index import keyframe_timestamp
+from kilocam.recording.playback.playable_tracks import (
+    keyframe_format,
+    media_tracks,
+    playable_tracks,
+)
+from kilocam.recording.playback.sample_builder import VideoSampleBuilder, audio_sample_builder
+from kilocam.recording.playback.segmenter import Segment, SegmentName
+from kilocam.recording.playback.signed_urls import decode_base64url, encode_base64url
 
 _AROUND_US = 3_000_000
 """The pieces with a segment's first and last moment begin within this time of them."""

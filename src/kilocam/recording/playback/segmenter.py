@@ -12,6 +12,8 @@ from itertools import islice
 
 from kilocam.core import CameraKey, CameraSession
 from kilocam.media.codecs import UNALTERED_VIEW, Mp4AudioFormat, PictureFormat, ViewOptions
+from kilocam.recording.log.gop_tracker import MAX_PLAYED_GOP_US
+from kilocam.recording.log.read.archive import LISTED_US
 from kilocam.recording.playback.audio_formats import AudioUse, becomes_aac
 from kilocam.recording.playback.errors import NoSuchSegment
 from kilocam.recording.playback.footage_source import FootageSource
@@ -25,8 +27,6 @@ from kilocam.recording.playback.keyframe_index import (
     played_format,
 )
 from kilocam.recording.playback.playable_tracks import playable_tracks, session_audio_format
-from kilocam.recording.log.gop_tracker import MAX_PLAYED_GOP_US
-from kilocam.recording.log.read.archive import LISTED_US
 
 CLOSED_US = 15_000_000
 """A run has ended if no piece came for this time."""

@@ -29,6 +29,7 @@ from kilocam.media.codecs import (
     crop_object,
     open_video_decoder,
 )
+from kilocam.recording.log.gop_tracker import MAX_PLAYED_GOP_US
 from kilocam.recording.playback.browser_transcoding import TranscoderPool
 from kilocam.recording.playback.clip import Clip, ClipProgress, clip
 from kilocam.recording.playback.clip_file import ClipFile, ClipFileCache, write_clip
@@ -53,7 +54,6 @@ from kilocam.recording.playback.timelapse import timelapse
 from kilocam.recording.playback.timeline import FootageTimeline, footage, newest_moment
 from kilocam.recording.playback.webrtc_sessions import AccessCheck, WebRtcSessions
 from kilocam.recording.playback.worker_threads import PlaybackLimits, WorkerThreads
-from kilocam.recording.log.gop_tracker import MAX_PLAYED_GOP_US
 
 MaskLookup = Callable[[CameraKey], Awaitable[Redactions]]
 """Gives a camera's current masks and redactions."""

@@ -10,6 +10,7 @@ from itertools import islice, takewhile
 
 from kilocam.core import CameraSession
 from kilocam.media.codecs import AnyAudioFormat, PictureFormat, Sample
+from kilocam.media.rtsp import AvSync
 from kilocam.recording.playback.access_units import TimedAccessUnit
 from kilocam.recording.playback.audio_formats import AudioUse, audio_format_for
 from kilocam.recording.playback.av_sync_cache import AvSyncCache
@@ -25,7 +26,6 @@ from kilocam.recording.playback.sample_builder import (
     VideoSampleBuilder,
     audio_sample_builder,
 )
-from kilocam.media.rtsp import AvSync
 
 _MAX_WAITING_AUDIO = 256
 """Audio frames that may wait for their run's first picture: 5 s."""

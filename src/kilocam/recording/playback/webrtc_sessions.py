@@ -15,9 +15,20 @@ from typing import TYPE_CHECKING, Any
 from kilocam.core import CameraKey, KilocamError
 from kilocam.core.background import cancel_tasks
 from kilocam.media.codecs import UNALTERED_VIEW, MediaError, ViewOptions
-from kilocam.recording.playback.errors import Busy, NoSuchSession, NotPlayable, OfferRefused, PlaybackError
+from kilocam.recording.playback.errors import (
+    Busy,
+    NoSuchSession,
+    NotPlayable,
+    OfferRefused,
+    PlaybackError,
+)
 from kilocam.recording.playback.live_broadcaster import LiveBroadcaster
-from kilocam.recording.playback.live_fragments import LiveFragment, LiveInit, LiveMessage, ViewerFormat
+from kilocam.recording.playback.live_fragments import (
+    LiveFragment,
+    LiveInit,
+    LiveMessage,
+    ViewerFormat,
+)
 from kilocam.recording.playback.playable_tracks import VIDEO_TRACK_ID
 
 if TYPE_CHECKING:

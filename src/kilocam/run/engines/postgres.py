@@ -29,11 +29,11 @@ from pathlib import Path
 from blake3 import blake3
 
 from kilocam.core import ConfigError, KilocamError
+from kilocam.core.database import ADMIN, LoginRefused, ping, scram_verifier, socket_url
 from kilocam.core.files import sync_directory, write_atomic
 from kilocam.core.machine.limits import MachineLimits, machine_limits
 from kilocam.core.machine.resources import machine_cores, machine_memory
 from kilocam.core.settings import Settings
-from kilocam.core.database import ADMIN, LoginRefused, ping, scram_verifier, socket_url
 from kilocam.run.engines.postgres_settings import settings
 from kilocam.run.engines.service_user import (
     ENV,

@@ -14,8 +14,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from kilocam.core import KilocamError
-from kilocam.core.machine.process_progress import ProgressDeadline
 from kilocam.core.database import DatabaseUnavailable
+from kilocam.core.machine.process_progress import ProgressDeadline
 from kilocam.run.engines.postgres import EmbeddedPostgres
 
 _FILES, _CHANGES = "base.tar.gz", "pg_wal.tar.gz"

@@ -10,9 +10,14 @@ from typing import TYPE_CHECKING
 
 from kilocam.core import CameraKey
 from kilocam.fleet import KeyUse
-from kilocam.recording.footage_server import CameraFollower, FollowPieces, FootageClient, UnsealedFileClient
-from kilocam.run.installation.installation import Installation
+from kilocam.recording.footage_server import (
+    CameraFollower,
+    FollowPieces,
+    FootageClient,
+    UnsealedFileClient,
+)
 from kilocam.recording.log import Archive, RecordSource
+from kilocam.run.installation.installation import Installation
 
 if TYPE_CHECKING:
     from kilocam.recording.footage_server.network import MachineTls, MachineWatcher

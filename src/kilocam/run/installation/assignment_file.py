@@ -14,6 +14,8 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from kilocam.cameras.ingest import CameraSpec
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import CameraKey, ConfigError
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import CameraSettings
@@ -21,8 +23,6 @@ from kilocam.core.types.camera_address import CameraHosts, connected_hosts
 from kilocam.core.types.camera_options import DEFAULT_OPTIONS, CameraOptions, Transport
 from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.fleet import AddressCipher, DecryptionFailed
-from kilocam.cameras.ingest import CameraSpec
-from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 
 FORMAT = 1
 POLL_S = 0.5

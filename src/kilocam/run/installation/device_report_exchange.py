@@ -8,8 +8,8 @@ from functools import cache
 
 from pydantic import TypeAdapter, ValidationError
 
-from kilocam.core.bus import Bus
 from kilocam.core import CameraKey
+from kilocam.core.bus import Bus
 from kilocam.core.types.device_reports import REPORT_EVERY_S, DeviceReport, DeviceReports
 
 _TOPIC = "devices"

@@ -9,8 +9,8 @@ import hmac
 import logging
 from contextlib import suppress
 
-from kilocam.core.files import write_atomic
 from kilocam.core.database import SYSTEM
+from kilocam.core.files import write_atomic
 from kilocam.fleet import FleetConflict, FleetError, KeyUse, Role, TokenStore
 from kilocam.fleet.tokens import token_text
 from kilocam.run.installation.installation import Installation

@@ -18,8 +18,6 @@ from collections.abc import Iterator
 from functools import cached_property
 from typing import BinaryIO
 
-from kilocam.core import CameraKey, CameraSession, ConfigError, KilocamError, Piece, now_us
-from kilocam.core.machine.resources import die_first_without_memory
 from kilocam.cameras.importing.batch import ImportBatch
 from kilocam.cameras.importing.errors import ImportingError, ImportUnavailable, VideoRefused
 from kilocam.cameras.importing.file_pieces import FilePieces
@@ -34,13 +32,15 @@ from kilocam.cameras.importing.messages import (
 )
 from kilocam.cameras.importing.shifted_copy import ShiftedCopy
 from kilocam.cameras.importing.stored_times import StoredTimes, find_stored
-from kilocam.run.installation.archives import open_archive
-from kilocam.run.installation.imports import import_space, upload_folder
-from kilocam.run.installation.installation import Installation
+from kilocam.core import CameraKey, CameraSession, ConfigError, KilocamError, Piece, now_us
+from kilocam.core.machine.resources import die_first_without_memory
+from kilocam.events.retention.rule_file import RetentionRuleFile
 from kilocam.media.codecs import VideoFileError, describe_video_file
 from kilocam.recording.log import Archive, DiskIdentities, LateFootageWriter
 from kilocam.recording.log.late_writer import IMPORT_FILES
-from kilocam.events.retention.rule_file import RetentionRuleFile
+from kilocam.run.installation.archives import open_archive
+from kilocam.run.installation.imports import import_space, upload_folder
+from kilocam.run.installation.installation import Installation
 
 _MAX_MEMORY_BYTES = 4 << 30
 _MAX_SILENT_CPU_S = 120

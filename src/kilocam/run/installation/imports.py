@@ -7,9 +7,6 @@ from contextlib import AsyncExitStack, suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from kilocam.core import ConfigError
-from kilocam.core.background import cancel_tasks
-from kilocam.fleet import KeyUse
 from kilocam.cameras.importing.client import ImportClient
 from kilocam.cameras.importing.errors import ImportUnavailable
 from kilocam.cameras.importing.free_space import ImportSpace
@@ -17,10 +14,13 @@ from kilocam.cameras.importing.host import ImportHost
 from kilocam.cameras.importing.messages import HostAnswer, HostRequest
 from kilocam.cameras.importing.uploads import UploadFolder
 from kilocam.cameras.importing.workers import ImportWorkers
+from kilocam.core import ConfigError
+from kilocam.core.background import cancel_tasks
+from kilocam.events.retention.rule_file import RetentionRuleFile
+from kilocam.fleet import KeyUse
+from kilocam.recording.log import DiskIdentities
 from kilocam.run.installation.archives import watch_machines
 from kilocam.run.installation.installation import Installation
-from kilocam.recording.log import DiskIdentities
-from kilocam.events.retention.rule_file import RetentionRuleFile
 
 if TYPE_CHECKING:
     from kilocam.recording.footage_server.network import RemoteMachine

@@ -10,27 +10,34 @@ from functools import cached_property
 from pathlib import Path
 
 from kilocam.core.data_dir import DataDir
+from kilocam.core.database import (
+    ADMIN,
+    HOME,
+    DatabaseSecrets,
+    MigrationPackage,
+    Shard,
+    last_migrations,
+)
 from kilocam.core.erasure_list import ErasureList
 from kilocam.core.machine.limits import MachineLimits, machine_limits
 from kilocam.core.machine.resources import machine_cores, machine_memory
 from kilocam.core.machine_list import KnownMachine, read_machines
 from kilocam.core.settings import Settings, StorageSettings
 from kilocam.core.settings.machine import DatabaseSettings, ShardSettings
-from kilocam.core.database import ADMIN, HOME, DatabaseSecrets, MigrationPackage, Shard, last_migrations
-from kilocam.run.engines.postgres import EmbeddedPostgres
 from kilocam.fleet import FootageKeys, Keyring, KeyUse
-from kilocam.run.installation.local_machine import machine_name
 from kilocam.recording.log import RecordCipher
+from kilocam.run.engines.postgres import EmbeddedPostgres
+from kilocam.run.installation.local_machine import machine_name
 
 FLEET_MIGRATIONS = MigrationPackage("fleet")
 EVENTS_MIGRATIONS = MigrationPackage("events", recorded_as="insight")
-OUTPUTS_MIGRATIONS = MigrationPackage("outputs", recorded_as="streams")
+OUTPUTS_MIGRATIONS = MigrationPackage("alerts.outputs", recorded_as="streams")
 MIGRATION_PACKAGES = (
     FLEET_MIGRATIONS,
     EVENTS_MIGRATIONS,
     OUTPUTS_MIGRATIONS,
-    MigrationPackage("notifications"),
-    MigrationPackage("evidence"),
+    MigrationPackage("alerts.notifications", recorded_as="notifications"),
+    MigrationPackage("recording.evidence", recorded_as="evidence"),
 )
 """Packages with database tables, in the order of their migrations."""
 RECORDER_NAME = "recorder-0"

@@ -5,8 +5,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 
 from kilocam.core.database import ControlDatabase, DatabaseError, PoolLimits, TenantDatabase
-from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.events.retention.erasure_copy import ErasureCopy, ErasurePlace
+from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 
 _LIMITS = PoolLimits(connections=1)
 _CATCH_UP_S = 2.0

@@ -4,8 +4,8 @@ import sys
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
 
-from kilocam.core.bus import Bus, BusTarget, Schema
 from kilocam.core import CameraKey, GopRef, GopRefs
+from kilocam.core.bus import Bus, BusTarget, Schema
 from kilocam.events import EventChange
 from kilocam.run.supervisor.role_process import RoleProcess
 

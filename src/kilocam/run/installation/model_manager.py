@@ -18,19 +18,19 @@ from typing import Self
 from pydantic import TypeAdapter, ValidationError
 
 from kilocam.analysis import model_catalogue
+from kilocam.analysis.model_catalogue.entries import CATALOGUE
+from kilocam.analysis.model_catalogue.installer import ModelInstaller
+from kilocam.analysis.model_catalogue.status import catalogue_status, is_writable
 from kilocam.analysis.models.install_state import InstallFiles
 from kilocam.analysis.models.manifest import is_installed, models_directory
-from kilocam.core.bus import Bus, PeerGroup
 from kilocam.core import KilocamError, now_us
 from kilocam.core.background import cancel_tasks
+from kilocam.core.bus import Bus, PeerGroup
 from kilocam.core.child_process import start_process
 from kilocam.core.failures import task_failure
 from kilocam.core.types.model_states import CatalogueStatus, MachineModels
 from kilocam.fleet import DocumentStore
 from kilocam.run.installation.model_orders import ModelOrder, ModelOrders
-from kilocam.analysis.model_catalogue.entries import CATALOGUE
-from kilocam.analysis.model_catalogue.installer import ModelInstaller
-from kilocam.analysis.model_catalogue.status import catalogue_status, is_writable
 
 _EVERY_S = 1.0
 _CHECK_S = 5.0

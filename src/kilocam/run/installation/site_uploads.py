@@ -17,15 +17,15 @@ from pathlib import Path
 
 from kilocam.core import KilocamError
 from kilocam.core.network.stream_server import StreamServer
+from kilocam.events.retention.rule_file import RetentionRuleFile
 from kilocam.fleet import FleetConflict, InvalidFleetRequest
 from kilocam.fleet.site_cameras import SiteCameraNames
 from kilocam.recording.footage_server.errors import FootageServerError
 from kilocam.recording.footage_server.network import RemoteMachine
 from kilocam.recording.footage_server.network.frames import PREFIX, Frame, read_frame
 from kilocam.recording.footage_server.protocol import decode_line
-from kilocam.run.installation.installation import Installation
 from kilocam.recording.log import FootageImporter, FormatError
-from kilocam.events.retention.rule_file import RetentionRuleFile
+from kilocam.run.installation.installation import Installation
 
 _TIMEOUT_S = 120.0
 """The last part waits for the import of its whole upload."""

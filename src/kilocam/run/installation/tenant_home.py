@@ -7,22 +7,6 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from kilocam.core import CameraKey, now_us
-from kilocam.core.languages import use_language
-from kilocam.core.settings import StreamSettings
-from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.event_attributes import DELIVERED, PACKAGE, TAKEN
-from kilocam.core.types.state_boxes import STALE_US
-from kilocam.core.database import TenantDatabase
-from kilocam.events import Event, EventFilter, EventQueries, stored_labels
-from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
-from kilocam.events.state_boxes.store import StateBoxStore
-from kilocam.events.store.camera_faults import CameraFaultStore
-from kilocam.events.types import AttributeFilter
-from kilocam.fleet import AuditEntry, AuditLog, Fleet
-from kilocam.fleet.linked_sites import SiteDirectory
-from kilocam.fleet.people.directory import PeopleDirectory
-from kilocam.run.installation.installation import Installation
 from kilocam.alerts.notifications import Presence
 from kilocam.alerts.notifications.muted_cameras import load_muted_cameras, set_muted
 from kilocam.alerts.notifications.problems.published import PublishedProblems
@@ -34,6 +18,22 @@ from kilocam.alerts.outputs.home_assistant.interfaces import (
     HomeStateBox,
 )
 from kilocam.alerts.outputs.home_assistant.sensor_states import is_shown
+from kilocam.core import CameraKey, now_us
+from kilocam.core.database import TenantDatabase
+from kilocam.core.languages import use_language
+from kilocam.core.settings import StreamSettings
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.event_attributes import DELIVERED, PACKAGE, TAKEN
+from kilocam.core.types.state_boxes import STALE_US
+from kilocam.events import Event, EventFilter, EventQueries, stored_labels
+from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
+from kilocam.events.state_boxes.store import StateBoxStore
+from kilocam.events.store.camera_faults import CameraFaultStore
+from kilocam.events.types import AttributeFilter
+from kilocam.fleet import AuditEntry, AuditLog, Fleet
+from kilocam.fleet.linked_sites import SiteDirectory
+from kilocam.fleet.people.directory import PeopleDirectory
+from kilocam.run.installation.installation import Installation
 from kilocam.sites.state_reports import ReportedStates
 
 if TYPE_CHECKING:
@@ -201,9 +201,9 @@ class TenantHome:
     def _footage(self) -> "FootageCache":
         """Imports late: only an output with pictures needs decoders and a detector in memory."""
         from kilocam.analysis import RedactionDetector, models_directory
-        from kilocam.run.installation.archives import open_archive
         from kilocam.recording.playback.browser_transcoding import TranscoderPool
         from kilocam.recording.playback.footage_cache import FootageCache
+        from kilocam.run.installation.archives import open_archive
 
         transcoders = TranscoderPool(find=RedactionDetector(models_directory()).find)
         return FootageCache(open_archive(self._installation), transcoders)

@@ -17,12 +17,21 @@ from pathlib import Path
 from typing import Any
 from uuid import UUID, uuid4, uuid5
 
+from kilocam.alerts.outputs import (
+    ChangeSource,
+    Delivery,
+    OutgoingBatch,
+    OutgoingEvent,
+    OutputCursorStore,
+)
+from kilocam.alerts.outputs.errors import OutputRefused
+from kilocam.alerts.outputs.sources import EventChangeSource
 from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay, SystemClock, now_us
+from kilocam.core.database import TenantDatabase
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import EdgeSettings
 from kilocam.core.types.reported_status import IMPORTED_REASON
 from kilocam.core.units import HOUR_US
-from kilocam.core.database import TenantDatabase
 from kilocam.events import (
     ChangeCursor,
     EventQueries,
@@ -32,20 +41,18 @@ from kilocam.events import (
 )
 from kilocam.events.plates.disclosure import LoadPeople, LoadPlates
 from kilocam.events.public_event import site_event_body
+from kilocam.events.retention.rule_file import RetentionRuleFile
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import CameraRuleStore, DocumentStore
 from kilocam.fleet.fleet import load_cameras_without_address
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.fleet.site_cameras import find_last_added_camera, load_switches
+from kilocam.recording.log import Archive, coverage_records
 from kilocam.run.installation.archives import open_archive, watch_machines
 from kilocam.run.installation.camera_status_reader import CameraStatusReader
 from kilocam.run.installation.installation import Installation
-from kilocam.alerts.outputs import ChangeSource, Delivery, OutgoingBatch, OutgoingEvent, OutputCursorStore
-from kilocam.alerts.outputs.errors import OutputRefused
-from kilocam.alerts.outputs.sources import EventChangeSource
-from kilocam.recording.log import Archive, coverage_records
-from kilocam.events.retention.rule_file import RetentionRuleFile
+from kilocam.run.supervisor.role_process import RoleProcess
 from kilocam.sites.central_client import CentralClient
 from kilocam.sites.erasure_deliveries import report_erasures
 from kilocam.sites.gap_reports import FilledGapReporter
@@ -55,7 +62,6 @@ from kilocam.sites.residency import Residency, SendableEventSource
 from kilocam.sites.state_reports import StateReporter
 from kilocam.sites.tunnel_dialler import TunnelDialler
 from kilocam.sites.uplink import CentralEventOutput, CentralFootageOutput, FootageUpload, SiteSync
-from kilocam.run.supervisor.role_process import RoleProcess
 
 _SETTLED_US = 15_000_000
 """An event without a change for this time is finished, or its object stands still."""

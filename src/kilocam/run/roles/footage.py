@@ -9,19 +9,23 @@ import logging
 from contextlib import AsyncExitStack
 from functools import partial
 
-from kilocam.core import RetryDelay
-from kilocam.recording.footage_server import CameraFollower, UnsealedFileClient
-from kilocam.recording.footage_server.network import FootageMapBuilder, MachineServer, MachineWatcher
-from kilocam.recording.footage_server.network.footage_map import FootageMap
-from kilocam.recording.footage_server.network.frames import Frame
 from kilocam.cameras.importing.host import ImportHost
 from kilocam.cameras.importing.messages import HostRequest
+from kilocam.core import RetryDelay
+from kilocam.recording.footage_server import CameraFollower, UnsealedFileClient
+from kilocam.recording.footage_server.network import (
+    FootageMapBuilder,
+    MachineServer,
+    MachineWatcher,
+)
+from kilocam.recording.footage_server.network.footage_map import FootageMap
+from kilocam.recording.footage_server.network.frames import Frame
+from kilocam.recording.log.read.local_files import LocalFiles
 from kilocam.run.installation.archives import machine_tls, recorder_followers, recorder_sockets
 from kilocam.run.installation.imports import open_import_host
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.local_machine import footage_address
 from kilocam.run.installation.site_uploads import upload_receiver
-from kilocam.recording.log.read.local_files import LocalFiles
 from kilocam.run.supervisor.role_process import RoleProcess
 
 _MAP_EVERY_S = 0.5

@@ -7,8 +7,8 @@ import asyncio
 import logging
 import time
 
-from kilocam.core.failures import task_failure
 from kilocam.core.database import ControlDatabase, DatabaseError
+from kilocam.core.failures import task_failure
 from kilocam.fleet import KeyFolder
 from kilocam.fleet.keys.key_exchange import KeyExchange
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation

@@ -10,21 +10,6 @@ import random
 from functools import partial
 
 from kilocam.alerts.matcher import Matcher
-from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.core import Clock, RetryDelay, SystemClock
-from kilocam.core.background import in_background
-from kilocam.core.languages import use_language
-from kilocam.core.settings import StreamSettings
-from kilocam.core.units import DAY_US
-from kilocam.core.database import ControlDatabase, PoolLimits, TenantDatabase
-from kilocam.core.database.exclusive_work import run_exclusively
-from kilocam.events import EventQueries
-from kilocam.fleet import AddressCipher, AuditLog, Fleet
-from kilocam.fleet.people.directory import PeopleDirectory
-from kilocam.fleet.plates.lists import PlateDirectory
-from kilocam.cameras.ingest.tenant_networks import TenantNetworks
-from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
-from kilocam.core.operations import OperationFailed, OperationKind, OperationStore, OperationWorker
 from kilocam.alerts.outputs import (
     ChangeSource,
     Delivery,
@@ -44,6 +29,21 @@ from kilocam.alerts.outputs.stored_outputs import (
     load_announced_outputs,
     load_stored_outputs,
 )
+from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
+from kilocam.core import Clock, RetryDelay, SystemClock
+from kilocam.core.background import in_background
+from kilocam.core.database import ControlDatabase, PoolLimits, TenantDatabase
+from kilocam.core.database.exclusive_work import run_exclusively
+from kilocam.core.languages import use_language
+from kilocam.core.operations import OperationFailed, OperationKind, OperationStore, OperationWorker
+from kilocam.core.settings import StreamSettings
+from kilocam.core.units import DAY_US
+from kilocam.events import EventQueries
+from kilocam.fleet import AddressCipher, AuditLog, Fleet
+from kilocam.fleet.people.directory import PeopleDirectory
+from kilocam.fleet.plates.lists import PlateDirectory
+from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.run.supervisor.role_process import RoleProcess
 
 _REPORT_S = 1.0

@@ -17,16 +17,10 @@ from contextlib import AsyncExitStack, closing
 from functools import partial
 
 from kilocam.core import KilocamError, RetryDelay, now_us
+from kilocam.core.database import SYSTEM, ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.core.failures import current_failures
 from kilocam.core.files import write_atomic
 from kilocam.core.types.erasures import Erasure
-from kilocam.core.database import SYSTEM, ControlDatabase, PoolLimits, TenantDatabase
-from kilocam.fleet import DocumentStore
-from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
-from kilocam.recording.log import DiskIdentities, Thinner
-from kilocam.recording.log.erase.checked_files import CheckedFiles
-from kilocam.recording.log.erase.disk_eraser import DiskEraser
-from kilocam.recording.log.maintain.retention import retention_time
 from kilocam.events.retention.erasure_copy import ErasureStatusFile
 from kilocam.events.retention.event_times import DatabaseEventTimes
 from kilocam.events.retention.report_builder import (
@@ -36,7 +30,13 @@ from kilocam.events.retention.report_builder import (
 )
 from kilocam.events.retention.rule_file import RetentionRuleCopy, RetentionRuleFile
 from kilocam.events.retention.storage_reports import FootageAge, StorageReport
+from kilocam.fleet import DocumentStore
 from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
+from kilocam.recording.log import DiskIdentities, Thinner
+from kilocam.recording.log.erase.checked_files import CheckedFiles
+from kilocam.recording.log.erase.disk_eraser import DiskEraser
+from kilocam.recording.log.maintain.retention import retention_time
+from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.run.supervisor.exec_wrapper import die_with_parent
 from kilocam.run.supervisor.logging_setup import set_up_logging
 

@@ -12,25 +12,25 @@ from pathlib import Path
 
 from kilocam.core import ConfigError, RetryDelay, now_us
 from kilocam.core.background import start_in_thread, wait_for_event
+from kilocam.core.database import SYSTEM, ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.core.metrics import Metrics
 from kilocam.core.retry import backoff
 from kilocam.core.status_file import StatusFile
 from kilocam.core.units import format_size
-from kilocam.core.database import SYSTEM, ControlDatabase, PoolLimits, TenantDatabase
-from kilocam.fleet import AddressCipher, DocumentStore, FleetUnavailable
-from kilocam.run.installation.assignment_file import read_assignment
-from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
-from kilocam.recording.object_store import StoreMachine, StoreService, Thinning
-from kilocam.recording.object_store.erasure import StoreEraser
-from kilocam.recording.log import BootTimeClock, RetentionPolicy
-from kilocam.recording.log.erase.file_erasure import erase_file
-from kilocam.recording.log.maintain.rewrite import rewrite_file
 from kilocam.events.retention.erasure_copy import ErasureStatusFile
 from kilocam.events.retention.event_times import DatabaseEventTimes
 from kilocam.events.retention.rule_file import RetentionRuleFile
 from kilocam.events.retention.storage_reports import FootageAge
 from kilocam.events.retention.store_reports import StoreReport
+from kilocam.fleet import AddressCipher, DocumentStore, FleetUnavailable
 from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
+from kilocam.recording.log import BootTimeClock, RetentionPolicy
+from kilocam.recording.log.erase.file_erasure import erase_file
+from kilocam.recording.log.maintain.rewrite import rewrite_file
+from kilocam.recording.object_store import StoreMachine, StoreService, Thinning
+from kilocam.recording.object_store.erasure import StoreEraser
+from kilocam.run.installation.assignment_file import read_assignment
+from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.run.supervisor.role_process import RoleProcess
 
 _LOOK_S = 2.0

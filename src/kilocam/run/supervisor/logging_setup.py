@@ -34,7 +34,7 @@ def redact(text: str) -> str:
 
 
 class LineFormatter(logging.Formatter):
-    """`2026-11-23T21:40:14.000001Z WARNING recorder-0 kilocam.cameras.ingest: text`, on one line."""
+    """`2026-11-23T21:40:14.000001Z WARNING recorder-0 kilocam.cameras: text`, on one line."""
 
     def __init__(self, process: str) -> None:
         super().__init__()

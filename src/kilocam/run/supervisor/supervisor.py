@@ -15,7 +15,13 @@ from kilocam.core import RetryDelay
 from kilocam.core.background import wait_for_event
 from kilocam.core.machine.demand import ProcessDemand
 from kilocam.run.supervisor.child import SupervisedChild
-from kilocam.run.supervisor.child_spec import Backoff, ChildScaling, ChildSpec, ChildStatus, RoleChild
+from kilocam.run.supervisor.child_spec import (
+    Backoff,
+    ChildScaling,
+    ChildSpec,
+    ChildStatus,
+    RoleChild,
+)
 from kilocam.run.supervisor.status import DataLock, write_status
 
 _STATUS_EVERY_S = 1.0

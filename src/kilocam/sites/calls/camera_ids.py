@@ -7,8 +7,8 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-from kilocam.sites.calls.links import LinkedSite
 from kilocam.fleet.access.caller import NO_CAMERA
+from kilocam.sites.calls.links import LinkedSite
 
 _ID_FIELD = re.compile(r"(?:\w+_)?cameras?|permitted")
 _CAMERA_PATH = re.compile(r"/v1/cameras/([\w-]+)(/[\w-]+\.\w+(?:\?[\w=&%:.,+-]*)?)")

@@ -13,13 +13,13 @@ from typing import Any, Generic, TypeVar
 
 from pydantic import BaseModel, Field, TypeAdapter
 
-from kilocam.sites.calls.camera_ids import from_site, to_site
-from kilocam.sites.calls.links import LinkedSite, SiteLinks
 from kilocam.core import KilocamError
 from kilocam.core.background import cancel_tasks
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.camera_ids import from_site, to_site
+from kilocam.sites.calls.links import LinkedSite, SiteLinks
 
 CENTRAL = "_central"
 """Stands for this server among the regions; no site can have this name."""

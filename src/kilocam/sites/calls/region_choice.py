@@ -2,10 +2,10 @@
 
 from dataclasses import replace
 
-from kilocam.sites.calls.links import SiteLinks
-from kilocam.sites.calls.region_calls import CENTRAL
 from kilocam.fleet import Fleet, InvalidField
 from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.links import SiteLinks
+from kilocam.sites.calls.region_calls import CENTRAL
 
 
 async def narrow_to_region(links: SiteLinks, fleet: Fleet, caller: Caller, region: str) -> Caller:

@@ -5,9 +5,9 @@ from typing import TypeVar
 
 from pydantic import BaseModel
 
+from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.fleet.access.caller import Caller
 
 _ID = re.compile(r"[0-9a-f-]{1,36}")
 _Given = TypeVar("_Given", bound=BaseModel)

@@ -7,19 +7,19 @@ from typing import TypeVar
 
 from kilocam.alerts.absence.evidence import AbsenceEvidence, Fit, FitPage
 from kilocam.alerts.condition import Condition
+from kilocam.alerts.notifications.rules import may_know
 from kilocam.alerts.watch_cache import parse_condition
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.sites.regions.condition_plans import Json, any_list, condition_json
-from kilocam.sites.regions.notification_feed import server_caller
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import RegionCall, Regions
 from kilocam.core import ConfigError
 from kilocam.core.cache import Cache
 from kilocam.core.units import SECOND_US
 from kilocam.events import EventQueries, EventsNotFound
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
-from kilocam.alerts.notifications.rules import may_know
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import RegionCall, Regions
+from kilocam.sites.regions.condition_plans import Json, any_list, condition_json
+from kilocam.sites.regions.notification_feed import server_caller
 
 _SILENT_US = 10 * SECOND_US
 """After a failure. So no absence rests on a missing answer, and one wait serves for all rules."""

@@ -7,16 +7,16 @@ from typing import Annotated
 from pydantic import BaseModel, Field
 
 from kilocam.alerts.match import Watch, Watches
+from kilocam.alerts.notifications import NotificationService, Occurrence
+from kilocam.alerts.notifications.rules import fault_occurrences, match_occurrence, may_know
 from kilocam.alerts.types import Alert
 from kilocam.alerts.visibility import visible_alerts
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.sites.regions.alerts import AlertNumber
 from kilocam.core import now_us
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import ChangeCursor, Event
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller
-from kilocam.alerts.notifications import NotificationService, Occurrence
-from kilocam.alerts.notifications.rules import fault_occurrences, match_occurrence, may_know
+from kilocam.sites.regions.alerts import AlertNumber
 
 BATCH = 500
 

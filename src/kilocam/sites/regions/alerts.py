@@ -13,12 +13,12 @@ from pydantic import BaseModel, Field
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert, AlertReference
 from kilocam.alerts.visibility import visible_alerts
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import KilocamError, now_us
 from kilocam.core.units import HOUR_US
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
 
 _MAX_HOLD_US = HOUR_US
 """A region that never returns must not hold the cursors of clients for good."""

@@ -8,11 +8,11 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Protocol, TypeVar
 
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.events import EventFilter
 from kilocam.fleet.access.caller import NO_CAMERA, Caller
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import CENTRAL, Regions
 
 
 class _OfCamera(Protocol):

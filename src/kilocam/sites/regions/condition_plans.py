@@ -9,10 +9,10 @@ from pydantic import BaseModel
 
 from kilocam.alerts.condition import ALL_HOURS, ANY_NAME, CONDITION_VERSION, Condition
 from kilocam.alerts.match import Watch
+from kilocam.alerts.notifications import NotificationRule
 from kilocam.alerts.released_searches import to_released
 from kilocam.alerts.types import SavedSearch
 from kilocam.fleet import hash_secret
-from kilocam.alerts.notifications import NotificationRule
 
 RULE_PREFIX = "\x1drule/"
 """Begins the name of a search that stands for a rule at a region."""

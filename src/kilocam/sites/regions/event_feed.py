@@ -15,11 +15,6 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.sites.regions.event_lookup import RegionEvent
-from kilocam.sites.regions.positions import format_positions, parse_positions
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.core import ConfigError, KilocamError, check_id, now_us
 from kilocam.core.background import cancel_tasks
 from kilocam.core.units import MINUTE_US
@@ -32,7 +27,12 @@ from kilocam.events import (
     EventsUnavailable,
     matches_filter,
 )
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import CENTRAL, Regions
+from kilocam.sites.regions.event_lookup import RegionEvent
+from kilocam.sites.regions.positions import format_positions, parse_positions
 from kilocam.sites.tunnel import MAX_STREAMS
 
 MAX_WAIT_S = 60.0

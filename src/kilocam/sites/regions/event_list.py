@@ -7,18 +7,18 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
-from kilocam.sites.regions.camera_split import CameraSplit, split_cameras
-from kilocam.sites.regions.event_lookup import RegionEvent
-from kilocam.sites.regions.pages import PageOrder, SortKey, merge_pages, page_start
-from kilocam.sites.calls.region_calls import CENTRAL, PLATES_OFF, Regions
 from kilocam.core.types.plates import KnownPlates
 from kilocam.events import ChangeCursor, Event, EventFilter, EventQueries
 from kilocam.events.plates.search import PlateSearch
 from kilocam.events.search.event_queries import MAX_PAGE_SIZE
 from kilocam.events.types import ResultPage
+from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.region_calls import CENTRAL, PLATES_OFF, Regions
+from kilocam.sites.regions.camera_split import CameraSplit, split_cameras
+from kilocam.sites.regions.event_lookup import RegionEvent
+from kilocam.sites.regions.pages import PageOrder, SortKey, merge_pages, page_start
 
 _NEAR = "near-"
 """Begins the cursors of `PlateSearch.page` after the last exact match."""

@@ -8,16 +8,16 @@ from uuid import UUID
 
 from pydantic import AfterValidator
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.sites.regions.camera_split import refuse_if_silent
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import KilocamError
 from kilocam.core.background import cancel_tasks
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.events import Event, EventQueries, EventsNotFound
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.camera_split import refuse_if_silent
 
 _MAX_TRANSACTION = 10**18
 

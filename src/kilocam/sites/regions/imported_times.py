@@ -5,13 +5,13 @@ from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 
-from kilocam.sites.regions.site_setups import copy_caller
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import KilocamError
 from kilocam.core.types.api_model import Nothing
 from kilocam.events.imported_ranges import ImportedExtent, ImportedRanges
 from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.site_setups import copy_caller
 
 
 @dataclass(frozen=True, slots=True)

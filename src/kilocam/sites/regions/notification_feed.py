@@ -14,13 +14,9 @@ from itertools import chain, filterfalse
 
 from pydantic import BaseModel
 
+from kilocam.alerts.notifications import NotificationService, Occurrence
+from kilocam.alerts.notifications.rules import alert_occurrence
 from kilocam.alerts.types import Alert
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.sites.regions.alert_news import News, Position
-from kilocam.sites.regions.condition_plans import RULE_PREFIX, RegionPlan
-from kilocam.sites.regions.sent_conditions import RegionConditions
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import RetryDelay, now_us
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import TASK_FAILING, LastingFailure
@@ -29,10 +25,14 @@ from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.types.reported_status import CameraFault
 from kilocam.core.units import DAY_US
 from kilocam.events import CameraFaultStore
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Document, Principal, Role
 from kilocam.fleet.access.caller import Caller
-from kilocam.alerts.notifications import NotificationService, Occurrence
-from kilocam.alerts.notifications.rules import alert_occurrence
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.alert_news import News, Position
+from kilocam.sites.regions.condition_plans import RULE_PREFIX, RegionPlan
+from kilocam.sites.regions.sent_conditions import RegionConditions
 
 _NEWS_S, _FAULTS_S, _REGIONS_S = 1.0, 5.0, 5.0
 _EVENT_ID = re.compile(r"[0-9a-f-]{36}")

@@ -7,13 +7,13 @@ from typing import Annotated
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.sites.calls.region_calls import Regions
+from kilocam.alerts.notifications import Notification
 from kilocam.events import Event, EventQueries, EventsNotFound
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal
 from kilocam.fleet.access.caller import Caller
-from kilocam.alerts.notifications import Notification
 from kilocam.recording.playback import Playback
+from kilocam.sites.calls.region_calls import Regions
 
 _PICTURE_WIDTH = 1280
 

@@ -8,12 +8,12 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import KilocamError
 from kilocam.events import Event
-from kilocam.fleet.access.caller import Caller
 from kilocam.events.reports.story.facts import ObjectPath, PathStore
+from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
 
 _Paths = dict[str, ObjectPath]
 

@@ -8,9 +8,9 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Generic, TypeVar
 
-from kilocam.sites.regions.positions import format_positions, parse_positions
-from kilocam.sites.calls.region_calls import CENTRAL
 from kilocam.events.types import ResultPage
+from kilocam.sites.calls.region_calls import CENTRAL
+from kilocam.sites.regions.positions import format_positions, parse_positions
 
 Item = TypeVar("Item")
 SortKey = tuple[float | str, ...]

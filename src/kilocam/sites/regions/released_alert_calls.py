@@ -12,9 +12,19 @@ from pydantic import BaseModel, Field
 from kilocam.alerts.checks import FILTERS, is_parked
 from kilocam.alerts.condition import ALL_HOURS, Condition
 from kilocam.alerts.match import Watch, Watches
+from kilocam.alerts.notifications import Occurrence
+from kilocam.alerts.notifications.rules import FaultKind, PresetTurn, RuleLanguage
 from kilocam.alerts.released_searches import ReleasedSearch, from_released, released_part
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert
+from kilocam.core.types.active_hours import ActiveHours
+from kilocam.core.types.api_model import Nothing
+from kilocam.core.units import find_timezone
+from kilocam.fleet import DisplayName, OptionalName, Tags, hash_secret
+from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.camera_ids import site_camera_id
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.alert_news import BATCH, News, NewsReader, Position, SharedMatch
 from kilocam.sites.regions.condition_plans import (
     MAX_RELEASED_RULES,
@@ -22,16 +32,6 @@ from kilocam.sites.regions.condition_plans import (
     RegionPlan,
 )
 from kilocam.sites.regions.search_copies import store_copies
-from kilocam.sites.calls.camera_ids import site_camera_id
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
-from kilocam.core.types.active_hours import ActiveHours
-from kilocam.core.types.api_model import Nothing
-from kilocam.core.units import find_timezone
-from kilocam.fleet import DisplayName, OptionalName, Tags, hash_secret
-from kilocam.fleet.access.caller import Caller
-from kilocam.alerts.notifications import Occurrence
-from kilocam.alerts.notifications.rules import FaultKind, PresetTurn, RuleLanguage
 
 
 class _Conditions(BaseModel):

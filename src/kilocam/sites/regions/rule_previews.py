@@ -3,17 +3,17 @@
 from dataclasses import dataclass, replace
 from typing import Generic, TypeVar
 
+from kilocam.alerts.notifications import NotificationRule, NotificationService, Occurrence
+from kilocam.alerts.notifications.preview import RuleTrial, count_messages
 from kilocam.alerts.watch_cache import known_fields
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.sites.regions.condition_plans import RELEASED_FIELDS, Json, any_list, condition_json
-from kilocam.sites.regions.released_alert_calls import ReleasedRule
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core.types.object_classes import CAMERA_GROUPS
 from kilocam.core.units import find_timezone
 from kilocam.events import Event
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller
-from kilocam.alerts.notifications import NotificationRule, NotificationService, Occurrence
-from kilocam.alerts.notifications.preview import RuleTrial, count_messages
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.condition_plans import RELEASED_FIELDS, Json, any_list, condition_json
+from kilocam.sites.regions.released_alert_calls import ReleasedRule
 
 _Rule = TypeVar("_Rule", Json, ReleasedRule)
 

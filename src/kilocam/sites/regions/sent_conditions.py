@@ -10,10 +10,20 @@ from pydantic import BaseModel, Field
 
 from kilocam.alerts.condition import CONDITION_VERSION, Condition
 from kilocam.alerts.match import Watch, Watches
+from kilocam.alerts.notifications import NotificationRule, NotificationService
 from kilocam.alerts.saved_searches import MAX_SAVED_SEARCHES
 from kilocam.alerts.types import SavedSearch
 from kilocam.alerts.watch_cache import parse_condition, report_condition
+from kilocam.core import ConfigError, KilocamError
+from kilocam.core.cache import Cache
+from kilocam.core.languages import translate
+from kilocam.core.types.api_model import Nothing
+from kilocam.core.units import SECOND_US
 from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.alert_news import News, NewsReader, Position
 from kilocam.sites.regions.condition_plans import (
     RULE_PREFIX,
@@ -26,16 +36,6 @@ from kilocam.sites.regions.condition_plans import (
 )
 from kilocam.sites.regions.released_alert_calls import ReleasedCalls
 from kilocam.sites.regions.search_copies import store_copies
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
-from kilocam.core import ConfigError, KilocamError
-from kilocam.core.cache import Cache
-from kilocam.core.languages import translate
-from kilocam.core.types.api_model import Nothing
-from kilocam.core.units import SECOND_US
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
-from kilocam.alerts.notifications import NotificationRule, NotificationService
 
 _MAX_REGIONS = 1000
 _VOCABULARY_US = 10 * SECOND_US

@@ -8,13 +8,13 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from typing import Generic, Protocol, TypeVar
 
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import RegionCall
 from kilocam.core import KilocamError
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import RegionCall
 
 _SITE_WAIT_S = 0.5
 _MAX_SITES = 1000

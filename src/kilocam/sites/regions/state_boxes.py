@@ -5,9 +5,6 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from kilocam.sites.regions.site_setups import SiteSetups
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import KilocamError, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Nothing
@@ -17,6 +14,9 @@ from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import Fleet
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.documents import Document
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.site_setups import SiteSetups
 
 
 class SiteBoxes(Document):

@@ -3,14 +3,14 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Sequence
 
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import KilocamError
 from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.camera_rules import KINDS, KINDS_WITHOUT_HITS
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
 
 
 class AllZones:

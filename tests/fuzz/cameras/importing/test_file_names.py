@@ -4,9 +4,9 @@ import random
 from contextlib import suppress
 from zoneinfo import ZoneInfo
 
-from kilocam.core import ConfigError, check_id
 from kilocam.cameras.importing.camera_names import suggest_camera
 from kilocam.cameras.importing.start_times import find_start, parse_start
+from kilocam.core import ConfigError, check_id
 
 PARTS = [*"019-_.:/\\+ TZ\0²\udc80", "2024-05-21", "19000101", "3/4/2024", "23:59", "130509", "pm"]
 PARTS += ["240521", "UTC", "EST", "-0500", "+14", "May", "2024Y05M21D13H", "_F", "ch1"]

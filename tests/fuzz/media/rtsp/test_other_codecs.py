@@ -9,12 +9,12 @@ from hypothesis import strategies as st
 from tests.fakes.codec_footage import record_packets
 from tests.property.media.rtsp.test_other_depacketizers import CONFIG
 
-from kilocam.media.bitstream import BitstreamError
 from kilocam.core import Track
+from kilocam.media.bitstream import BitstreamError
 from kilocam.media.codecs import rtp_picture_format
-from kilocam.recording.playback.playable_tracks import reorder_depth
 from kilocam.media.rtsp import AccessUnitReader, frame
 from kilocam.media.rtsp.packetize_jpeg import packetize_jpeg
+from kilocam.recording.playback.playable_tracks import reorder_depth
 
 PARTS = [
     CONFIG, CONFIG[:19], b"\0\0\1\xb6", b"\0\0\1\xb6\x50", bytes(4), b"\x41\xff\x08\x08",

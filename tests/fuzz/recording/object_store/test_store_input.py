@@ -10,7 +10,13 @@ from tests.property.recording.object_store.test_catalogue import described
 
 from kilocam.core import ConfigError
 from kilocam.core.types.store_url import StoreUrl, parse_store_url
-from kilocam.recording.object_store.catalogue.format import Page, Root, pack_root, unpack_head, unpack_root
+from kilocam.recording.object_store.catalogue.format import (
+    Page,
+    Root,
+    pack_root,
+    unpack_head,
+    unpack_root,
+)
 from kilocam.recording.object_store.errors import CatalogueError
 
 PAGE, REF = Page().changed((), [described(1, {"t/a"}), described(2, {"t/b"})]).pack("page")

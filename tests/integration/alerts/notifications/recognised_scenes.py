@@ -22,7 +22,9 @@ PEOPLE = {ANNA: "Anna Berg", BOB: "Bob"}
 def missing_models(monkeypatch):
     """By label; the tests store the events themselves."""
     missing = {}
-    monkeypatch.setattr("kilocam.run.roles.api.notifying._missing_model", lambda e: missing.get(e, ""))
+    monkeypatch.setattr(
+        "kilocam.run.roles.api.notifying._missing_model", lambda e: missing.get(e, "")
+    )
     monkeypatch.setattr("kilocam.fleet.people.directory._FRESH_US", 0)
     return missing
 

@@ -15,13 +15,13 @@ from tests.integration.alerts.notifications.scenes import HALL, draw, film, trac
 from tests.integration.alerts.notifications.test_service import put_rule
 
 from kilocam.alerts.absence.evidence import LocalEvidence
+from kilocam.alerts.notifications.absences import AbsenceWatcher
+from kilocam.alerts.notifications.muted_cameras import set_muted
 from kilocam.analysis import SkipReason
 from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
 from kilocam.core import format_time
 from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.events import BackfillRequestStore, CameraFaultStore, DisabledClassLog, WindowWriter
-from kilocam.alerts.notifications.absences import AbsenceWatcher
-from kilocam.alerts.notifications.muted_cameras import set_muted
 
 pytestmark = pytest.mark.asyncio
 _MINUTE = (T0 // (60 * S) + 1) * 60 * S

@@ -13,15 +13,15 @@ from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import GATE, T0, VAULT, YARD, S, ok, refused_field
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
 
-from kilocam.fleet.accounts import user_id
+from kilocam.alerts.notifications import NotificationRule
+from kilocam.alerts.outputs.sources import AlertSource
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.core import KilocamError, now_us
 from kilocam.events import WindowWriter
+from kilocam.events.visual_search.picture_checks.types import PictureModels
 from kilocam.fleet import Role, load_camera_rules
 from kilocam.fleet.access.caller import Caller
-from kilocam.alerts.notifications import NotificationRule
-from kilocam.alerts.outputs.sources import AlertSource
-from kilocam.events.visual_search.picture_checks.types import PictureModels
+from kilocam.fleet.accounts import user_id
 
 pytestmark = pytest.mark.asyncio
 HELMET = {"classes": ["person"], "words": ["with", "a", "helmet"]}

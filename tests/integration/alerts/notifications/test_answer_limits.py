@@ -6,8 +6,8 @@ import gzip
 import pytest
 from tests.fakes.llm_server import answers, model_server, never_ends
 
-from kilocam.core.network.network_rule import NetworkRule
 from kilocam.alerts.notifications.apprise_services import ServiceSender
+from kilocam.core.network.network_rule import NetworkRule
 
 pytestmark = pytest.mark.asyncio
 

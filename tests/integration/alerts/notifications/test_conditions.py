@@ -20,15 +20,15 @@ from tests.integration.alerts.notifications.test_alerts_in_words import (
 )
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
 
-from kilocam.fleet.accounts import user_id
 from kilocam.alerts import matcher
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.match import Check
+from kilocam.alerts.notifications.rules import may_know
+from kilocam.alerts.notifications.stored_rules import _alert_rule_id
 from kilocam.core import format_time, now_us
 from kilocam.core.failures import TASK_FAILING, LastingFailure, current_failures
 from kilocam.core.units import HOUR_US
-from kilocam.alerts.notifications.rules import may_know
-from kilocam.alerts.notifications.stored_rules import _alert_rule_id
+from kilocam.fleet.accounts import user_id
 
 __all__ = ["model"]
 pytestmark = pytest.mark.asyncio

@@ -25,15 +25,15 @@ from tests.integration.events.camera_days import (
 )
 from typing_extensions import override
 
+from kilocam.alerts.notifications.digest_mailer import DigestMailer
+from kilocam.alerts.notifications.smtp import MailError, SmtpMailer
+from kilocam.core.database import TenantDatabase
 from kilocam.core.failures import current_failures
 from kilocam.core.names import NamedCamera
 from kilocam.core.settings import MailSettings
-from kilocam.core.database import TenantDatabase
 from kilocam.events import EventsUnavailable, WindowWriter
-from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.alerts.notifications.digest_mailer import DigestMailer
-from kilocam.alerts.notifications.smtp import MailError, SmtpMailer
 from kilocam.events.reports.digest.daily_digest import DigestService
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
 NEXT = DAY + timedelta(days=1)

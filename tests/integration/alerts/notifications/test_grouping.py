@@ -6,8 +6,8 @@ import pytest
 from tests.fakes.whole_api import GATE, T0, YARD, S, ok, refused_field
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
 
-from kilocam.core import format_time, now_us
 from kilocam.alerts.notifications.muted_cameras import set_muted
+from kilocam.core import format_time, now_us
 
 pytestmark = pytest.mark.asyncio
 

@@ -19,14 +19,19 @@ from tests.integration.run.roles.api.test_health_overview import (
     start_server,
 )
 
-from kilocam.fleet.accounts import user_id
-from kilocam.core import now_us
-from kilocam.fleet import FleetUnavailable
-from kilocam.fleet.machines import MachineState, MachineStates
 from kilocam.alerts.notifications.message import compose_message
-from kilocam.alerts.notifications.problems.findings import UNCHECKED, Audience, HealthFinding, HealthReport
+from kilocam.alerts.notifications.problems.findings import (
+    UNCHECKED,
+    Audience,
+    HealthFinding,
+    HealthReport,
+)
 from kilocam.alerts.notifications.problems.notifier import ProblemNotifier
 from kilocam.alerts.notifications.stored_rules import StoredRules
+from kilocam.core import now_us
+from kilocam.fleet import FleetUnavailable
+from kilocam.fleet.accounts import user_id
+from kilocam.fleet.machines import MachineState, MachineStates
 from kilocam.run.roles.api.machine_admin import MachineAdmin
 
 pytestmark = pytest.mark.asyncio

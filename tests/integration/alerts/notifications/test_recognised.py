@@ -26,9 +26,9 @@ from tests.integration.alerts.notifications.test_alerts_in_words import LEFT, se
 from tests.integration.alerts.notifications.test_conditions import preview, save, sql
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
 
+from kilocam.alerts.outputs.sources import AlertSource
 from kilocam.core import format_time
 from kilocam.events.state_boxes.store import StateBoxStore
-from kilocam.alerts.outputs.sources import AlertSource
 
 __all__ = ["missing_models"]
 pytestmark = pytest.mark.asyncio

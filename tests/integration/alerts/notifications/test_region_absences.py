@@ -13,12 +13,12 @@ from tests.integration.alerts.notifications.scenes import film, track
 from tests.integration.alerts.notifications.test_absences import BY, Dock
 
 from kilocam.alerts.absence.evidence import LocalEvidence
+from kilocam.alerts.notifications.absences import AbsenceWatcher
 from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
-from kilocam.sites.regions.absence_evidence import RegionEvidence
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.events import BackfillRequestStore, SiteEvent, SiteEventStore
-from kilocam.alerts.notifications.absences import AbsenceWatcher
 from kilocam.events.visual_search.picture_checks.service import PictureCheckService
+from kilocam.sites.regions.absence_evidence import RegionEvidence
 
 pytestmark = pytest.mark.asyncio
 _LATE_S = 400

@@ -4,14 +4,14 @@ from dataclasses import replace
 
 import pytest
 from tests.fakes.whole_api import YARD, ok
-from tests.integration.api.test_plates import drive_by
 from tests.integration.alerts.notifications.scenes import LINE, draw, film, track
 from tests.integration.alerts.notifications.test_alerts_in_words import see, soon
 from tests.integration.alerts.notifications.test_regions import follow, linked, stored_text
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
+from tests.integration.api.test_plates import drive_by
 
-from kilocam.sites.regions import sent_conditions
 from kilocam.core.failures import current_failures
+from kilocam.sites.regions import sent_conditions
 
 __all__ = ["linked"]
 pytestmark = pytest.mark.asyncio

@@ -16,13 +16,23 @@ from tests.integration.alerts.notifications.recognised_scenes import (
     show_face,
 )
 from tests.integration.alerts.notifications.test_alerts_in_words import see, soon
-from tests.integration.alerts.notifications.test_recognised import VAN, put_rules, receiver, subjects, told
-from tests.integration.alerts.notifications.test_region_conditions import outdated, preview, without_memory
+from tests.integration.alerts.notifications.test_recognised import (
+    VAN,
+    put_rules,
+    receiver,
+    subjects,
+    told,
+)
+from tests.integration.alerts.notifications.test_region_conditions import (
+    outdated,
+    preview,
+    without_memory,
+)
 from tests.integration.alerts.notifications.test_regions import follow, linked, stored_text
 from tests.integration.alerts.notifications.test_service import put_rule
 
-from kilocam.fleet.accounts import user_id
 from kilocam.fleet import Role
+from kilocam.fleet.accounts import user_id
 from kilocam.fleet.people.types import CENTRAL_SETTINGS
 
 __all__ = ["linked", "missing_models", "receiver", "without_memory"]

@@ -8,8 +8,8 @@ from tests.fakes.whole_api import GATE, T0, S, ok, refused_field
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
 from tests.integration.run.roles.api.test_health_overview import DEAD, report, start_server
 
-from kilocam.fleet.accounts import user_id
 from kilocam.core import now_us, parse_time
+from kilocam.fleet.accounts import user_id
 
 pytestmark = pytest.mark.asyncio
 ZONE = {"kind": "zone", "polygon": [[0, 0], [1, 0], [1, 1], [0, 1]]}

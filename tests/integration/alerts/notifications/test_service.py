@@ -8,9 +8,9 @@ import pytest
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import GATE, T0, YARD, ok, refused_field
 
-from kilocam.fleet.accounts import user_id
 from kilocam.core import format_time, now_us
 from kilocam.core.failures import LastingFailure, current_failures
+from kilocam.fleet.accounts import user_id
 
 pytestmark = pytest.mark.asyncio
 

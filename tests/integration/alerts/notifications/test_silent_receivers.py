@@ -9,11 +9,11 @@ from tests.fakes.listening import listening
 from tests.fakes.ptz_camera import PtzCamera
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import GATE, YARD, ok
-from tests.integration.api.external.test_rule_actions import TURN, attach, ring
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
+from tests.integration.api.external.test_rule_actions import TURN, attach, ring
 
-from kilocam.core.background import in_background
 from kilocam.alerts.notifications.delivery import queue, receivers
+from kilocam.core.background import in_background
 
 pytestmark = pytest.mark.asyncio
 

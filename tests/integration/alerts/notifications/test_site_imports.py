@@ -12,10 +12,10 @@ from tests.integration.alerts.notifications.scenes import film, track
 from tests.integration.alerts.notifications.test_imported_footage import ask
 from tests.integration.alerts.notifications.test_recognised import put_rules, told
 
-from kilocam.core import SystemClock, now_us
-from kilocam.run.installation.archives import open_archive
 from kilocam.alerts.outputs.interfaces import BEGINNING
+from kilocam.core import SystemClock, now_us
 from kilocam.recording.log.file_names import list_names
+from kilocam.run.installation.archives import open_archive
 from kilocam.run.roles.edge import LocalSiteStatus, SiteEventSource
 from kilocam.sites.central_client import CentralClient, UnknownCall
 from kilocam.sites.import_reports import ImportReporter

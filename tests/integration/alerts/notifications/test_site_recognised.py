@@ -9,7 +9,6 @@ from testlib.sample_windows import T0, S
 from tests.fakes.known_people import know_people
 from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import GATE, ok
-from tests.integration.api.test_ask_recognition import ask, cited
 from tests.integration.alerts.notifications.recognised_scenes import (
     ANNA,
     PEOPLE,
@@ -24,9 +23,9 @@ from tests.integration.alerts.notifications.scenes import HALL, film
 from tests.integration.alerts.notifications.test_alerts_in_words import see
 from tests.integration.alerts.notifications.test_recognised import told
 from tests.integration.alerts.notifications.test_service import put_rule
+from tests.integration.api.test_ask_recognition import ask, cited
 
-from kilocam.sites.regions import site_setups
-from kilocam.sites.calls import region_calls as regions
+from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.core import now_us
 from kilocam.core.settings import StreamSettings
 from kilocam.core.types.state_boxes import BoxState, PresentState, StateExample
@@ -34,8 +33,9 @@ from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.enrichments import SoundStore
 from kilocam.fleet.people.types import CENTRAL_SETTINGS
 from kilocam.run.installation import tenant_home
-from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.run.roles.edge import SiteEventSource
+from kilocam.sites.calls import region_calls as regions
+from kilocam.sites.regions import site_setups
 from kilocam.sites.state_reports import StateReporter
 
 __all__ = ["missing_models"]

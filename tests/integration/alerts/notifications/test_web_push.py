@@ -9,9 +9,9 @@ from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import ok
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
 
+from kilocam.alerts.notifications import PushDevice, PushSender
 from kilocam.core.settings import PushSettings
 from kilocam.fleet import Keyring
-from kilocam.alerts.notifications import PushDevice, PushSender
 
 pytestmark = pytest.mark.asyncio
 PATH = "/push/a-secret-of-the-phone"

@@ -5,7 +5,12 @@ from unittest.mock import AsyncMock
 import pytest
 from tests.fakes.known_people import know_people
 from tests.fakes.whole_api import ok
-from tests.integration.alerts.notifications.recognised_scenes import BOB, PEOPLE, missing_models, show_face
+from tests.integration.alerts.notifications.recognised_scenes import (
+    BOB,
+    PEOPLE,
+    missing_models,
+    show_face,
+)
 from tests.integration.alerts.notifications.test_alerts_in_words import see
 from tests.integration.alerts.notifications.test_conditions import save, sql
 from tests.integration.alerts.notifications.test_recognised import put_rules, receiver, told

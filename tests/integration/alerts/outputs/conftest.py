@@ -10,12 +10,12 @@ import pytest_asyncio
 from testlib.postgres import Installation, PostgresServer
 from testlib.sample_windows import VERSION, make_contribution, make_result
 
+from kilocam.alerts.outputs import Delivery, Output, OutputCursorStore
+from kilocam.alerts.outputs.sources import EventChangeSource
 from kilocam.core import CameraKey, SystemClock
 from kilocam.core.database import ADMIN, TenantDatabase
 from kilocam.events import EventQueries, WindowWriter
 from kilocam.run.installation.installation import MIGRATION_PACKAGES
-from kilocam.alerts.outputs import Delivery, Output, OutputCursorStore
-from kilocam.alerts.outputs.sources import EventChangeSource
 
 
 @dataclass(frozen=True)

@@ -11,17 +11,17 @@ from tests.fakes.long_calls import long_calls
 from tests.fakes.memory_output import outgoing
 from tests.integration.alerts.outputs.conftest import OutputsFixture
 
-from kilocam.fleet.accounts.sessions import SessionManager
+from kilocam.alerts.outputs import OutputCursorStore, OutputStatusReader
+from kilocam.alerts.outputs.cursors import make_dead_letter
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.endpoints.outputs.outputs import OutputEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.api.rest import mount_endpoints
 from kilocam.fleet import Fleet, Keyring, Principal, Role
-from kilocam.alerts.outputs import OutputCursorStore, OutputStatusReader
-from kilocam.alerts.outputs.cursors import make_dead_letter
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.accounts.sessions import SessionManager
 
 pytestmark = pytest.mark.asyncio
 

@@ -4,7 +4,12 @@ import pytest
 from tests.fakes.memory_output import outgoing
 from tests.integration.alerts.outputs.conftest import OutputsFixture
 
-from kilocam.alerts.outputs import CursorConflict, OutputCursor, OutputCursorStore, OutputStatusReader
+from kilocam.alerts.outputs import (
+    CursorConflict,
+    OutputCursor,
+    OutputCursorStore,
+    OutputStatusReader,
+)
 from kilocam.alerts.outputs.cursors import make_dead_letter
 
 pytestmark = pytest.mark.asyncio

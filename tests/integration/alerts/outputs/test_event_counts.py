@@ -11,12 +11,12 @@ import pytest
 from tests.fakes.kafka import Brokers, brokers
 from tests.integration.alerts.outputs.conftest import OutputsFixture, caught_up, running
 
-from kilocam.core.settings import StreamSettings
-from kilocam.events import EventFilter
-from kilocam.events.public_event import event_out
 from kilocam.alerts.outputs import OutgoingEvent
 from kilocam.alerts.outputs.kafka import KafkaOutput
 from kilocam.alerts.outputs.parquet import ParquetOutput
+from kilocam.core.settings import StreamSettings
+from kilocam.events import EventFilter
+from kilocam.events.public_event import event_out
 
 pytestmark = pytest.mark.asyncio
 DEDUPLICATED = """

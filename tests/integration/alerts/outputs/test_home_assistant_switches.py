@@ -7,9 +7,9 @@ from tests.fakes.whole_api import ok
 from tests.integration.alerts.outputs.conftest import until
 from tests.integration.alerts.outputs.test_mqtt import broker, subscribed  # noqa: F401 - a fixture
 
+from kilocam.alerts.outputs.mqtt import MqttOutput
 from kilocam.core import SystemClock
 from kilocam.run.installation.tenant_home import TenantHome
-from kilocam.alerts.outputs.mqtt import MqttOutput
 
 pytestmark = pytest.mark.asyncio
 AWAY, GATE = "kilocam/default/away", "kilocam/default/gate/notifications"

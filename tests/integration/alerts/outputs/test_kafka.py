@@ -12,10 +12,10 @@ from tests.fakes.memory_output import outgoing
 from tests.fakes.smtp_server import make_tls_contexts
 from tests.integration.alerts.outputs.conftest import OutputsFixture, caught_up, running, until
 
-from kilocam.core.settings import StreamSettings
-from kilocam.events import ChangeCursor
 from kilocam.alerts.outputs import OutputRefused, OutputUnavailable
 from kilocam.alerts.outputs.kafka import KafkaOutput
+from kilocam.core.settings import StreamSettings
+from kilocam.events import ChangeCursor
 
 pytestmark = pytest.mark.asyncio
 

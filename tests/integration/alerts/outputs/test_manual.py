@@ -12,12 +12,12 @@ from pathlib import Path
 import pytest
 from tests.fakes.memory_output import outgoing
 
-from kilocam.core import SystemClock
-from kilocam.core.settings import StreamSettings
-from kilocam.events.public_event import EventOut
 from kilocam.alerts.outputs import OutputUnavailable
 from kilocam.alerts.outputs.parquet import COLUMNS
 from kilocam.alerts.outputs.webhook import WebhookOutput
+from kilocam.core import SystemClock
+from kilocam.core.settings import StreamSettings
+from kilocam.events.public_event import EventOut
 
 PAGE = (Path(__file__).parents[4] / "docs/how-to/outputs.md").read_text()
 

@@ -18,14 +18,14 @@ from tests.fakes.memory_home import MemoryHome
 from tests.fakes.memory_output import outgoing
 from tests.integration.alerts.outputs.conftest import OutputsFixture, caught_up, running, until
 
-from kilocam.core.settings import StreamSettings
-from kilocam.core.types.reported_events import FAULT_LABELS
-from kilocam.run.engines.nats import find_server
 from kilocam.alerts.outputs import OutgoingEvent, OutputUnavailable
 from kilocam.alerts.outputs.home_assistant.bridge import RELOAD_US
 from kilocam.alerts.outputs.home_assistant.interfaces import HomeCamera
 from kilocam.alerts.outputs.home_assistant.sensor_states import MOVING_S, RECENT_S, STILL_S
 from kilocam.alerts.outputs.mqtt import MqttOutput
+from kilocam.core.settings import StreamSettings
+from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.run.engines.nats import find_server
 
 pytestmark = pytest.mark.asyncio
 PASSWORD = "nobody-may-see-this"

@@ -13,10 +13,10 @@ from tests.fakes.memory_output import outgoing
 from tests.integration.alerts.outputs.conftest import caught_up, running, until
 from tests.integration.alerts.outputs.test_mqtt import at
 
-from kilocam.core.failures import current_failures
-from kilocam.core.settings import StreamSettings
 from kilocam.alerts.outputs import OutputError, OutputRefused, OutputUnavailable
 from kilocam.alerts.outputs.mqtt import MqttOutput
+from kilocam.core.failures import current_failures
+from kilocam.core.settings import StreamSettings
 
 pytestmark = pytest.mark.asyncio
 CONFIG = b"homeassistant/sensor/a/b/config"

@@ -7,11 +7,11 @@ import pytest
 from testlib.postgres import SECRETS
 from tests.integration.alerts.outputs.conftest import OutputsFixture, until
 
+from kilocam.alerts.outputs import create_output
 from kilocam.core import SystemClock
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
 from kilocam.run.installation.installation import Installation
-from kilocam.alerts.outputs import create_output
 from kilocam.run.roles.outputs import run_output
 
 HOOK = {"name": "out", "kind": "webhook", "url": "http://127.0.0.1:1/", "secret": "s" * 16}

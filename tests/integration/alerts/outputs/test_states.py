@@ -10,13 +10,13 @@ from tests.fakes.memory_output import MemoryOutput, MemorySource, away
 from tests.fakes.whole_api import ok
 from tests.integration.alerts.outputs.test_mqtt import PASSWORD, Broker
 
+from kilocam.alerts.outputs import Delivery, OutputCursorStore, OutputStateWriter, OutputUnavailable
+from kilocam.alerts.outputs.kafka import KafkaOutput
+from kilocam.alerts.outputs.mqtt import MqttOutput
 from kilocam.cli.doctor_outputs import examine_outputs
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings, StreamSettings
 from kilocam.run.installation.installation import Installation
-from kilocam.alerts.outputs import Delivery, OutputCursorStore, OutputStateWriter, OutputUnavailable
-from kilocam.alerts.outputs.kafka import KafkaOutput
-from kilocam.alerts.outputs.mqtt import MqttOutput
 from kilocam.run.supervisor.status import DataLock, write_status
 
 pytestmark = pytest.mark.asyncio

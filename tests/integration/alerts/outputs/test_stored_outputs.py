@@ -16,14 +16,14 @@ from tests.fakes.worker_restart import ASYNC, wait_for_end
 from tests.integration.alerts.outputs.conftest import until
 from tests.integration.alerts.outputs.test_mqtt import Broker, retained
 
+from kilocam.alerts.outputs import OutputCursorStore, OutputUnavailable, create_output
+from kilocam.alerts.outputs.cursors import make_dead_letter
+from kilocam.alerts.outputs.stored_outputs import load_announced_outputs, load_stored_outputs
 from kilocam.core import SystemClock
 from kilocam.core.background import in_background
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings, StreamSettings
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
-from kilocam.alerts.outputs import OutputCursorStore, OutputUnavailable, create_output
-from kilocam.alerts.outputs.cursors import make_dead_letter
-from kilocam.alerts.outputs.stored_outputs import load_announced_outputs, load_stored_outputs
 from kilocam.run.roles.outputs import OutputRunner
 
 pytestmark = pytest.mark.asyncio

@@ -35,8 +35,8 @@ from kilocam.analysis import (
     worker_command,
 )
 from kilocam.analysis.pictures import StoredPieces
-from kilocam.core.bus import Bus
 from kilocam.core import CameraKey, SystemClock, Window
+from kilocam.core.bus import Bus
 
 pytestmark = pytest.mark.asyncio
 SHORT = CanaryLimits(promoting_looks=30, promoting_us=1, failed=0.3)

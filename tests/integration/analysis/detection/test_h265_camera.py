@@ -14,11 +14,11 @@ from tests.fakes.memory_sink import MemoryPieceSink
 from kilocam.analysis.detection.detector import SsdliteDetector
 from kilocam.analysis.detection.pipeline import AnalysisTask, DetectionState, WindowAnalyser
 from kilocam.analysis.picture_reader import PictureReader
-from kilocam.core import CameraKey, CameraSession, GopRef, Piece, SystemClock, Window
 from kilocam.cameras.ingest import CameraSpec, ConnectionManager, TcpDialler
 from kilocam.cameras.ingest.probe import play_camera
-from kilocam.recording.log.gop_tracker import GopTracker
 from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
+from kilocam.core import CameraKey, CameraSession, GopRef, Piece, SystemClock, Window
+from kilocam.recording.log.gop_tracker import GopTracker
 
 KEY = CameraKey("default", "gate")
 

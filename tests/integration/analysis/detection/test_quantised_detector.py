@@ -10,18 +10,18 @@ from tests.fakes.encoded_footage import pictures_of
 
 from kilocam.analysis.canary.verdict import DetectorAgreement, compare_detections
 from kilocam.analysis.detection.detector import SsdliteDetector
-from kilocam.analysis.models.manifest import (
-    DETECTOR_MODEL,
-    FLOAT_DETECTOR_MODEL,
-    load_model,
-    models_directory,
-)
 from kilocam.analysis.model_catalogue.conversion.quantisation import (
     quantise_model,
     read_ranges,
     round_weights,
 )
 from kilocam.analysis.model_catalogue.conversion.tfjs_to_onnx import arrays_digest
+from kilocam.analysis.models.manifest import (
+    DETECTOR_MODEL,
+    FLOAT_DETECTOR_MODEL,
+    load_model,
+    models_directory,
+)
 
 
 @pytest.fixture(scope="module")

@@ -9,15 +9,20 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 from av import VideoFrame
+from PIL import Image, ImageFilter
 from testlib.large_models import large_models_directory
 from testlib.postgres import Installation
 from testlib.sample_windows import make_contribution, make_result
-from PIL import Image, ImageFilter
 from tests.fakes.encoded_footage import T0, encode, pictures_of, record
 from tests.fakes.image_files import oversized_png
 from tests.fakes.known_people import know_people
 
 from kilocam.analysis import PIPELINE_VERSION, TimedBox, cache_directory, event_id
+from kilocam.analysis.enrichments.faces.engine import FaceEngine
+from kilocam.analysis.enrichments.faces.matching import FaceGallery
+from kilocam.analysis.enrichments.faces.types import FacePhotoTask, FaceTask, PersonPicture
+from kilocam.analysis.enrichments.runner import EnrichmentRunner
+from kilocam.analysis.model_catalogue.trial import known_picture, try_face_model
 from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.cli.bench.sight.run import measure_sight
@@ -25,15 +30,10 @@ from kilocam.core import SystemClock
 from kilocam.core.background import in_background
 from kilocam.core.types.camera_rules import REDACT_ALL
 from kilocam.core.types.faces import FACE_MODEL, MAX_PHOTO_BYTES, FaceRefused
-from kilocam.analysis.enrichments.faces.engine import FaceEngine
-from kilocam.analysis.enrichments.faces.matching import FaceGallery
-from kilocam.analysis.enrichments.faces.types import FacePhotoTask, FaceTask, PersonPicture
-from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.events import EventQueries, EventsUnavailable, WindowWriter, create_partitions
 from kilocam.fleet import DocumentStore, Keyring
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.analysis.model_catalogue.trial import known_picture, try_face_model
 from kilocam.run.roles.analyst.faces import face_enrichment
 from kilocam.run.roles.api.face_worker import face_worker
 

@@ -10,10 +10,10 @@ from unittest.mock import AsyncMock
 import pytest
 import pytest_asyncio
 from av.video.frame import VideoFrame
+from PIL import ImageDraw, ImageFont
 from testlib.clock import FakeClock
 from testlib.drawn_car import SCENE_SIZE, draw_car, draw_passing, draw_road
 from testlib.postgres import PostgresServer
-from PIL import ImageDraw, ImageFont
 from tests.fakes.database_templates import create_footage_days, filled_installation
 from tests.fakes.encoded_footage import T0, Recording, encode, record
 from tests.fakes.enrichments import analyst_enrichments, runner_of
@@ -22,20 +22,20 @@ from tests.unit.analysis.enrichments.strong_look.test_second_opinion import Embe
 
 from kilocam.analysis import PIPELINE_VERSION, Contribution, TimedBox, WindowResult, event_id
 from kilocam.analysis.detection.state_store import DetectionStateStore
+from kilocam.analysis.enrichments.plates.service import PlateService
+from kilocam.analysis.enrichments.runner import EnrichmentRunner
+from kilocam.analysis.enrichments.strong_look.service import StrongLookService
 from kilocam.analysis.pictures import StoredPieces
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
 from kilocam.core.background import in_background
+from kilocam.core.bus import StreamPosition
+from kilocam.core.database import TenantDatabase, TenantUnavailable
 from kilocam.core.ids import subpartitions_of
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.settings import LlmSettings, Settings
 from kilocam.core.types.analysis_results import BackfillRange, BackfillResult
 from kilocam.core.types.plates import plate_key
 from kilocam.core.types.stored_analysis import MAX_AGE_US
-from kilocam.core.database import TenantDatabase, TenantUnavailable
-from kilocam.analysis.enrichments.plates.service import PlateService
-from kilocam.analysis.enrichments.runner import EnrichmentRunner
-from kilocam.analysis.enrichments.strong_look.service import StrongLookService
 from kilocam.events import (
     BackfillQueue,
     DisabledClassLog,

@@ -10,24 +10,24 @@ from types import SimpleNamespace
 import pytest
 import pytest_asyncio
 from av.video.frame import VideoFrame
-from testlib.clock import FakeClock
 from PIL import Image
+from testlib.clock import FakeClock
 from tests.fakes.drawn_porch import FLOOR, box_at, grey_of, porch, seen
 from tests.fakes.encoded_footage import T0, encode, record
 from tests.fakes.siglip import MemoisedSiglip
 from tests.integration.analysis.enrichments.test_making_up import GATE, Footage, S, database
 
 from kilocam.analysis import PIPELINE_VERSION, AnalysisSummary, event_id
+from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder
+from kilocam.analysis.enrichments.lasting_changes.stored_pictures import reduce_key_frame
+from kilocam.analysis.enrichments.parcels.service import ParcelService
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core import Window
+from kilocam.core.database import TenantDatabase
 from kilocam.core.failures import current_failures
 from kilocam.core.ids import EventSource
 from kilocam.core.types.geometry import iou
 from kilocam.core.types.reported_events import ReportedEvent
-from kilocam.core.database import TenantDatabase
-from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder
-from kilocam.analysis.enrichments.lasting_changes.stored_pictures import reduce_key_frame
-from kilocam.analysis.enrichments.parcels.service import ParcelService
 from kilocam.events import Event, EventFilter, EventQueries, RuleHitStore, WindowWriter
 from kilocam.events.corrections.store import CorrectionStore
 from kilocam.events.store.reported_events import ReportedEventStore

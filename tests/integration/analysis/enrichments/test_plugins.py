@@ -19,12 +19,12 @@ from tests.fakes.enrichments import analyst_enrichments
 from tests.integration.analysis.enrichments.test_making_up import GATE, Footage, database, result
 
 from kilocam.analysis import Contribution, PoolOptions, TimedBox, event_id
-from kilocam.core.background import in_background
-from kilocam.core.failures import current_failures
-from kilocam.core.settings import AnalysisSettings, Settings
-from kilocam.core.database import TenantDatabase
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.analysis.enrichments.tags.engine import check_tags
+from kilocam.core.background import in_background
+from kilocam.core.database import TenantDatabase
+from kilocam.core.failures import current_failures
+from kilocam.core.settings import AnalysisSettings, Settings
 from kilocam.events import EventFilter, EventQueries
 from kilocam.events.public_event import event_out
 from kilocam.fleet import CameraInput, Fleet, Keyring
@@ -59,7 +59,7 @@ def install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., No
             (site / f"plugin_{name}.py").write_text(source)
             points[name] = f"plugin_{name}:TAGGER"
         lines = "".join(f"{name} = {point}\n" for name, point in points.items())
-        (metadata / "entry_points.txt").write_text(f"[kilocam.analysis.enrichments]\n{lines}")
+        (metadata / "entry_points.txt").write_text(f"[kilocam.enrichments]\n{lines}")
 
     return install
 

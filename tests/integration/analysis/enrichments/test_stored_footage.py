@@ -19,18 +19,18 @@ from tests.integration.analysis.enrichments.test_plugins import TAGGER, install
 
 from kilocam.analysis import PIPELINE_VERSION, AnalysisSummary, WindowResult, event_id
 from kilocam.analysis.backfill.service import BackfillOptions
+from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.analysis.workers import worker_pool
+from kilocam.cameras.importing.file_pieces import FilePieces
 from kilocam.core import CameraKey, Span, Window
+from kilocam.core.database import TenantDatabase
 from kilocam.core.settings import LlmSettings, Settings
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.core.types.plates import plate_key
-from kilocam.core.database import TenantDatabase
-from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.events import EnrichmentStore, EventFilter, EventQueries, WindowWriter
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.store.enrichments import SoundStore
 from kilocam.fleet import CameraInput, Fleet, Keyring
-from kilocam.cameras.importing.file_pieces import FilePieces
 from kilocam.run.roles.analyst.corrections import CorrectionCache
 from kilocam.run.roles.analyst.skipped_windows import SkippedWindowAnalysis
 from kilocam.run.roles.analyst.stored_enrichments import StoredEnrichments

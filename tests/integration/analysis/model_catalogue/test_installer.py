@@ -21,6 +21,11 @@ from tests.fakes.file_server import CLOSED_PORT, FileServer
 from tests.fakes.yolox import yolox_network
 
 from kilocam.analysis.errors import SetupError
+from kilocam.analysis.model_catalogue.built_in import link_models
+from kilocam.analysis.model_catalogue.download import download_retries
+from kilocam.analysis.model_catalogue.entries import CATALOGUE
+from kilocam.analysis.model_catalogue.installer import InstallCancelled, ModelInstaller
+from kilocam.analysis.model_catalogue.status import entry_status
 from kilocam.analysis.models.install_state import install_problem
 from kilocam.analysis.models.manifest import (
     DETECTOR_MODEL,
@@ -38,11 +43,6 @@ from kilocam.analysis.models.manifest import (
     sound_model_name,
 )
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.analysis.model_catalogue.built_in import link_models
-from kilocam.analysis.model_catalogue.download import download_retries
-from kilocam.analysis.model_catalogue.entries import CATALOGUE
-from kilocam.analysis.model_catalogue.installer import InstallCancelled, ModelInstaller
-from kilocam.analysis.model_catalogue.status import entry_status
 
 
 def passing_network() -> bytes:

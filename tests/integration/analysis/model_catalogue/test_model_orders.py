@@ -9,12 +9,12 @@ from tests.fakes.file_server import FileServer
 from tests.fakes.whole_api import ok
 from tests.integration.api.test_several_servers import until
 
-from kilocam.analysis.models.manifest import OCR_MODEL, STRONG_MODEL, load_model, models_directory
-from kilocam.run.installation.model_manager import ModelManager
-from kilocam.run.installation.model_orders import ModelOrders
 from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.model_catalogue.installer import ModelInstaller
 from kilocam.analysis.model_catalogue.status import entry_status
+from kilocam.analysis.models.manifest import OCR_MODEL, STRONG_MODEL, load_model, models_directory
+from kilocam.run.installation.model_manager import ModelManager
+from kilocam.run.installation.model_orders import ModelOrders
 
 pytestmark = pytest.mark.asyncio
 

@@ -15,12 +15,12 @@ import uvloop
 from tests.fakes.encoded_footage import T0, Recording
 
 from kilocam.analysis.detection.pipeline import AnalysisTask, DetectionState
+from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError, WorkerStartError
 from kilocam.analysis.models.manifest import models_directory
 from kilocam.analysis.workers.worker_pool import AnalysisPool, PoolOptions, worker_command
 from kilocam.core import CameraKey, Window
 from kilocam.core.background import in_background
-from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.run.roles.analyst.worker import installation_worker_command
 
 FAULTY = Path(__file__).with_name("faulty_worker.py")

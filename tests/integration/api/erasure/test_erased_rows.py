@@ -24,10 +24,13 @@ from tests.fakes.erasing import (
 from tests.fakes.whole_api import YARD, ok
 
 import kilocam
-from kilocam.core.bus import EVENTS_STREAM, Bus
 from kilocam.core import Span
+from kilocam.core.bus import EVENTS_STREAM, Bus
+from kilocam.core.operations import OperationRun
+from kilocam.core.operations.errors import OperationInterrupted
 from kilocam.core.types.erasures import Erasure
 from kilocam.events import EventChange
+from kilocam.events.retention.erased_rows.messages import erase_messages
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.erased_times import cut_out
 from kilocam.events.types import ChangeKind
@@ -35,9 +38,6 @@ from kilocam.fleet import Document, InvalidField
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.fleet.people.types import PhotoOrigin
 from kilocam.run.installation.message_schemas import SCHEMAS, event_subject
-from kilocam.core.operations import OperationRun
-from kilocam.core.operations.errors import OperationInterrupted
-from kilocam.events.retention.erased_rows.messages import erase_messages
 
 pytestmark = pytest.mark.asyncio
 

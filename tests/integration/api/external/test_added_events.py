@@ -6,9 +6,9 @@ import pytest
 from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import SPAN, T0, S, ok, refused_field
 
-from kilocam.core import format_time, now_us
 from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.alerts.outputs.sources import EventChangeSource
+from kilocam.core import format_time, now_us
 from kilocam.run.roles.edge import SiteEventSource
 
 pytestmark = pytest.mark.asyncio

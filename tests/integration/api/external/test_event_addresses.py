@@ -8,8 +8,8 @@ from testlib.clock import FakeClock
 from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import ok, refused_field
 
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.api.routes.event_hook import MAX_AT_ONCE
+from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.event_addresses import EventAddress
 
 pytestmark = pytest.mark.asyncio

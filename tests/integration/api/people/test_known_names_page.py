@@ -5,9 +5,9 @@ import io
 from dataclasses import replace
 
 import pytest
-from testlib.page_user import SIZES, Person, launch_chromium
 from PIL import Image, ImageDraw
 from playwright.sync_api import expect
+from testlib.page_user import SIZES, Person, launch_chromium
 from tests.fakes.known_people import SAMPLE, find_sample_everywhere, pass_by
 from tests.fakes.linked_sites import serving
 from tests.fakes.whole_api import T0

@@ -21,14 +21,14 @@ from tests.fakes.linked_sites import serving
 from tests.fakes.whole_api import GATE, SPAN, T0, YARD, ok, refused_field
 from tests.integration.api.test_plates import drive_by, put_rule
 
+from kilocam.alerts.outputs.interfaces import BEGINNING
+from kilocam.alerts.outputs.sources import EventChangeSource
 from kilocam.core import format_time
 from kilocam.events import ChangeCursor
 from kilocam.events.store import faces
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import DecryptionFailed, Keyring, Role
 from kilocam.fleet.people.store import PeopleStore
-from kilocam.alerts.outputs.interfaces import BEGINNING
-from kilocam.alerts.outputs.sources import EventChangeSource
 
 pytestmark = pytest.mark.asyncio
 ANNA = "Anna Müller"

@@ -15,15 +15,15 @@ from tests.fakes.known_people import (
 from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import GATE, YARD, ok
 
+from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.api.endpoints.people import site_copies
 from kilocam.api.endpoints.people.central_link import GONE_US, CentralLinkWatch
-from kilocam.sites.calls import links
-from kilocam.sites.calls import region_calls as regions
 from kilocam.core.settings import EdgeSettings
 from kilocam.fleet import CameraInput
 from kilocam.fleet.people.store import PeopleStore
-from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.run.roles.edge import SiteEventSource
+from kilocam.sites.calls import links
+from kilocam.sites.calls import region_calls as regions
 
 pytestmark = pytest.mark.asyncio
 

@@ -3,10 +3,10 @@
 import pytest
 from tests.fakes.whole_api import PASSWORD, SPAN, ok
 
-from kilocam.fleet.accounts import user_id
 from kilocam.core import now_us
 from kilocam.core.units import HOUR_US
 from kilocam.fleet import Fleet
+from kilocam.fleet.accounts import user_id
 
 pytestmark = pytest.mark.asyncio
 ANN = f"/v1/users/{user_id('Ann')}"

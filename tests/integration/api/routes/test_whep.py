@@ -12,8 +12,8 @@ from av.video.frame import VideoFrame
 from tests.integration.api.conftest import GatewayFixture
 from tests.integration.api.test_masks import NUMBER, check
 
-from kilocam.events.visibility import mask_access
 from kilocam.api.authentication import SESSION_COOKIE
+from kilocam.events.visibility import mask_access
 from kilocam.fleet import Role
 from kilocam.media.codecs import Pixels
 from kilocam.recording.playback import webrtc_sessions

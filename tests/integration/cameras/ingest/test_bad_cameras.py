@@ -11,7 +11,6 @@ from tests.fakes.listening import listening
 from tests.fakes.memory_sink import MemoryPieceSink
 from tests.unit.cameras.ingest.rtp_frames import RtpSender
 
-from kilocam.core import GapCause, Piece, SystemClock
 from kilocam.cameras.ingest import (
     CameraSpec,
     CameraState,
@@ -20,6 +19,7 @@ from kilocam.cameras.ingest import (
     TcpDialler,
     connect,
 )
+from kilocam.core import GapCause, Piece, SystemClock
 from kilocam.media.rtsp import (
     NEED_DATA,
     Credentials,

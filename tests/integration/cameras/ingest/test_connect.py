@@ -11,7 +11,6 @@ from tests.fakes.memory_sink import MemoryPieceSink
 from tests.integration.cameras.ingest.test_bad_cameras import answers, good, plays, server
 from tests.unit.cameras.ingest.rtp_frames import RtpSender
 
-from kilocam.core import CameraSession, GapCause, SystemClock
 from kilocam.cameras.ingest import (
     CameraSpec,
     CameraState,
@@ -24,6 +23,7 @@ from kilocam.cameras.ingest.connect import ADDRESS_S
 from kilocam.cameras.ingest.probe import play_camera
 from kilocam.cameras.ingest.rtsp_session import MEDIA_SILENCE_US
 from kilocam.cameras.ingest.transport.dns import Address, DnsResolver
+from kilocam.core import CameraSession, GapCause, SystemClock
 from kilocam.media.rtsp import frame
 
 

@@ -21,13 +21,19 @@ from tests.integration.cameras.ingest.test_transports import (
     url_of,
 )
 
+from kilocam.cameras.ingest import (
+    CertificatePins,
+    ConnectFailed,
+    TcpDialler,
+    connect,
+    connect_camera,
+)
+from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, SimulatedTransports, Simulator
 from kilocam.core.types.camera_options import Transport
-from kilocam.cameras.ingest import CertificatePins, ConnectFailed, TcpDialler, connect, connect_camera
 from kilocam.media.codecs import GStreamerPipelines
 from kilocam.media.rtsp import AccessUnitReader
-from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, SimulatedTransports, Simulator
 
-SERVER = Path(__file__).parents[1] / "rtsp/gst_server.py"
+SERVER = Path(__file__).parents[2] / "media/rtsp/gst_server.py"
 
 
 @pytest.fixture(scope="module")

@@ -23,15 +23,6 @@ from testlib.ports import free_port
 from testlib.requirements import require
 from tests.fakes.memory_sink import MemoryPieceSink
 
-from kilocam.media.bitstream import H264NalKind, h264_nal_kind
-from kilocam.core import (
-    CameraKey,
-    CameraSession,
-    GapCause,
-    GStreamerElement,
-    GStreamerPipeline,
-    SystemClock,
-)
 from kilocam.cameras.ingest import (
     CameraSpec,
     ConnectFailed,
@@ -41,11 +32,20 @@ from kilocam.cameras.ingest import (
     connect_camera,
 )
 from kilocam.cameras.ingest.gstreamer_source import gstreamer_pipeline_for
-from kilocam.run.installation.camera_status_reader import CameraStatusReader
-from kilocam.media.codecs import GStreamerPipelines, MediaFile, decode_pictures, open_media
-from kilocam.run.roles.recorder.camera_status_writer import CameraStatusWriter
-from kilocam.media.rtsp import AccessUnit, AccessUnitReader, Credentials, UnitKind
 from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
+from kilocam.core import (
+    CameraKey,
+    CameraSession,
+    GapCause,
+    GStreamerElement,
+    GStreamerPipeline,
+    SystemClock,
+)
+from kilocam.media.bitstream import H264NalKind, h264_nal_kind
+from kilocam.media.codecs import GStreamerPipelines, MediaFile, decode_pictures, open_media
+from kilocam.media.rtsp import AccessUnit, AccessUnitReader, Credentials, UnitKind
+from kilocam.run.installation.camera_status_reader import CameraStatusReader
+from kilocam.run.roles.recorder.camera_status_writer import CameraStatusWriter
 
 pytestmark = pytest.mark.needs("gstreamer", "ffmpeg")
 

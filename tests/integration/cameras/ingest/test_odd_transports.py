@@ -12,12 +12,12 @@ from tests.integration.cameras.ingest.test_bad_cameras import Handler, answers, 
 from tests.unit.cameras.ingest.rtp_frames import P, RtpSender
 from tests.unit.media.rtsp.conftest import ANSWERS, SDP
 
-from kilocam.core import GapCause
 from kilocam.cameras.ingest import ConnectFailed, TcpDialler, TransportChoice, connect
 from kilocam.cameras.ingest.transport.links import receive
 from kilocam.cameras.ingest.transport.srtp_link import MAX_REJECTED, SrtpLink
 from kilocam.cameras.ingest.transport.tunnels import HttpTunnel
 from kilocam.cameras.ingest.transport.udp import MIN_INTERVAL_US, UdpLink, UdpPorts
+from kilocam.core import GapCause
 from kilocam.media.rtsp import SrtpChannels, SrtpCipher, SrtpKey, frame
 
 OLD_LIVE555 = SDP.replace("m=", "a=tool:LIVE555 Streaming Media v2013.04.08\r\nm=", 1)

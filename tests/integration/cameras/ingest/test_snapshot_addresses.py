@@ -15,15 +15,15 @@ from tests.fakes.memory_sink import MemoryPieceSink
 from tests.fakes.snapshot_camera import SnapshotCamera, answer, numbered_pictures
 from tests.integration.recording.playback.test_h265 import KEYS, shown
 
-from kilocam.core import CameraKey, CameraSession, GapCause, PieceFlag, SystemClock
 from kilocam.cameras.ingest import CameraSpec, ConnectFailed, ConnectionManager, TcpDialler
 from kilocam.cameras.ingest.any_camera import open_camera, start_session
 from kilocam.cameras.ingest.media_clock import ArrivalClock
 from kilocam.cameras.ingest.probe import play_camera
 from kilocam.cameras.ingest.snapshot_address import parse_snapshot_address
 from kilocam.cameras.ingest.transport.certificate_pins import CertificatePins
-from kilocam.recording.playback import Playback
 from kilocam.cameras.simulate.transports import self_signed_certificate
+from kilocam.core import CameraKey, CameraSession, GapCause, PieceFlag, SystemClock
+from kilocam.recording.playback import Playback
 
 S = 1_000_000
 KEY = CameraKey("default", "yard")

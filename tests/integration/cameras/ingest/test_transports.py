@@ -13,8 +13,6 @@ import pytest
 from bench.udp_loss import compare_session
 from tests.fakes.memory_sink import MemoryPieceSink
 
-from kilocam.core import GapCause, SystemClock
-from kilocam.core.types.camera_options import Transport
 from kilocam.cameras.ingest import (
     CameraSpec,
     CameraState,
@@ -25,8 +23,6 @@ from kilocam.cameras.ingest import (
     connect,
 )
 from kilocam.cameras.ingest.probe import play_camera
-from kilocam.media.codecs import MediaFile, PatternSpec, pattern_media
-from kilocam.media.rtsp import RECEIVER_SSRC, Credentials, SessionRequest
 from kilocam.cameras.simulate import (
     CameraGroup,
     Faults,
@@ -35,10 +31,16 @@ from kilocam.cameras.simulate import (
     Simulator,
     SrtpMode,
 )
+from kilocam.core import GapCause, SystemClock
+from kilocam.core.types.camera_options import Transport
+from kilocam.media.codecs import MediaFile, PatternSpec, pattern_media
+from kilocam.media.rtsp import RECEIVER_SSRC, Credentials, SessionRequest
 
 pytestmark = pytest.mark.asyncio
 LOGIN = Credentials(user="admin", password="p@ss:%")
-CONNECT = importlib.import_module("kilocam.cameras.ingest.connect")  # the package exports a function, too
+CONNECT = importlib.import_module(
+    "kilocam.cameras.ingest.connect"
+)  # the package exports a function, too
 
 
 @cache

@@ -18,9 +18,9 @@ from tests.integration.cameras.ingest.test_gstreamer_source import (
     until_recorded,
 )
 
-from kilocam.media.bitstream import split_annex_b
-from kilocam.core import GapCause
 from kilocam.cameras.ingest import ConnectFailed, TcpDialler, connect_camera
+from kilocam.core import GapCause
+from kilocam.media.bitstream import split_annex_b
 from kilocam.media.codecs import GStreamerPipelines
 
 pytestmark = pytest.mark.needs("gstreamer")

@@ -8,13 +8,13 @@ import pytest_asyncio
 from tests.fakes.onvif_schema import check_answers
 from tests.fakes.ptz_camera import PtzCamera, until
 
-from kilocam.core import CameraKey
-from kilocam.core.types.camera_options import CameraOptions
-from kilocam.fleet import Assignment, FleetUnavailable
 from kilocam.cameras.onvif import MediaProfile, OnvifFaultError, OnvifUnsupportedError, ptz_driver
 from kilocam.cameras.onvif.controls import CameraControls, own_profiles
 from kilocam.cameras.onvif.ptz import NoSuchPresetError, PtzAbilities, Velocity
 from kilocam.cameras.simulate.onvif import SoapFault
+from kilocam.core import CameraKey
+from kilocam.core.types.camera_options import CameraOptions
+from kilocam.fleet import Assignment, FleetUnavailable
 
 pytestmark = pytest.mark.asyncio
 KEY = CameraKey("default", "gate")

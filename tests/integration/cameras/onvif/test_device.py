@@ -210,5 +210,7 @@ async def test_certificate_is_pinned_and_a_changed_one_gets_no_login(tmp_path):
 
 
 def test_package_does_not_import_the_library():
-    code = "import sys, kilocam.cameras.onvif; assert not {'zeep', 'onvif', 'lxml'} & set(sys.modules)"
+    code = (
+        "import sys, kilocam.cameras.onvif; assert not {'zeep', 'onvif', 'lxml'} & set(sys.modules)"
+    )
     subprocess.run([sys.executable, "-c", code], check=True)

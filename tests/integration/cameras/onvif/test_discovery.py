@@ -6,11 +6,11 @@ from ipaddress import IPv4Interface
 
 import pytest
 
-from kilocam.core import ConfigError
 from kilocam.cameras.onvif import discovery
 from kilocam.cameras.onvif.networks import plan_discovery
 from kilocam.cameras.simulate.onvif import SimulatedDevice
 from kilocam.cameras.simulate.onvif.discovery import answer_discovery
+from kilocam.core import ConfigError
 
 LOOPBACK = [IPv4Interface("127.0.0.1/8")]
 LANS = [IPv4Interface("192.168.1.5/24"), IPv4Interface("10.1.2.3/16"), *LOOPBACK]

@@ -21,14 +21,14 @@ from testlib.card_camera import (
 from tests.fakes.footage_keys import record_cipher
 from tests.fakes.onvif_schema import check_answers
 
+from kilocam.cameras.onvif.card import transfer
+from kilocam.cameras.onvif.card.gap_filler import RETRY_US
+from kilocam.cameras.simulate.onvif.recording_services import add_cards, card_of
 from kilocam.core import GapCause, now_us
 from kilocam.core.types.card_fills import CardLedger, FillState
 from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.core.types.retention_rule import RetentionRule
-from kilocam.cameras.onvif.card import transfer
-from kilocam.cameras.onvif.card.gap_filler import RETRY_US
-from kilocam.recording.playback import FootageCache, FootageRange, export
-from kilocam.recording.playback.segment_muxer import init_name, make_init
+from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.recording.log import (
     Archive,
     FileOk,
@@ -42,8 +42,8 @@ from kilocam.recording.log import (
     verify_files,
 )
 from kilocam.recording.log.maintain.footage_transfer import import_footage
-from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
-from kilocam.cameras.simulate.onvif.recording_services import add_cards, card_of
+from kilocam.recording.playback import FootageCache, FootageRange, export
+from kilocam.recording.playback.segment_muxer import init_name, make_init
 
 pytestmark = pytest.mark.anyio
 

@@ -7,8 +7,8 @@ import pytest
 from testlib.card_camera import GATE, card_camera
 
 from kilocam.core.types.card_fills import FillState
-from kilocam.recording.playback import FootageCache, FootageRange, export
 from kilocam.media.rtsp import AccessUnitReader
+from kilocam.recording.playback import FootageCache, FootageRange, export
 
 pytestmark = pytest.mark.anyio
 

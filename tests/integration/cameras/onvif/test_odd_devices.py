@@ -7,11 +7,11 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from kilocam.cameras.setup.stream_finder import StreamFinder, open_player
 from kilocam.cameras.ingest import ConnectFailed
 from kilocam.cameras.onvif import OnvifLoginError, connect_device, read_profiles
 from kilocam.cameras.onvif.http_post import HttpPoster
 from kilocam.cameras.onvif.subscription import LIFETIME_S, PullPoint, SubscriptionBackoff
+from kilocam.cameras.setup.stream_finder import StreamFinder, open_player
 from kilocam.cameras.simulate.onvif import DeviceProfile, SimulatedDevice
 
 TIME_PARTS = ("Year", "Month", "Day", "Hour", "Minute", "Second")

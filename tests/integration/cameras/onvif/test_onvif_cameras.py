@@ -8,6 +8,8 @@ from pathlib import Path
 import pytest
 from tests.fakes.onvif_schema import check_answers
 
+from kilocam.cameras.onvif import detection_joiner, subscription
+from kilocam.cameras.simulate.onvif import DeviceProfile, SimulatedDevice
 from kilocam.core import CameraKey, SystemClock
 from kilocam.core.data_dir import DataDir
 from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
@@ -18,10 +20,8 @@ from kilocam.run.installation.device_report_exchange import DeviceReportSender
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.local_assignments import recorded_elsewhere
 from kilocam.run.installation.onvif_demand import OnvifDemand
-from kilocam.cameras.onvif import detection_joiner, subscription
 from kilocam.run.roles.onvif.cameras import OnvifCameras, OnvifServices
 from kilocam.run.roles.onvif.event_writer import CameraEventWriter, EventJournal
-from kilocam.cameras.simulate.onvif import DeviceProfile, SimulatedDevice
 
 KEY = CameraKey("default", "gate")
 

@@ -11,14 +11,14 @@ from testlib.clock import FakeClock
 from tests.fakes.ptz_camera import PtzCamera, decode, pitch_of, tone, until
 
 from kilocam.cameras.ingest import CertificatePins, TcpDialler, connect
-from kilocam.media.codecs import StillSpec
 from kilocam.cameras.onvif import OnvifError, OnvifUnreachableError
 from kilocam.cameras.onvif.speaker import CameraSpeaker, has_speaker, open_speaker
-from kilocam.media.rtsp import SessionRequest, signed_step
-from kilocam.media.rtsp.back_channel import BACK_CHANNEL, choose_back_channel
 from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 from kilocam.cameras.simulate.speaker import SimulatedSpeaker
 from kilocam.cameras.simulate.transports import SimulatedTransports
+from kilocam.media.codecs import StillSpec
+from kilocam.media.rtsp import SessionRequest, signed_step
+from kilocam.media.rtsp.back_channel import BACK_CHANNEL, choose_back_channel
 
 pytestmark = pytest.mark.asyncio
 AAC = (

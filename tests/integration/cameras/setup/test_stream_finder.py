@@ -7,14 +7,14 @@ from unittest.mock import AsyncMock
 import pytest
 from tests.integration.cameras.ingest.test_bad_cameras import answers, server
 
+from kilocam.cameras.ingest import ConnectFailed
 from kilocam.cameras.setup import stream_finder
 from kilocam.cameras.setup.brands import StreamPair
 from kilocam.cameras.setup.stream_finder import LoginRefused, StreamFinder
+from kilocam.cameras.simulate.onvif import DeviceProfile, SimulatedDevice
 from kilocam.core import GapCause
 from kilocam.core.types.camera_address import is_onvif_address, parse_camera_host
 from kilocam.fleet.camera_logins import split_login
-from kilocam.cameras.ingest import ConnectFailed
-from kilocam.cameras.simulate.onvif import DeviceProfile, SimulatedDevice
 
 asynchronous = pytest.mark.asyncio
 

@@ -10,9 +10,9 @@ import numpy as np
 import pytest
 from testlib.audio_samples import Codec, film_with_sound, pitch
 
+from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 from kilocam.media.codecs import MediaFile, PatternSpec, pattern_media, read_frame_number
 from kilocam.media.rtsp import Credentials
-from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 
 pytestmark = pytest.mark.asyncio
 

@@ -11,9 +11,9 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from kilocam.media.codecs import PatternSpec, pattern_media
 from kilocam.cameras.simulate import Ledger, SimulateError
 from kilocam.cameras.simulate.run import read_credentials
+from kilocam.media.codecs import PatternSpec, pattern_media
 
 OPTIONS = "--cameras 2 --port 0 --user operator --ledger ledger.jsonl --control control"
 

@@ -11,6 +11,17 @@ from pathlib import Path
 
 import pytest
 
+from kilocam.cameras.simulate import (
+    CameraGroup,
+    FaultInterval,
+    Faults,
+    Ledger,
+    ListenError,
+    OfflineMode,
+    SimulatedFleet,
+    Simulator,
+)
+from kilocam.cameras.simulate.connection import ClientConnection
 from kilocam.media.codecs import MediaFile, PatternSpec, pattern_media
 from kilocam.media.rtsp import (
     NEED_DATA,
@@ -25,17 +36,6 @@ from kilocam.media.rtsp import (
     ServerQuirk,
     frame,
 )
-from kilocam.cameras.simulate import (
-    CameraGroup,
-    FaultInterval,
-    Faults,
-    Ledger,
-    ListenError,
-    OfflineMode,
-    SimulatedFleet,
-    Simulator,
-)
-from kilocam.cameras.simulate.connection import ClientConnection
 
 pytestmark = pytest.mark.asyncio
 

@@ -8,7 +8,10 @@ from testlib.nats import Server
 from tests.integration.core.bus.conftest import connected, until
 
 from kilocam.core.types.device_reports import DeviceReport, DeviceReports
-from kilocam.run.installation.device_report_exchange import DeviceReportSender, receive_device_reports
+from kilocam.run.installation.device_report_exchange import (
+    DeviceReportSender,
+    receive_device_reports,
+)
 
 
 @pytest.mark.asyncio

@@ -7,9 +7,9 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from testlib.nats import Server
 from nats.aio.client import Client
 from nats.js.api import StreamConfig
+from testlib.nats import Server
 
 from kilocam.core.bus import (
     EVENTS_STREAM,

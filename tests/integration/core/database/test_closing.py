@@ -7,7 +7,13 @@ import pytest
 from testlib.postgres import PostgresServer
 
 from kilocam.core.background import cancel_tasks
-from kilocam.core.database import DatabaseSecrets, DatabaseUnavailable, PoolLimits, Shard, TenantDatabase
+from kilocam.core.database import (
+    DatabaseSecrets,
+    DatabaseUnavailable,
+    PoolLimits,
+    Shard,
+    TenantDatabase,
+)
 from kilocam.core.database.credentials import ADMIN
 from kilocam.core.database.outbox import _Alarm
 from kilocam.core.database.pool import Pool, connect

@@ -9,7 +9,13 @@ import pytest
 import pytest_asyncio
 from testlib.postgres import Installation, running_postgres
 
-from kilocam.core.database import DatabaseUnavailable, Outbox, OutboxMessage, PoolLimits, TenantDatabase
+from kilocam.core.database import (
+    DatabaseUnavailable,
+    Outbox,
+    OutboxMessage,
+    PoolLimits,
+    TenantDatabase,
+)
 
 pytestmark = pytest.mark.asyncio
 QUICK = PoolLimits(free_place_s=0.5, connect_s=0.5, begin_s=0.5, statement_s=1.0)

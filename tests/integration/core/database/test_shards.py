@@ -11,7 +11,6 @@ from tests.fakes.shard_outage import refusing_connections
 from tests.fakes.sql_injection import run_as_admin
 
 from kilocam.core import ConfigError
-from kilocam.core.settings import CameraSettings
 from kilocam.core.database import (
     ADMIN,
     TenantDatabase,
@@ -20,8 +19,9 @@ from kilocam.core.database import (
     bootstrap,
     tenant_database,
 )
-from kilocam.fleet import Fleet, FleetControl, Keyring
+from kilocam.core.settings import CameraSettings
 from kilocam.events.retention.rule_store import RetentionRuleReader
+from kilocam.fleet import Fleet, FleetControl, Keyring
 
 pytestmark = pytest.mark.asyncio
 LEAVE = """

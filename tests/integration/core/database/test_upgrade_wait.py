@@ -9,7 +9,6 @@ from testlib.clock import FakeClock
 from testlib.postgres import MIGRATIONS, PATIENT, SECRETS
 
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import Settings
 from kilocam.core.database import (
     ADMIN,
     DatabaseError,
@@ -17,6 +16,7 @@ from kilocam.core.database import (
     TenantDatabase,
     last_migrations,
 )
+from kilocam.core.settings import Settings
 from kilocam.run.installation.installation import Installation
 
 pytestmark = pytest.mark.asyncio

@@ -3,17 +3,17 @@
 import pytest
 from testlib.llama_server import llama_server
 
+from kilocam.analysis.enrichments.captions.service import caption_question
+from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.ask.reading.rewording import try_rewording
 from kilocam.cli.doctor_llm import try_picture_check
-from kilocam.core.settings import LlmSettings
-from kilocam.core.types.model_states import LANGUAGE_MODEL
-from kilocam.analysis.enrichments.captions.service import caption_question
 from kilocam.core.llm import llm_endpoint
 from kilocam.core.llm.client import LanguageModel
-from kilocam.media.codecs import encode_jpeg
-from kilocam.analysis.model_catalogue.trial import known_picture
+from kilocam.core.settings import LlmSettings
+from kilocam.core.types.model_states import LANGUAGE_MODEL
 from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointVisionModel
 from kilocam.events.visual_search.picture_checks.questions import PictureConditions
+from kilocam.media.codecs import encode_jpeg
 
 
 @pytest.mark.full

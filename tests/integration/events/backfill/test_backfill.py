@@ -21,9 +21,10 @@ from tests.integration.events.conftest import EventsFixture
 
 from kilocam.analysis import StageCount
 from kilocam.core import CameraKey
+from kilocam.core.database import MigrationPackage
+from kilocam.core.operations import OperationNotFound, OperationState, OperationStore
 from kilocam.core.types.analysis_results import BackfillRange
 from kilocam.core.types.analysis_results import BackfillResult as Found
-from kilocam.core.database import MigrationPackage
 from kilocam.events import (
     BackfillQueue,
     BackfillRequestStore,
@@ -36,7 +37,6 @@ from kilocam.events import (
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.requests import DisabledClassSpan
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.core.operations import OperationNotFound, OperationState, OperationStore
 
 pytestmark = pytest.mark.asyncio
 YARD, VAULT = CameraKey("default", "yard"), CameraKey("other", "vault")

@@ -14,9 +14,9 @@ from tests.integration.events.camera_days import (
     week_before,
 )
 
-from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.events.reports.charts import service
 from kilocam.events.reports.charts.service import ChartScope, ChartService
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 WALK = [(0.5, 0.5)]
 

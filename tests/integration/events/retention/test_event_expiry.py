@@ -11,9 +11,9 @@ from tests.fakes.pieces import START_US
 
 from kilocam.core.database import ControlDatabase
 from kilocam.events.partitions import day_of
-from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.recording.log.file_names import FileName
 from kilocam.events.retention.event_expiry import EventRetention
+from kilocam.recording.log.file_names import FileName
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
 HOUR = 3_600_000_000

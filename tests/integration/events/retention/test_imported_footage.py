@@ -10,15 +10,15 @@ from kilocam.core.types.retention_rule import FootageParts, RetentionRule
 from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US, SECOND_US
 from kilocam.events import EventFilter, EventQueries, drop_partitions
 from kilocam.events.imported_ranges import ImportedRanges
+from kilocam.events.retention.event_expiry import EventRetention
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.events.store.partition_maintenance import PartitionMaintenance
-from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.recording.object_store.catalogue.format import FileDescription, Page, StoredFile
 from kilocam.recording.log.file_names import FileName
 from kilocam.recording.log.maintain.expiry_queue import ExpiryQueue
 from kilocam.recording.log.maintain.retention_policy import RetentionPolicy, plan_rewrite
 from kilocam.recording.log.maintain.storage_usage import write_rate
-from kilocam.events.retention.event_expiry import EventRetention
+from kilocam.recording.object_store.catalogue.format import FileDescription, Page, StoredFile
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 GATE, YARD = CameraKey("default", "gate"), CameraKey("default", "yard")
 WEEK_US = 7 * DAY_US

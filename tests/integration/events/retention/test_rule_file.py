@@ -23,13 +23,10 @@ from tests.integration.alerts.notifications.test_problems import Servers
 from kilocam.analysis import SkipReason
 from kilocam.core import CameraKey, Span, now_us
 from kilocam.core.data_dir import DataDir
+from kilocam.core.database import SYSTEM, ControlDatabase, Shard
 from kilocam.core.settings import Settings
 from kilocam.core.types.retention_rule import RetentionRule
-from kilocam.core.database import SYSTEM, ControlDatabase, Shard
 from kilocam.events import WindowWriter
-from kilocam.fleet import FleetControl
-from kilocam.fleet.reports import ReportReader
-from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.events.retention.event_expiry import EventRetention
 from kilocam.events.retention.event_times import DatabaseEventTimes
 from kilocam.events.retention.rule_file import RetentionRuleCopy, load_rules, rules_file
@@ -40,6 +37,9 @@ from kilocam.events.retention.storage_reports import (
     oldest_reported_footage,
 )
 from kilocam.events.retention.store_reports import StoreReport
+from kilocam.fleet import FleetControl
+from kilocam.fleet.reports import ReportReader
+from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.run.roles.retention import report_storage
 
 pytestmark = pytest.mark.asyncio

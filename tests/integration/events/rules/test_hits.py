@@ -21,10 +21,10 @@ from tests.integration.events.conftest import EventsFixture
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult
 from kilocam.core import CameraKey
-from kilocam.core.types.camera_rules import Rule, parse_rule
 from kilocam.core.database import SchemaLocation, Transaction
 from kilocam.core.database.credentials import MIGRATE
 from kilocam.core.database.migration_runner import migrate
+from kilocam.core.types.camera_rules import Rule, parse_rule
 from kilocam.events import (
     EnrichmentStore,
     EventFilter,

@@ -22,8 +22,8 @@ from tests.integration.events.conftest import MIGRATIONS, EventsFixture
 
 from kilocam.analysis import Contribution, ObjectEmbedding
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import EmbeddingOutcome, ResultDeferred, ResultRejected
 from kilocam.core.database import ADMIN, bootstrap
+from kilocam.core.types.analysis_results import EmbeddingOutcome, ResultDeferred, ResultRejected
 from kilocam.events import (
     EventFilter,
     EventsNotFound,

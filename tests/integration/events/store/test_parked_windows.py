@@ -10,8 +10,8 @@ from tests.fakes.shard_outage import refusing_connections
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import ResultAway, ResultDeferred, SkipReason
 from kilocam.events import EventQueries, WindowWriter
-from kilocam.events.store.parked_windows import deliver_parked_windows
 from kilocam.events.retention.event_times import DatabaseEventTimes
+from kilocam.events.store.parked_windows import deliver_parked_windows
 
 TILL = CameraKey("shop", "till")
 

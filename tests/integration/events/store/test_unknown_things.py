@@ -7,10 +7,10 @@ from itertools import permutations
 import pytest
 from testlib.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
 
+from kilocam.alerts.outputs.sources import EventChangeSource
 from kilocam.core.types.camera_rules import parse_rule
 from kilocam.core.types.object_classes import final_label
 from kilocam.events import EventFilter, RuleHitStore, WindowWriter
-from kilocam.alerts.outputs.sources import EventChangeSource
 from kilocam.events.retention.event_times import DatabaseEventTimes
 
 pytestmark = pytest.mark.asyncio

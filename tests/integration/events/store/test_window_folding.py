@@ -13,17 +13,17 @@ from tests.integration.events.conftest import MIGRATIONS, EventsFixture
 
 from kilocam.analysis import StageCount, WindowResult
 from kilocam.core import CameraKey
-from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US
 from kilocam.core.database import ADMIN, DatabaseError, MigrationPackage, SchemaLocation
 from kilocam.core.database.dump_export import export_dump
 from kilocam.core.database.dump_import import import_dump
 from kilocam.core.database.moves.tenant_rows import list_tables
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US
 from kilocam.events import PartitionMaintenance
 from kilocam.events.backfill.missing_windows import find_missing_windows
 from kilocam.events.partitions import day_of
-from kilocam.fleet.erasure import TenantErasure
 from kilocam.events.retention.event_times import DatabaseEventTimes
+from kilocam.fleet.erasure import TenantErasure
 
 pytestmark = pytest.mark.asyncio
 BACKFILL = load_queries("kilocam.events.backfill")

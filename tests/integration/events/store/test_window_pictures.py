@@ -14,10 +14,10 @@ from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.core.units import DAY_US
 from kilocam.events import PartitionMaintenance, create_partitions
 from kilocam.events.partitions import drop_old_pictures
+from kilocam.events.reports.timeline.event_timeline import EventTimeline
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.events.store.window_pictures import MAX_BOXES
 from kilocam.fleet.erasure import TenantErasure
-from kilocam.events.reports.timeline.event_timeline import EventTimeline
 
 pytestmark = pytest.mark.asyncio
 BOX = (0.1, 0.2, 0.25, 0.5)

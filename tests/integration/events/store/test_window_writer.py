@@ -24,8 +24,9 @@ from testlib.sample_windows import (
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.analysis import SkippedWindow, SkipReason
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
+from kilocam.core.bus import StreamPosition
+from kilocam.core.database import DatabaseUnavailable, OutboxMessage, TenantDatabase, Transaction
 from kilocam.core.types.analysis_results import (
     ResultDeferred,
     ResultRejected,
@@ -33,7 +34,6 @@ from kilocam.core.types.analysis_results import (
     WindowResult,
 )
 from kilocam.core.units import DAY_US
-from kilocam.core.database import DatabaseUnavailable, OutboxMessage, TenantDatabase, Transaction
 from kilocam.events import (
     EventFilter,
     WindowWriter,

@@ -12,10 +12,10 @@ from tests.integration.events.conftest import EventsFixture
 
 from kilocam.analysis import ObjectEmbedding
 from kilocam.core import CameraKey
+from kilocam.core.database import DatabaseError
 from kilocam.core.failures import current_failures
 from kilocam.core.types.erasures import Erasure
 from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US
-from kilocam.core.database import DatabaseError
 from kilocam.events import EventFilter, SimilarityIndex
 from kilocam.events.retention.erasures import add_erasure
 from kilocam.events.visual_search.embeddings import nearest_vectors
@@ -137,7 +137,9 @@ async def test_copies_that_keep_failing_show_in_health(
 
 
 async def test_copies_leave_the_memory_after_an_erasure(env, monkeypatch):
-    monkeypatch.setattr("kilocam.events.visual_search.embeddings.nearest_vectors.ERASURE_CHECK_S", 0.01)
+    monkeypatch.setattr(
+        "kilocam.events.visual_search.embeddings.nearest_vectors.ERASURE_CHECK_S", 0.01
+    )
     copies = Copies(env)
     erasure = Erasure(id="1", tenant="default", camera="gate", start_us=T0, end_us=T0 + 1)
     async with copies.nearest.copying(), asyncio.timeout(60):

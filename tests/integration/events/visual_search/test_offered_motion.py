@@ -12,8 +12,8 @@ from kilocam.core import Span
 from kilocam.core.types.analysed_pictures import AnalysedPicture
 from kilocam.core.units import DAY_US
 from kilocam.events import WindowWriter
-from kilocam.recording.playback import NoPicture
 from kilocam.events.visual_search.state_teaching.service import StateTeaching
+from kilocam.recording.playback import NoPicture
 
 BOX, STREET, TREE = (0.4, 0.4, 0.1, 0.1), (0, 0.3, 1, 0.2), (0, 0, 0.1, 0.1)
 

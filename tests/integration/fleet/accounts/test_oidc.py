@@ -11,11 +11,11 @@ from testlib.clock import FakeClock
 from testlib.ports import free_port
 from tests.fakes.whole_api import ok
 
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.cli.bench.recorder_process import process, wait_until
 from kilocam.core import now_us
 from kilocam.fleet import Unauthenticated
+from kilocam.fleet.accounts.sessions import SessionManager
 
 pytestmark = pytest.mark.asyncio
 

@@ -8,13 +8,13 @@ from starlette.requests import HTTPConnection
 from tests.fakes.whole_api import ok
 from tests.integration.api.routes.test_media_links import plays, segment_link, with_token
 
+from kilocam.api.authentication import CallerAuthenticator
+from kilocam.core import SystemClock
+from kilocam.fleet import FleetUnavailable, Role, TokenStore, Unauthenticated
+from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts.revocations import Revocations
 from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.fleet.accounts.token_revocations import TokenRevoker, follow_revoked_tokens
-from kilocam.api.authentication import CallerAuthenticator
-from kilocam.fleet.access.rate_limit import RateLimit
-from kilocam.core import SystemClock
-from kilocam.fleet import FleetUnavailable, Role, TokenStore, Unauthenticated
 
 pytestmark = pytest.mark.asyncio
 

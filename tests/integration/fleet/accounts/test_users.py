@@ -8,13 +8,13 @@ from testlib.clock import FakeClock
 from testlib.postgres import SECRETS
 from tests.fakes.whole_api import PASSWORD, SPAN, ok, open_api, refused_field
 
-from kilocam.fleet.accounts import user_id
-from kilocam.fleet.accounts.passwords import code_generator
-from kilocam.fleet.accounts.sessions import SessionManager
-from kilocam.fleet.access.rate_limit import GuessLimit
 from kilocam.core.database import Shard, TenantDatabase
 from kilocam.fleet import Keyring, Principal, Role, Unauthenticated
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.rate_limit import GuessLimit
+from kilocam.fleet.accounts import user_id
+from kilocam.fleet.accounts.passwords import code_generator
+from kilocam.fleet.accounts.sessions import SessionManager
 
 pytestmark = pytest.mark.asyncio
 ANN = f"/v1/users/{user_id('Ann')}"

@@ -7,11 +7,11 @@ import pytest
 from testlib import postgres as fakes
 from tests.fakes.whole_api import WholeApi, ok
 
-from kilocam.core.settings import CameraSettings
 from kilocam.core.database import ADMIN, SYSTEM, DatabaseError, DatabaseSecrets, has_other_keys
 from kilocam.core.database.dump_export import export_dump
 from kilocam.core.database.dump_import import import_dump
 from kilocam.core.database.exclusive_work import run_exclusively
+from kilocam.core.settings import CameraSettings
 from kilocam.fleet import CameraInput, Fleet, FleetControl, Keyring
 
 pytestmark = pytest.mark.asyncio

@@ -7,8 +7,8 @@ import pytest
 from testlib.nats import Server
 from tests.fakes.machines import KEYS, report
 
-from kilocam.core.bus import Bus
 from kilocam.core import SystemClock
+from kilocam.core.bus import Bus
 from kilocam.fleet.machines import (
     MachineConflict,
     MachineLease,

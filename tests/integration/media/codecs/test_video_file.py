@@ -11,9 +11,9 @@ import pytest
 from testlib.footage import GATE, T0
 from testlib.video_files import CONVERTED, FPS, SECONDS, UNCHANGED, ffmpeg, samples_in
 
-from kilocam.core import PieceFlag, parse_time
 from kilocam.cameras.importing.file_pieces import FilePieces
 from kilocam.cameras.importing.start_times import find_start
+from kilocam.core import PieceFlag, parse_time
 from kilocam.media.codecs import VideoFileError, describe_video_file, open_video_file
 from kilocam.media.codecs.video_file import mp4_index
 from kilocam.media.codecs.video_file.nameless_file import NamelessFile

@@ -10,8 +10,8 @@ from collections.abc import Callable
 import pytest
 from tests.integration.media.rtsp.servers import GstServer, SocketServer
 
-from kilocam.media.bitstream import h265_nal_kind, join_avcc
 from kilocam.core import Track
+from kilocam.media.bitstream import h265_nal_kind, join_avcc
 from kilocam.media.codecs import KeyFrameDecoder, Sample, h265_format
 from kilocam.media.rtsp import (
     NEED_DATA,

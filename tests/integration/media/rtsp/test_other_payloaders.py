@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 from tests.fakes.codec_footage import TONE_HZ, pitch_of, record_packets, write_film
 
-from kilocam.media.bitstream import split_jpeg
 from kilocam.core import Track
+from kilocam.media.bitstream import split_jpeg
 from kilocam.media.codecs import (
     DECODED_AUDIO_RATE,
     AudioDecoder,

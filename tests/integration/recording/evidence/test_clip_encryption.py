@@ -10,13 +10,13 @@ from tests.fakes.whole_api import SPAN, ok, whole_api
 
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
+from kilocam.fleet import KeyFolder
 from kilocam.recording.evidence import ClipFiles, ClipUnavailable
 from kilocam.recording.evidence.cases import KeptClip
 from kilocam.recording.evidence.clip_copies import ClipCopies
 from kilocam.recording.evidence.clip_stores import BucketClips
-from kilocam.fleet import KeyFolder
-from kilocam.run.installation.installation import Installation
 from kilocam.recording.object_store import Bucket
+from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.control.tenant_operations import delete_kept_clips
 
 pytestmark = pytest.mark.asyncio

@@ -3,8 +3,8 @@
 import pytest
 from tests.fakes.whole_api import SPAN, ok
 
-from kilocam.fleet.accounts import user_id
 from kilocam.fleet import SYSTEM, Role
+from kilocam.fleet.accounts import user_id
 
 pytestmark = pytest.mark.asyncio
 FRONT = {"grants": [{"role": "operator", "groups": ["Front"]}]}

@@ -12,10 +12,10 @@ from testlib.sample_windows import GATE, T0, S
 from tests.fakes.whole_api import SPAN, ok
 
 from kilocam.core import CameraKey, format_time
+from kilocam.core.operations import OperationWorker
+from kilocam.fleet import SiteCameras
 from kilocam.recording.evidence import ClipCopies, ClipFiles, DatabaseClips, ExportsFull, copy_clips
 from kilocam.recording.evidence.stray_clips import report_stray_clips
-from kilocam.fleet import SiteCameras
-from kilocam.core.operations import OperationWorker
 from kilocam.recording.log import Archive, log_files
 from kilocam.recording.log.maintain.footage_transfer import FootageImporter, coverage_records
 

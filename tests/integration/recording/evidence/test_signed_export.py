@@ -15,10 +15,10 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from tests.fakes.whole_api import ok
 from tests.integration.recording.evidence.test_cases import keep
 
-from kilocam.recording.evidence import verifier
-from kilocam.recording.evidence.signing import SigningKey, derive_signing_keys
 from kilocam.fleet.keys.keyring import Keyring, KeyUse, SecretKey
 from kilocam.media.codecs.clip_picture import take_clip_picture
+from kilocam.recording.evidence import verifier
+from kilocam.recording.evidence.signing import SigningKey, derive_signing_keys
 
 
 def run(folder, command):

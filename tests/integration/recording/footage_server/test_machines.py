@@ -14,7 +14,12 @@ from tests.fakes.pieces import GATE, START_US, YARD, piece, session, stretch
 
 from kilocam.core import CameraKey, Gap, GapCause, Piece, Span
 from kilocam.core.machine_list import KnownMachine, write_machines
-from kilocam.recording.footage_server import CameraFollower, FootageClient, FootageServer, UnsealedFileClient
+from kilocam.recording.footage_server import (
+    CameraFollower,
+    FootageClient,
+    FootageServer,
+    UnsealedFileClient,
+)
 from kilocam.recording.footage_server.network import (
     FootageMapBuilder,
     MachineServer,
@@ -24,9 +29,9 @@ from kilocam.recording.footage_server.network import (
     frames,
 )
 from kilocam.recording.footage_server.network.footage_map import FootageMap
-from kilocam.run.installation.camera_status_reader import CameraStatusReader
 from kilocam.recording.log import Archive, FootageAway, LogOptions, LogWriter
 from kilocam.recording.log.read.local_files import LocalFiles
+from kilocam.run.installation.camera_status_reader import CameraStatusReader
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000

@@ -12,8 +12,12 @@ from tests.integration.recording.footage_server.test_machines import END_US, Mac
 from kilocam.core import CameraKey
 from kilocam.fleet import FleetConflict
 from kilocam.fleet.site_cameras import SiteCameraNames
-from kilocam.run.installation.site_uploads import LocalUploadForwarder, UploadForwarder, UploadReceiver
 from kilocam.recording.log import Archive, FootageImporter, FormatError
+from kilocam.run.installation.site_uploads import (
+    LocalUploadForwarder,
+    UploadForwarder,
+    UploadReceiver,
+)
 
 pytestmark = pytest.mark.asyncio
 NAMES = SiteCameraNames("default", "shop", ())

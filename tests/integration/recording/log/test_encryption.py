@@ -16,8 +16,6 @@ from kilocam.core import CameraKey, Gap, GapCause, Piece, PieceFlag
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
 from kilocam.fleet import KeyFolder
-from kilocam.run.installation.archives import open_local_archive
-from kilocam.run.installation.installation import Installation
 from kilocam.recording.log import (
     NO_KEYS,
     Archive,
@@ -36,6 +34,8 @@ from kilocam.recording.log import (
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.file_names import parse_name
 from kilocam.recording.log.maintain.compaction import remove_cameras
+from kilocam.run.installation.archives import open_local_archive
+from kilocam.run.installation.installation import Installation
 
 DOOR = CameraKey("acme", "door")
 ALL = (START_US, START_US + 60_000_000)

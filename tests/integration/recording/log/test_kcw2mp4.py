@@ -16,9 +16,9 @@ from tests.integration.recording.log.conftest import OpenLog
 
 from kilocam.core import CameraSession, Piece, PieceFlag, Track
 from kilocam.media.codecs import PatternSpec, pattern_media
-from kilocam.recording.log import log_files
 from kilocam.media.rtsp import frame
 from kilocam.media.rtsp.packetize import packetize_aac, packetize_h264
+from kilocam.recording.log import log_files
 
 SCRIPT = Path(__file__).parents[4] / "tools" / "kcw2mp4.py"
 MEDIA = pattern_media(PatternSpec(seconds=4, sound=True), cache=film_cache())

@@ -12,7 +12,14 @@ from kilocam.core.types.retention_rule import FootageParts, RetentionRule
 from kilocam.core.types.sub_streams import ANALYSIS_KEEP_US, sub_stream_key
 from kilocam.recording.footage_server.errors import RequestRefusedError
 from kilocam.recording.footage_server.protocol import key_of
-from kilocam.recording.log import Archive, LogWriter, RetentionPolicy, list_names, log_files, verify_files
+from kilocam.recording.log import (
+    Archive,
+    LogWriter,
+    RetentionPolicy,
+    list_names,
+    log_files,
+    verify_files,
+)
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.log_writer import MAX_RETENTION_CLASSES
 from kilocam.recording.log.maintain.retention import Retention

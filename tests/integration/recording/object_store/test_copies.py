@@ -11,9 +11,9 @@ from testlib.s3_proxy import S3Proxy
 from tests.fakes.pieces import YARD
 from tests.fakes.stored_site import CopyingMachine, S, damages, objects, payloads, stored_archive
 
-from kilocam.recording.object_store import Bucket, parts
 from kilocam.recording.log import Archive, list_names, log_files
 from kilocam.recording.log.copy_marks import is_copied
+from kilocam.recording.object_store import Bucket, parts
 
 
 def check_complete(machine: CopyingMachine, file_count: int) -> None:

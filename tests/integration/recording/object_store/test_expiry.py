@@ -22,10 +22,10 @@ from tests.fakes.stored_site import (
 
 from kilocam.core import Span
 from kilocam.core.types.retention_rule import RetentionRule
+from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
+from kilocam.recording.log import Archive, EventTimes, RetentionPolicy, Thinner
 from kilocam.recording.object_store import Bucket
 from kilocam.recording.object_store.catalogue import writer as catalogue_writer
-from kilocam.recording.log import Archive, EventTimes, RetentionPolicy, Thinner
-from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 
 
 def keep(gate_days: int, yard_days: int) -> RetentionPolicy:

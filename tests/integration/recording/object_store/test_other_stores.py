@@ -12,8 +12,8 @@ from tests.fakes.stored_site import CopyingMachine, damages, objects, payloads, 
 from kilocam.cli.doctor_store import examine_store
 from kilocam.core.settings import StorageSettings
 from kilocam.recording.evidence import BucketClips, ClipCopies, ClipUnavailable, clip_stores
-from kilocam.recording.object_store import Bucket, ObjectChanged, ObjectStoreError, bucket, trial
 from kilocam.recording.log import Archive
+from kilocam.recording.object_store import Bucket, ObjectChanged, ObjectStoreError, bucket, trial
 
 
 @pytest.fixture(autouse=True)

@@ -4,8 +4,8 @@ from contextlib import closing
 from unittest.mock import AsyncMock
 
 import pytest
-from testlib.recorder_harness import wait_until
 from click.testing import CliRunner
+from testlib.recorder_harness import wait_until
 from tests.fakes.machines import KEYS, join, settle, view_of
 from tests.fakes.stored_site import CopyingMachine
 

@@ -10,10 +10,10 @@ from tests.fakes.disk_erasures import ERASURE, FOOTAGE, erase, erasure, work_off
 from tests.fakes.footage_keys import record_cipher
 from tests.fakes.stored_site import CopyingMachine, S, damages
 
-from kilocam.recording.object_store.erasure import SILENT_AFTER_US, StoreEraser
+from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.recording.log import NO_KEYS
 from kilocam.recording.log.erase.file_erasure import erase_file
-from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
+from kilocam.recording.object_store.erasure import SILENT_AFTER_US, StoreEraser
 
 LEFT = FOOTAGE.packets_after([ERASURE])
 

@@ -17,10 +17,10 @@ from tests.fakes.stored_site import (
 )
 
 from kilocam.core import Gap, GapCause
-from kilocam.recording.object_store import Bucket, ObjectStoreError, StoredFootage, footage
-from kilocam.recording.object_store.catalogue import writer as catalogue_writer
 from kilocam.recording.log import Archive
 from kilocam.recording.log.errors import FootageAway
+from kilocam.recording.object_store import Bucket, ObjectStoreError, StoredFootage, footage
+from kilocam.recording.object_store.catalogue import writer as catalogue_writer
 
 
 def file_requests(proxy: S3Proxy) -> list[str]:

@@ -15,7 +15,7 @@ from tests.fakes.whole_api import SPAN, whole_api
 
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.fleet import KeyFolder
-from kilocam.recording.playback import FootageCache, FootageRange, export
+from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.recording.log import (
     Archive,
     FootageLocked,
@@ -26,7 +26,7 @@ from kilocam.recording.log import (
     Thinner,
 )
 from kilocam.recording.log.scan import scan
-from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
+from kilocam.recording.playback import FootageCache, FootageRange, export
 
 
 def store(path: Path, cipher: RecordCipher, start_us: int) -> None:

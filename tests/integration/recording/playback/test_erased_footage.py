@@ -18,7 +18,11 @@ from tests.integration.recording.playback.test_live_broadcaster import (
     read_all,
     until,
 )
-from tests.integration.recording.playback.test_segment_muxer import groups_of, segments_of, write_group
+from tests.integration.recording.playback.test_segment_muxer import (
+    groups_of,
+    segments_of,
+    write_group,
+)
 from tests.integration.recording.playback.test_thinned_footage import (
     FIRST_US,
     KEY_FRAMES,
@@ -35,6 +39,7 @@ from kilocam.core.erasure_list import ErasureList
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.media.codecs import DecodedPicture
+from kilocam.recording.log import Archive
 from kilocam.recording.playback import (
     FootageCache,
     LiveBroadcaster,
@@ -44,7 +49,6 @@ from kilocam.recording.playback import (
     Playback,
     snapshot,
 )
-from kilocam.recording.log import Archive
 from kilocam.run.roles.restream.streams import SharedStreams
 
 

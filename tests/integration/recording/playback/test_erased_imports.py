@@ -18,11 +18,11 @@ from tests.integration.recording.playback.test_imported_files import (
     decode_video,
 )
 
-from kilocam.core import PieceFlag
 from kilocam.cameras.importing.file_pieces import FilePieces
-from kilocam.recording.playback.segment_muxer import init_name, make_init
+from kilocam.core import PieceFlag
 from kilocam.recording.log import Archive, list_names, prepare_paths
 from kilocam.recording.log.late_writer import CARD_FILES, IMPORT_FILES, LateFootageWriter
+from kilocam.recording.playback.segment_muxer import init_name, make_init
 
 pytestmark = pytest.mark.needs("ffmpeg")
 

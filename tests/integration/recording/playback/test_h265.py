@@ -18,8 +18,8 @@ from testlib.footage import open_log
 from tests.fakes.encoded_footage import T0, Recording, encode, record
 
 from kilocam.api.view_params import ViewParams
-from kilocam.media.bitstream import split_avcc
 from kilocam.core import CameraKey, CameraSession, Piece
+from kilocam.media.bitstream import split_avcc
 from kilocam.media.codecs import (
     UNALTERED_VIEW,
     DewarpedArea,
@@ -29,6 +29,8 @@ from kilocam.media.codecs import (
     open_video_decoder,
     read_frame_number,
 )
+from kilocam.media.rtsp import AccessUnitReader
+from kilocam.recording.log import Archive
 from kilocam.recording.playback import (
     Busy,
     FootageCache,
@@ -42,8 +44,6 @@ from kilocam.recording.playback import (
     masked_view,
 )
 from kilocam.recording.playback.service import PlaybackLimits
-from kilocam.recording.log import Archive
-from kilocam.media.rtsp import AccessUnitReader
 
 S = 1_000_000
 FPS = 10

@@ -9,6 +9,7 @@ from itertools import count
 import av
 import numpy as np
 import pytest
+from blake3 import blake3
 from testlib import video_files
 from testlib.footage import GATE, T0, open_log
 from testlib.video_files import (
@@ -20,16 +21,17 @@ from testlib.video_files import (
     ffmpeg,
     samples_in,
 )
-from blake3 import blake3
 from tools import kcw2mp4
 
 from kilocam.analysis import RedactionDetector, cache_directory, models_directory
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.cameras.importing import file_packets
 from kilocam.cameras.importing.file_pieces import FilePieces
+from kilocam.cameras.simulate.demo_cameras import DemoFootage
 from kilocam.media.codecs import UNALTERED_VIEW, ViewOptions, decode_image
 from kilocam.media.codecs.clip_picture import take_clip_picture
 from kilocam.media.codecs.video_redaction import FINDER_INPUT_SIDE
+from kilocam.recording.log import Archive
 from kilocam.recording.playback import FootageCache, FootageRange, export
 from kilocam.recording.playback.browser_transcoding import TranscoderPool
 from kilocam.recording.playback.clip import clip
@@ -37,8 +39,6 @@ from kilocam.recording.playback.clip_file import write_clip
 from kilocam.recording.playback.segment_muxer import init_name, make_init
 from kilocam.recording.playback.snapshot import snapshot
 from kilocam.recording.playback.timelapse import timelapse
-from kilocam.recording.log import Archive
-from kilocam.cameras.simulate.demo_cameras import DemoFootage
 
 pytestmark = pytest.mark.needs("ffmpeg")
 S = 1_000_000

@@ -13,6 +13,7 @@ from tests.fakes.playable_log import PlayableLog, at, store_playable_log
 from tests.fakes.source_buffer import SourceBuffer
 
 from kilocam.core import CameraKey, CameraSession, Piece
+from kilocam.recording.log import Archive
 from kilocam.recording.playback import (
     FootageCache,
     LiveBroadcaster,
@@ -26,7 +27,6 @@ from kilocam.recording.playback import live_broadcaster as live_module
 from kilocam.recording.playback.live_fragments import ViewerFormat, WebRtcPackager
 from kilocam.recording.playback.live_muxer import LiveFormats, LiveSamples
 from kilocam.recording.playback.playable_tracks import AUDIO_TRACK_ID, VIDEO_TRACK_ID
-from kilocam.recording.log import Archive
 
 Pieces = Sequence[tuple[CameraSession, Piece]]
 

@@ -11,11 +11,11 @@ from tests.integration.recording.playback.test_several_machines import record
 from tests.integration.recording.playback.test_timelapse import film_of
 
 from kilocam.media.codecs import read_frame_number
+from kilocam.recording.log import Archive
 from kilocam.recording.playback import FootageCache, FootageRange, PlaybackError, export, segmenter
 from kilocam.recording.playback.clip import clip
 from kilocam.recording.playback.segmenter import SegmentName
 from kilocam.recording.playback.snapshot import snapshot
-from kilocam.recording.log import Archive
 
 GOP_S = 200
 MOMENTS = pytest.mark.parametrize("at_s", [100, 199, 270, 395, 530, 790])

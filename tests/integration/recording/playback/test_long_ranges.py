@@ -7,8 +7,8 @@ import pytest
 from testlib.footage import GATE, Change, FootageSpec, Loss, Outage
 from tests.fakes.playable_log import PlayableLog, at, store_playable_log
 
-from kilocam.recording.playback import FootageCache, clip
 from kilocam.recording.log import Archive
+from kilocam.recording.playback import FootageCache, clip
 
 SECONDS = 200
 SPEC = FootageSpec(

@@ -14,8 +14,15 @@ from tests.fakes.playable_log import PlayableLog, at, store_playable_log
 from kilocam.media.bitstream import split_avcc
 from kilocam.media.codecs import read_frame_number
 from kilocam.media.codecs.mp4_boxes import MOVIE_TIMESCALE
-from kilocam.recording.playback import FootageCache, FootageRange, NoPicture, PlaybackError, clip, export
 from kilocam.recording.log import Archive, list_records, log_files
+from kilocam.recording.playback import (
+    FootageCache,
+    FootageRange,
+    NoPicture,
+    PlaybackError,
+    clip,
+    export,
+)
 
 SLICES = (1, 5)
 

@@ -30,17 +30,29 @@ from tests.integration.recording.playback.test_h265 import (
     shown,
 )
 
+from kilocam.analysis.enrichments.audio.audio_reader import AudioReader
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.types import has_supported_audio
-from kilocam.media.bitstream import split_jpeg
+from kilocam.cameras.simulate.packetiser import as_latm
 from kilocam.core.types.retention_rule import RetentionRule
-from kilocam.analysis.enrichments.audio.audio_reader import AudioReader
-from kilocam.media.codecs import DECODED_AUDIO_RATE, decode_audio_file, open_media, read_frame_number
-from kilocam.recording.playback import FootageCache, FootageRange, LiveInit, Playback, export, masked_view
+from kilocam.media.bitstream import split_jpeg
+from kilocam.media.codecs import (
+    DECODED_AUDIO_RATE,
+    decode_audio_file,
+    open_media,
+    read_frame_number,
+)
+from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.recording.log import Archive, RetentionPolicy, Thinner
 from kilocam.recording.log.gop_tracker import GopTracker
-from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
-from kilocam.cameras.simulate.packetiser import as_latm
+from kilocam.recording.playback import (
+    FootageCache,
+    FootageRange,
+    LiveInit,
+    Playback,
+    export,
+    masked_view,
+)
 
 S = 1_000_000
 DAY = 86_400 * S

@@ -10,9 +10,16 @@ from tests.fakes.playable_log import PlayableLog, at, store_playable_log
 from tests.fakes.source_buffer import SourceBuffer, boxes
 
 from kilocam.media.bitstream import parse_avc_config, parse_h264_sps
-from kilocam.recording.playback import FootageCache, NoSuchSegment, Segment, SegmentName, init_name, make_init
-from kilocam.recording.playback.playable_tracks import VIDEO_TRACK_ID
 from kilocam.recording.log import Archive
+from kilocam.recording.playback import (
+    FootageCache,
+    NoSuchSegment,
+    Segment,
+    SegmentName,
+    init_name,
+    make_init,
+)
+from kilocam.recording.playback.playable_tracks import VIDEO_TRACK_ID
 
 LATER = at(10_000)
 

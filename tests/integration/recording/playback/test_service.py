@@ -14,6 +14,7 @@ from tests.integration.recording.playback.test_mp4_files import numbers_in
 
 from kilocam.core import CameraKey, CameraSession, Gap, GapCause, Piece, Span
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.recording.log import Archive
 from kilocam.recording.playback import (
     Busy,
     ClipFile,
@@ -27,7 +28,6 @@ from kilocam.recording.playback import (
     sign_media_url,
 )
 from kilocam.recording.playback.signed_urls import PERIOD_US
-from kilocam.recording.log import Archive
 
 KEYS = MediaUrlKeys(current="a1", keys={"a1": b"a secret for tests"})
 

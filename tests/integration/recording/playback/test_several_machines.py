@@ -11,9 +11,9 @@ from tests.fakes.playable_log import at
 from tests.integration.recording.playback.test_mp4_files import numbers_in
 
 from kilocam.core import CameraSession, Gap, Piece
+from kilocam.recording.log import Archive, FootageAway, LogWriter
 from kilocam.recording.playback import FootageCache, FootageRange, export
 from kilocam.recording.playback.clip import clip
-from kilocam.recording.log import Archive, FootageAway, LogWriter
 
 WHOLE = FootageRange(key=GATE, from_us=at(0), to_us=at(30))
 OLD, NEW = FootageSpec(seconds=13, piece_s=0.43), FootageSpec(seconds=30, piece_s=0.72)

@@ -17,22 +17,14 @@ from tests.fakes.stored_site import DAY, CopyingMachine, S, damages, stored_foot
 from tests.unit.cameras.ingest.socket_session import WALL_US, SessionOnFakeSocket
 
 from kilocam.analysis.picture_reader import PictureReader
-from kilocam.media.bitstream import split_annex_b
 from kilocam.core import CameraKey, CameraSession, GapCause, Piece, Span
 from kilocam.core.types.retention_rule import RetentionRule
+from kilocam.media.bitstream import split_annex_b
 from kilocam.media.codecs import UNALTERED_VIEW, PatternSpec, draw_pattern, read_frame_number
-from kilocam.recording.playback import (
-    FootageCache,
-    FootageRange,
-    clip,
-    export,
-    footage,
-    init_name,
-    make_init,
-    snapshot,
-)
-from kilocam.recording.playback.live_muxer import LiveMuxer, LiveSamples
-from kilocam.recording.playback.timeline import newest_moment
+from kilocam.media.rtsp import RtpPacket, frame
+from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
+from kilocam.media.rtsp.packetize import packetize_h264
+from kilocam.media.rtsp.rtp import build_rtp
 from kilocam.recording.log import (
     Archive,
     EventTimes,
@@ -47,10 +39,18 @@ from kilocam.recording.log import (
 )
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
 from kilocam.recording.log.gop_tracker import GopTracker
-from kilocam.media.rtsp import RtpPacket, frame
-from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
-from kilocam.media.rtsp.packetize import packetize_h264
-from kilocam.media.rtsp.rtp import build_rtp
+from kilocam.recording.playback import (
+    FootageCache,
+    FootageRange,
+    clip,
+    export,
+    footage,
+    init_name,
+    make_init,
+    snapshot,
+)
+from kilocam.recording.playback.live_muxer import LiveMuxer, LiveSamples
+from kilocam.recording.playback.timeline import newest_moment
 
 KEY = CameraKey("default", "c")
 COUNT, GOP = 8, 2
@@ -196,7 +196,9 @@ def test_thinned_footage_plays(
 def test_upload_of_a_site_plays(
     slow: SlowFootage, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("kilocam.recording.log.maintain.footage_transfer.now_us", lambda: slow.at(COUNT))
+    monkeypatch.setattr(
+        "kilocam.recording.log.maintain.footage_transfer.now_us", lambda: slow.at(COUNT)
+    )
     data = b"".join(slow.store(tmp_path / "site").records(KEY, WALL_US, slow.at(COUNT)))
     archive = replace(slow, pieces=[]).store(tmp_path / "log")
     importer = FootageImporter(tmp_path / "uploads", tmp_path / "log", DAY)

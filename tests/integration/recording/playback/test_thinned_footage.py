@@ -15,13 +15,16 @@ from testlib.event_times import FakeEventTimes
 from testlib.footage import GATE, T0, FootageSpec, open_log
 from tests.fakes.encoded_footage import encode, record
 from tests.fakes.playable_log import PlayableLog, store_playable_log
-from tests.integration.recording.playback.test_segment_muxer import groups_of, segments_of, write_group
+from tests.integration.recording.playback.test_segment_muxer import (
+    groups_of,
+    segments_of,
+    write_group,
+)
 
 from kilocam.core import GapCause, Span
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.media.codecs import PatternSpec, draw_pattern, read_frame_number
-from kilocam.recording.playback import FootageCache, FootageRange, NoFootage, clip, export, snapshot
-from kilocam.recording.playback.timeline import footage
+from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.recording.log import (
     Archive,
     EventTimes,
@@ -31,7 +34,8 @@ from kilocam.recording.log import (
     log_files,
     verify_files,
 )
-from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
+from kilocam.recording.playback import FootageCache, FootageRange, NoFootage, clip, export, snapshot
+from kilocam.recording.playback.timeline import footage
 
 S = 1_000_000
 DAY = 86_400 * S

@@ -10,9 +10,9 @@ from tests.unit.cameras.ingest.rtp_frames import RATE, RtpSender
 from tests.unit.cameras.ingest.socket_session import SECOND, WALL_US, SessionOnFakeSocket
 
 from kilocam.core import CameraKey, PieceFlag
-from kilocam.recording.playback import FootageCache, FootageRange, export
-from kilocam.recording.log import Archive
 from kilocam.media.rtsp import packetize_h264
+from kilocam.recording.log import Archive
+from kilocam.recording.playback import FootageCache, FootageRange, export
 
 FPS, SECONDS, JUMP_AT = 10, 30, 125
 KEY = CameraKey("default", "c")

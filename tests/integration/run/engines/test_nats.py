@@ -14,8 +14,8 @@ from pathlib import Path
 import nats
 import nats.errors
 import pytest
-from testlib.small_disk import filled, small_disk
 from nats.js import JetStreamContext
+from testlib.small_disk import filled, small_disk
 from tests.fakes.listening import listening
 
 from kilocam.core import KilocamError

@@ -13,8 +13,8 @@ from kilocam.core import CameraKey
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.events.backfill.requests import DisabledClassSpan
-from kilocam.fleet import CameraInput, Fleet, Keyring
 from kilocam.events.retention.event_expiry import EventRetention
+from kilocam.fleet import CameraInput, Fleet, Keyring
 from kilocam.run.roles.analyst.enrichment_switches import EnrichmentSwitches
 
 __all__ = ["env"]

@@ -28,15 +28,15 @@ from kilocam.analysis import (
     event_id,
     models_directory,
 )
+from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import StoredPieces, picture_at
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, SystemClock, Window
+from kilocam.core.bus import StreamPosition
+from kilocam.core.database import TenantDatabase
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.settings import AnalysisSettings, Settings
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.core.database import TenantDatabase
-from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.events import EventFilter, SimilarityIndex
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.run.roles.api.embedding_workers import embedding_workers

@@ -16,8 +16,8 @@ from tests.fakes.whole_api import ok, whole_api
 from tests.integration.run.roles.recorder.test_window_publisher import RECORDER, Recording
 from tests.unit.analysis.test_service import _running
 
-from kilocam.core.bus import Bus
 from kilocam.core import ConfigError, Window
+from kilocam.core.bus import Bus
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings, load_settings
 from kilocam.core.tracing import begin_window_trace, is_tracing, set_backend, window_span

@@ -4,9 +4,9 @@ import asyncio
 import random
 from collections.abc import Callable
 
-from testlib.clock import FakeClock
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from testlib.clock import FakeClock
 from tests.fakes.memory_output import MemoryCursors, MemoryOutput, MemorySource
 
 from kilocam.alerts.outputs import Delivery, OutputUnavailable

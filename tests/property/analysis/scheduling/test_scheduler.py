@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ScheduledWindow
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
+from kilocam.core.bus import StreamPosition
 from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import SkipReason
 

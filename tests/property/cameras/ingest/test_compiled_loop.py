@@ -14,14 +14,20 @@ from tests.fakes.encoded_footage import encode
 from tests.fakes.packet_loops import needs_compiled_loop, python_loop
 from tests.unit.cameras.ingest.rtp_frames import RATE, split
 
-from kilocam.media.bitstream import split_annex_b
 from kilocam.cameras.ingest.activity.frame_complexity import ActivityMeter, ComplexitySampler
 from kilocam.cameras.ingest.activity.h264 import H264ActivityMeter
 from kilocam.cameras.ingest.activity.h265 import H265ActivityMeter
 from kilocam.cameras.ingest.activity.jpeg import JpegKeyFrames
 from kilocam.cameras.ingest.activity.mpeg4 import Mpeg4ActivityMeter
 from kilocam.cameras.ingest.packet_scanner import PieceScanner
-from kilocam.media.rtsp import TrackPacketFilter, frame, is_key_start, packetize_h264, packetize_h265
+from kilocam.media.bitstream import split_annex_b
+from kilocam.media.rtsp import (
+    TrackPacketFilter,
+    frame,
+    is_key_start,
+    packetize_h264,
+    packetize_h265,
+)
 
 pytestmark = needs_compiled_loop
 

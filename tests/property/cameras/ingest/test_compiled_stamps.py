@@ -8,11 +8,11 @@ from hypothesis import strategies as st
 from tests.fakes.memory_sink import MemoryPieceSink
 from tests.fakes.pieces import GATE, START_US, session
 
-from kilocam.core import PieceFlag
 from kilocam.cameras.ingest.compiled_loop import compiled_stamps
 from kilocam.cameras.ingest.media_clock import ArrivalClock
 from kilocam.cameras.ingest.packet_scanner import ScannedPiece
 from kilocam.cameras.ingest.piece_stamper import PieceStamper, StamperState
+from kilocam.core import PieceFlag
 
 pytestmark = pytest.mark.skipif(compiled_stamps() is None, reason="it is not built")
 

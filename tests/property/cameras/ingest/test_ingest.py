@@ -9,7 +9,6 @@ from tests.fakes.packet_loops import each_loop  # noqa: F401 - a fixture
 from tests.unit.cameras.ingest.rtp_frames import IDR, PPS, RATE, SPS, P, RtpSender, split
 from tests.unit.cameras.ingest.socket_session import SECOND, SOUND, VIDEO, SessionOnFakeSocket
 
-from kilocam.core import PieceFlag
 from kilocam.cameras.ingest.activity.h264 import H264ActivityMeter
 from kilocam.cameras.ingest.packet_scanner import PieceScanner, ScannedPiece
 from kilocam.cameras.ingest.rtsp_session import (
@@ -18,6 +17,7 @@ from kilocam.cameras.ingest.rtsp_session import (
     MAX_POLL_INTERVAL_US,
     MIN_POLL_INTERVAL_US,
 )
+from kilocam.core import PieceFlag
 from kilocam.media.rtsp import frame
 
 ANSWER = b"RTSP/1.0 200 OK\r\nCSeq: 9\r\n\r\n"

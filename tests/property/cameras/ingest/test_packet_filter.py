@@ -9,9 +9,9 @@ from tests.fakes.packet_loops import each_loop  # noqa: F401 - a fixture
 from tests.unit.cameras.ingest.rtp_frames import IDR, PPS, RATE, SPS, P, RtpSender, split
 from tests.unit.cameras.ingest.socket_session import VIDEO
 
-from kilocam.core import PieceFlag
 from kilocam.cameras.ingest.activity.h264 import H264ActivityMeter
 from kilocam.cameras.ingest.packet_scanner import PieceScanner
+from kilocam.core import PieceFlag
 from kilocam.media.rtsp import AccessUnitReader, frame, packet_filter_for
 
 Make = Callable[[RtpSender, int], bytes]

@@ -13,11 +13,11 @@ from itertools import accumulate
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.media.rtsp import Demultiplexer, Frame, ServerQuirk
 from kilocam.cameras.simulate.client_socket import ClientSocket
 from kilocam.cameras.simulate.connection_history import CameraTimeline, ConnectionHistory, SentTrack
 from kilocam.cameras.simulate.packet_loop import LoopTrack, PacketLoop, RawBlock
 from kilocam.cameras.simulate.player import CameraBehaviour, Player
+from kilocam.media.rtsp import Demultiplexer, Frame, ServerQuirk
 
 RATES = (90_000, 48_000, 8_000)
 HEADER = bytes((0x80, 96)) + bytes(10)

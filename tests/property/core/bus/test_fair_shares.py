@@ -5,8 +5,8 @@ import math
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from kilocam.core.bus.fair_shares import ShareClaim, divide_partitions
 from kilocam.core import CameraKey
+from kilocam.core.bus.fair_shares import ShareClaim, divide_partitions
 from kilocam.core.ids import PARTITIONS, SUBPARTITIONS, subpartitions_of, whole_partition
 
 COUNTS = st.sampled_from([1, PARTITIONS, SUBPARTITIONS])

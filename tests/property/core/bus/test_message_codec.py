@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kilocam.core import GapCause
 from kilocam.core.bus.errors import UnreadableMessage
 from kilocam.core.bus.message_codec import from_json, to_json
-from kilocam.core import GapCause
 
 finite = st.floats(allow_nan=False, allow_infinity=False)
 json_values = st.recursive(

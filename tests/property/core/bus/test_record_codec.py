@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kilocam.core import GopRef, GopRefs
 from kilocam.core.bus.errors import UnencodableMessage, UnreadableMessage
 from kilocam.core.bus.message_codec import MessageCodec, Schema, from_json, to_json
 from kilocam.core.bus.record_codec import find_record_codec
-from kilocam.core import GopRef, GopRefs
 
 CODEC = MessageCodec([Schema("gops", 1, GopRefs)])
 REF = GopRef(

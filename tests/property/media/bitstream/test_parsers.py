@@ -39,7 +39,7 @@ from kilocam.media.bitstream import (
     unescape,
 )
 
-CORPUS = Path(__file__).parents[3] / "fuzz" / "bitstream" / "corpus"
+CORPUS = Path(__file__).parents[3] / "fuzz/media/bitstream" / "corpus"
 SEEDS = [path.read_bytes() for path in sorted(CORPUS.iterdir())]
 
 # A real pair, 320x240 main profile with explicit weights, for the header parsers.

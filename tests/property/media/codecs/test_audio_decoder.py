@@ -1,9 +1,9 @@
 """Damaged audio gives samples within their bounds or is counted, and raises no error."""
 
 import numpy as np
-from testlib.audio_samples import Codec, EncodedSound, encode_sound, tone
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from testlib.audio_samples import Codec, EncodedSound, encode_sound, tone
 
 from kilocam.media.codecs import AudioDecoder
 

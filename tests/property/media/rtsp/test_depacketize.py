@@ -12,6 +12,7 @@ from typing import NamedTuple
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kilocam.cameras.simulate.rtcp_reports import sender_report
 from kilocam.core import Track
 from kilocam.media.rtsp.access_unit_reader import AccessUnitReader
 from kilocam.media.rtsp.depacketize import Depacketizer, RawDepacketizer, UnitKind
@@ -25,7 +26,6 @@ from kilocam.media.rtsp.depacketize_h265 import (
 from kilocam.media.rtsp.packetize import packetize_aac, packetize_h264, packetize_h265
 from kilocam.media.rtsp.rtcp import parse_sender_reports
 from kilocam.media.rtsp.rtp import RtpPacket, SequenceTracker, build_rtp, parse_rtp
-from kilocam.cameras.simulate.rtcp_reports import sender_report
 
 VIDEO = Track(
     index=0,

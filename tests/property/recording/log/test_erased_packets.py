@@ -4,9 +4,9 @@ from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from testlib.marked_footage import packets_in, read_files
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from testlib.marked_footage import packets_in, read_files
 from tests.fakes.disk_erasures import FOOTAGE, erase, erasure
 from tests.fakes.footage_keys import record_cipher
 

@@ -7,10 +7,10 @@ import tempfile
 from itertools import pairwise
 from pathlib import Path
 
-from testlib.clock import FakeClock
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule
+from testlib.clock import FakeClock
 from tests.fakes.pieces import GATE, START_US, YARD, piece, session
 
 from kilocam.core import CameraKey, GapCause, Piece

@@ -4,10 +4,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kilocam.core import Gap, GapCause, Span
-from kilocam.recording.object_store.catalogue.format import FileDescription, Page, StoredFile
-from kilocam.recording.object_store.catalogue.outline import Run, merge_runs
 from kilocam.recording.log.file_names import FileName
 from kilocam.recording.log.read.coverage import build_coverage
+from kilocam.recording.object_store.catalogue.format import FileDescription, Page, StoredFile
+from kilocam.recording.object_store.catalogue.outline import Run, merge_runs
 
 S = 1_000_000
 STEPS = st.lists(

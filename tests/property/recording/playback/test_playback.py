@@ -2,11 +2,12 @@ from itertools import pairwise
 from random import Random
 
 import pytest
-from testlib.footage import T0, FootageSpec, session_of
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
+from testlib.footage import T0, FootageSpec, session_of
 
 from kilocam.media.codecs import H264Format, h264_format
+from kilocam.media.rtsp import AccessUnit, UnitKind, sprop_parameter_sets
 from kilocam.recording.playback import (
     MediaUrlKeys,
     MediaUrlRefused,
@@ -18,7 +19,6 @@ from kilocam.recording.playback import (
 )
 from kilocam.recording.playback.playable_tracks import reorder_depth
 from kilocam.recording.playback.sample_builder import VideoSampleBuilder
-from kilocam.media.rtsp import AccessUnit, UnitKind, sprop_parameter_sets
 
 KEYS = MediaUrlKeys(current="k", keys={"k": b"secret"})
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from kilocam.fleet import InvalidField
 from kilocam.alerts.notifications import check_service_url
+from kilocam.fleet import InvalidField
 
 DISCORD = f"discord://{'1' * 24}/{'t' * 64}"
 MAIL = "mailto://me:secret@mail.test"

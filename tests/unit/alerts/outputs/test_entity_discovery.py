@@ -1,13 +1,13 @@
 """An output finds its entities although the broker drops long lists of retained messages."""
 
 import pytest
-from testlib.clock import FakeClock
 from paho.mqtt.client import topic_matches_sub
+from testlib.clock import FakeClock
 from tests.fakes.memory_home import MemoryHome
 
-from kilocam.core.settings import StreamSettings
 from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge
 from kilocam.alerts.outputs.home_assistant.discovery import EntityDiscovery
+from kilocam.core.settings import StreamSettings
 
 STREAM = StreamSettings(name="home", kind="mqtt", url="mqtt://broker", switches=True)
 MAX_QUEUED = 20

@@ -10,13 +10,13 @@ from testlib.clock import FakeClock
 from tests.fakes.memory_home import MemoryHome
 from tests.fakes.memory_output import outgoing
 
-from kilocam.core import KilocamError
-from kilocam.core.background import in_background
-from kilocam.core.settings import StreamSettings
 from kilocam.alerts.outputs.home_assistant import pictures
 from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge
 from kilocam.alerts.outputs.home_assistant.devices import MAX_CLASS_SENSORS, MAX_MESSAGES
 from kilocam.alerts.outputs.home_assistant.interfaces import HomeCamera, HomeStateBox
+from kilocam.core import KilocamError
+from kilocam.core.background import in_background
+from kilocam.core.settings import StreamSettings
 
 pytestmark = pytest.mark.asyncio
 STREAM = StreamSettings(name="home", kind="mqtt", url="mqtt://broker")

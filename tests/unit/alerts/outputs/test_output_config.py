@@ -2,10 +2,10 @@
 
 import pytest
 
-from kilocam.core import ConfigError
-from kilocam.core.settings import StreamSettings
 from kilocam.alerts.outputs import check_outputs
 from kilocam.alerts.outputs.output_config import _NEEDS
+from kilocam.core import ConfigError
+from kilocam.core.settings import StreamSettings
 
 SECRET = "s3cret-of-sixteen"
 

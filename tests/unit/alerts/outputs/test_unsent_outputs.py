@@ -6,8 +6,8 @@ from tests.fakes.machines import KEYS, join, view_of
 from kilocam.cli.startup import Startup
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
-from kilocam.run.installation.installation import Installation
 from kilocam.fleet.machines import describe_machines
+from kilocam.run.installation.installation import Installation
 
 
 def test_start_without_the_role_warns(tmp_path, caplog):

@@ -9,12 +9,12 @@ from testlib.clock import FakeClock
 from testlib.sample_windows import GATE, make_contribution, window_at
 from tests.fakes.enrichments import runner_of
 
+from kilocam.analysis.enrichments.audio.service import AudioService
+from kilocam.analysis.enrichments.best_pictures import BestPicture, BestPictureService
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey
 from kilocam.core.background import in_background
 from kilocam.core.types.analysis_results import AudioProgress
-from kilocam.analysis.enrichments.audio.service import AudioService
-from kilocam.analysis.enrichments.best_pictures import BestPicture, BestPictureService
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000

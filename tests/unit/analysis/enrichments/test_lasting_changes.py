@@ -6,8 +6,11 @@ import numpy as np
 import pytest
 from tests.fakes.drawn_porch import box_at, grey_of, porch, seen
 
+from kilocam.analysis.enrichments.lasting_changes.detector import (
+    LastingChange,
+    LastingChangeDetector,
+)
 from kilocam.core.types.geometry import iou
-from kilocam.analysis.enrichments.lasting_changes.detector import LastingChange, LastingChangeDetector
 
 S = 1_000_000
 EMPTY, FULL, PLACE = grey_of(porch()), grey_of(porch(100)), box_at(100)

@@ -5,11 +5,11 @@ import pytest
 from tests.fakes.drawn_porch import FLOOR, box_at, grey_of, porch, seen
 from tests.unit.analysis.enrichments.test_lasting_changes import EMPTY, FULL, PLACE, S, changes_in
 
-from kilocam.core.types.camera_rules import ParcelArea, parse_schedule
-from kilocam.core.types.geometry import iou
 from kilocam.analysis.enrichments.lasting_changes.detector import LastingChange
 from kilocam.analysis.enrichments.parcels.events import find_person
 from kilocam.analysis.enrichments.parcels.places import box_in_area, find_places, outline_gain
+from kilocam.core.types.camera_rules import ParcelArea, parse_schedule
+from kilocam.core.types.geometry import iou
 
 AREA = ParcelArea(FLOOR)
 ROWS, COLUMNS = np.indices(EMPTY.shape)

@@ -12,12 +12,12 @@ from testlib.clock import FakeClock
 from testlib.sample_windows import GATE, make_contribution, window_at
 
 from kilocam.analysis import ModelError, WorkerError
-from kilocam.core.background import in_background
-from kilocam.core.failures import current_failures
-from kilocam.core.types.stored_analysis import StoredAnalysis, StoredEvent
 from kilocam.analysis.enrichments.best_pictures import BestPicture, BestPictureService
 from kilocam.analysis.enrichments.declaration import Enrichment
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
+from kilocam.core.background import in_background
+from kilocam.core.failures import current_failures
+from kilocam.core.types.stored_analysis import StoredAnalysis, StoredEvent
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000

@@ -6,10 +6,10 @@ from types import SimpleNamespace
 import pytest
 
 from kilocam.analysis import WorkerPool
+from kilocam.analysis.enrichments import worker
 from kilocam.cli.startup import _ANALYST_NICE
 from kilocam.core import SystemClock
 from kilocam.core.background import cancel_tasks
-from kilocam.analysis.enrichments import worker
 from kilocam.run.roles.api.embedding_workers import embedding_workers
 
 

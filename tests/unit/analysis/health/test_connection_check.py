@@ -8,9 +8,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kilocam.analysis.health.connection_check import ConnectionCheck
-from kilocam.core import CameraKey
 from kilocam.cameras.ingest.sender_clock import clock_offset_s
 from kilocam.cameras.simulate.rtcp_reports import sender_report
+from kilocam.core import CameraKey
 
 S = 1_000_000
 GATE = CameraKey("default", "gate")

@@ -7,8 +7,8 @@ import pytest
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.api.endpoints.cameras.camera_device import describe_device
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
+from kilocam.core.bus import StreamPosition
 from kilocam.core.types.analysis_results import SkipReason
 from kilocam.core.types.device_reports import DeviceReport, DeviceReports
 

@@ -6,8 +6,8 @@ import pytest
 
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
-from kilocam.core.bus import StreamPosition
 from kilocam.core import GopRef
+from kilocam.core.bus import StreamPosition
 
 S = 1_000_000
 T0 = 1_700_000_000 * S

@@ -12,8 +12,8 @@ from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.promising_checks import PromisingChecks
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import PendingWindow, WindowQueue
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey
+from kilocam.core.bus import StreamPosition
 from kilocam.core.types.analysis_effort import Effort
 
 CAMERAS, STEP_S, CHECK_S = 200, 0.01, 0.07

@@ -12,8 +12,8 @@ from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.queue_shares import QueueShares
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ActivityBaseline, ScheduledWindow, WindowQueue
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
+from kilocam.core.bus import StreamPosition
 from kilocam.core.types.analysis_results import SkipReason
 
 S = 1_000_000

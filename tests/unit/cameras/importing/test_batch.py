@@ -7,13 +7,13 @@ from itertools import islice, pairwise
 import pytest
 from testlib.footage import FootageSpec, store_footage
 
-from kilocam.core import CameraKey, CameraSession, Gap, GapCause, Piece, PieceFlag, now_us
-from kilocam.core.types.late_footage import IMPORT_EPOCH
 from kilocam.cameras.importing.batch import ImportBatch
 from kilocam.cameras.importing.errors import NoRoomForImport
 from kilocam.cameras.importing.free_space import ImportSpace
 from kilocam.cameras.importing.messages import ImportReport, UploadedFile
 from kilocam.cameras.importing.stored_times import StoredTimes
+from kilocam.core import CameraKey, CameraSession, Gap, GapCause, Piece, PieceFlag, now_us
+from kilocam.core.types.late_footage import IMPORT_EPOCH
 from kilocam.recording.log import Archive, Damage, LateFootageWriter, SourceEntries, verify_files
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.file_names import list_names, log_files, prepare_path

@@ -5,10 +5,10 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from kilocam.core import ConfigError, KilocamError, parse_time
 from kilocam.cameras.importing.camera_names import suggest_camera
 from kilocam.cameras.importing.folders import find_videos, frigate_camera
 from kilocam.cameras.importing.start_times import find_start, parse_start
+from kilocam.core import ConfigError, KilocamError, parse_time
 
 BERLIN = ZoneInfo("Europe/Berlin")
 NOW = parse_time("2026-06-01T00:00:00Z")

@@ -5,13 +5,13 @@ import sys
 
 import pytest
 
-from kilocam.core import now_us
-from kilocam.core.units import HOUR_US
 from kilocam.cameras.importing.errors import NoRoomForImport, UploadNotFound, VideoRefused
 from kilocam.cameras.importing.free_space import ImportSpace
 from kilocam.cameras.importing.messages import HostRequest, UploadedFile
 from kilocam.cameras.importing.uploads import UploadFolder
 from kilocam.cameras.importing.workers import ImportWorkers
+from kilocam.core import now_us
+from kilocam.core.units import HOUR_US
 from kilocam.recording.log.copy_marks import add_mark
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.file_names import prepare_path

@@ -7,11 +7,11 @@ from typing import cast
 from tests.fakes.memory_sink import MemoryPieceSink
 from tests.unit.cameras.ingest.rtp_frames import RATE
 
-from kilocam.core import CameraSession, Track
 from kilocam.cameras.ingest.connect import CameraConnection
 from kilocam.cameras.ingest.errors import ConnectFailed
 from kilocam.cameras.ingest.media_clock import ArrivalClock
 from kilocam.cameras.ingest.rtsp_session import RtspSession
+from kilocam.core import CameraSession, Track
 from kilocam.media.rtsp import (
     NEED_DATA,
     Description,

@@ -6,11 +6,11 @@ import pytest
 from tests.fakes.packet_loops import needs_compiled_loop
 from tests.unit.cameras.ingest.rtp_frames import RATE, RtpSender
 
-from kilocam.core.compiled import COMPILED_VARIABLE
-from kilocam.core.settings import Settings
 from kilocam.cameras.ingest import compiled_loop
 from kilocam.cameras.ingest.activity.h264 import H264ActivityMeter
 from kilocam.cameras.ingest.packet_scanner import PieceScanner
+from kilocam.core.compiled import COMPILED_VARIABLE
+from kilocam.core.settings import Settings
 
 load_again = compiled_loop._load.__wrapped__
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from kilocam.core import LOCAL_SCHEMES, REMOTE_SCHEMES, GapCause
 from kilocam.cameras.ingest import ConnectFailed
 from kilocam.cameras.ingest.gstreamer_source import gstreamer_pipeline_for
+from kilocam.core import LOCAL_SCHEMES, REMOTE_SCHEMES, GapCause
 
 
 @pytest.mark.parametrize(

@@ -8,9 +8,9 @@ import pytest
 from tests.unit.cameras.ingest.rtp_frames import IDR, RATE, P, RtpSender
 from tests.unit.cameras.ingest.socket_session import SECOND, VIDEO, SessionOnFakeSocket
 
-from kilocam.core import GapCause, PieceFlag
 from kilocam.cameras.ingest.errors import ConnectFailed, EndlessGarbage
 from kilocam.cameras.ingest.reconnect import failures_after_session
+from kilocam.core import GapCause, PieceFlag
 from kilocam.media.rtsp import frame, resync
 
 

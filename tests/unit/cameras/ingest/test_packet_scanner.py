@@ -13,11 +13,11 @@ from hypothesis import strategies as st
 from tests.fakes.packet_loops import each_loop  # noqa: F401 - a fixture
 from tests.unit.cameras.ingest.rtp_frames import IDR, PPS, RATE, SPS, P, RtpSender, split
 
-from kilocam.media.bitstream import split_annex_b
-from kilocam.core import PieceFlag
 from kilocam.cameras.ingest.activity.h264 import H264ActivityMeter
 from kilocam.cameras.ingest.activity.h265 import H265ActivityMeter
 from kilocam.cameras.ingest.packet_scanner import PieceScanner, ScannedPiece
+from kilocam.core import PieceFlag
+from kilocam.media.bitstream import split_annex_b
 from kilocam.media.rtsp import TrackPacketFilter, frame, is_key_start, packetize_h265
 
 

@@ -8,8 +8,8 @@ from itertools import pairwise
 
 import pytest
 
-from kilocam.core import SystemClock
 from kilocam.cameras.ingest.poll_wheel import COARSE, LAG_US, SLOTS, TICK_US, PollWheel
+from kilocam.core import SystemClock
 
 
 class Clock(SystemClock):

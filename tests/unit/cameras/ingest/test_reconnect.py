@@ -5,7 +5,6 @@ from random import Random
 
 import pytest
 
-from kilocam.core import GapCause, SystemClock
 from kilocam.cameras.ingest.reconnect import (
     BASE_S,
     CAP_S,
@@ -14,6 +13,7 @@ from kilocam.cameras.ingest.reconnect import (
     ReconnectLimiter,
     backoff_s,
 )
+from kilocam.core import GapCause, SystemClock
 
 
 def test_backoff_grows_with_jitter_up_to_a_limit() -> None:

@@ -14,7 +14,6 @@ from tests.unit.cameras.ingest.socket_session import (
     SessionOnFakeSocket,
 )
 
-from kilocam.core import GapCause, Piece, PieceFlag
 from kilocam.cameras.ingest.piece_stamper import MIN_GAP_US
 from kilocam.cameras.ingest.rtsp_session import (
     ANSWERS_BYTES,
@@ -24,6 +23,7 @@ from kilocam.cameras.ingest.rtsp_session import (
     REPORT_US,
     SILENCE_US,
 )
+from kilocam.core import GapCause, Piece, PieceFlag
 from kilocam.media.rtsp import frame
 
 REPORT = struct.pack(">BBHBBHIQIII", 0x24, 1, 28, 0x80, 200, 6, 7, 0, 0, 0, 0)

@@ -4,11 +4,11 @@ import socket
 
 import pytest
 
-from kilocam.core import CameraKey
-from kilocam.core.types.camera_address import CameraHosts
 from kilocam.cameras.ingest import tenant_networks
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.ingest.transport.dns import DnsResolver
+from kilocam.core import CameraKey
+from kilocam.core.types.camera_address import CameraHosts
 
 pytestmark = pytest.mark.asyncio
 

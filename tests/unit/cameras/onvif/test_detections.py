@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.core import CameraKey
 from kilocam.cameras.onvif.detection_joiner import MAX_OPEN_COUNT, DetectionJoiner
 from kilocam.cameras.onvif.detections import CameraDetection, parse_notification
+from kilocam.core import CameraKey
 
 S = 1_000_000
 START_US = 1_800_000_000 * S

@@ -2,9 +2,9 @@
 
 import pytest
 
+from kilocam.cameras.onvif import MediaProfile
 from kilocam.cameras.setup.brands import known_brands
 from kilocam.cameras.setup.sub_stream_addresses import addresses_by_brand, addresses_by_onvif
-from kilocam.cameras.onvif import MediaProfile
 
 RECORDER = [
     MediaProfile(

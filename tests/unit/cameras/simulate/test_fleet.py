@@ -3,12 +3,12 @@ from pathlib import Path
 
 import pytest
 
-from kilocam.core import ConfigError
-from kilocam.media.codecs import MediaFile, PatternSpec, StillSpec, VideoEncoding, pattern_media
 from kilocam.cameras.simulate.errors import SimulateError
 from kilocam.cameras.simulate.faults import Faults
 from kilocam.cameras.simulate.fleet import CameraGroup, SimulatedFleet
 from kilocam.cameras.simulate.run import fleet_from_files
+from kilocam.core import ConfigError
+from kilocam.media.codecs import MediaFile, PatternSpec, StillSpec, VideoEncoding, pattern_media
 
 SPEC = PatternSpec(width=96, height=64, fps=5, seconds=2, bitrate_kbps=60)
 

@@ -5,6 +5,9 @@ from typing import Literal
 
 import pytest
 
+from kilocam.cameras.simulate.errors import SimulateError
+from kilocam.cameras.simulate.packet_loop import PacketBlock, stamp
+from kilocam.cameras.simulate.packetiser import build_packet_loop, describe_loop
 from kilocam.core import Track
 from kilocam.media.codecs import (
     FileSample,
@@ -16,9 +19,6 @@ from kilocam.media.codecs import (
     encode_media,
 )
 from kilocam.media.rtsp import AccessUnitReader, SdpMedia, UnitKind, frame, parse_sdp
-from kilocam.cameras.simulate.errors import SimulateError
-from kilocam.cameras.simulate.packet_loop import PacketBlock, stamp
-from kilocam.cameras.simulate.packetiser import build_packet_loop, describe_loop
 
 SPEC = PatternSpec(width=96, height=64, fps=10, seconds=2, bitrate_kbps=80, key_interval_s=1)
 

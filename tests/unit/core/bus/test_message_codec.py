@@ -3,9 +3,9 @@ from dataclasses import dataclass, replace
 
 import pytest
 
+from kilocam.core import GapCause, GopRef
 from kilocam.core.bus.errors import UnencodableMessage, UnreadableMessage
 from kilocam.core.bus.message_codec import MessageCodec, Schema, from_json, to_json
-from kilocam.core import GapCause, GopRef
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

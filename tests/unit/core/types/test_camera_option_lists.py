@@ -16,7 +16,7 @@ from kilocam.cli.commands.camera import camera
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.fleet import read_camera_csv, write_camera_csv
 
-FORM = Path(kilocam.__file__).parent / "web/page/src/settings/CameraFields.tsx"
+FORM = Path(kilocam.__file__).parent / "api/web/page/src/settings/CameraFields.tsx"
 ADDRESSES = {"url": "rtsp://gate/main", "detect_url": "rtsp://gate/sub"}
 FIELDS = CameraOptions.model_fields
 each_option = pytest.mark.parametrize("name", FIELDS)

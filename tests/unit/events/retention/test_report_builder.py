@@ -9,13 +9,13 @@ from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
 from kilocam.core.types.retention_rule import FOR_EVER_US, FootageParts, RetentionRule
-from kilocam.run.installation.installation import Installation
-from kilocam.recording.log import StorageUsage
-from kilocam.recording.log.maintain.storage_usage import EarlyDeletions
 from kilocam.events.retention.forecast import forecast_retention
 from kilocam.events.retention.report_builder import StorageReporter, ThinningStatus
 from kilocam.events.retention.rule_file import load_rules, resolve_rules, rules_file
 from kilocam.events.retention.rule_store import RetentionRuleSet
+from kilocam.recording.log import StorageUsage
+from kilocam.recording.log.maintain.storage_usage import EarlyDeletions
+from kilocam.run.installation.installation import Installation
 
 DAY_S = 86_400
 DAY = DAY_S * 1_000_000

@@ -37,7 +37,9 @@ async def view_gate(at_us):
 async def test_one_open_minute_of_a_week_is_offered_with_day_and_night_and_no_passer_by(
     monkeypatch,
 ):
-    monkeypatch.setattr("kilocam.events.visual_search.state_teaching.varied_pictures._SEARCH_S", 600)
+    monkeypatch.setattr(
+        "kilocam.events.visual_search.state_teaching.varied_pictures._SEARCH_S", 600
+    )
     far = [
         SimpleNamespace(start_us=at_us, end_us=at_us + SECOND_US, box=(0, 0, 0.05, 0.05))
         for at_us in range(DAY_US, 8 * DAY_US, DAY_US // 50)

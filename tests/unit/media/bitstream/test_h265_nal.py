@@ -16,7 +16,7 @@ from kilocam.media.bitstream import (
     parse_h265_sps,
 )
 
-CORPUS = Path(__file__).parents[3] / "fuzz" / "bitstream" / "corpus"
+CORPUS = Path(__file__).parents[3] / "fuzz/media/bitstream" / "corpus"
 
 
 def seed(name: str) -> bytes:

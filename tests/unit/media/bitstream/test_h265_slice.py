@@ -18,7 +18,7 @@ from kilocam.media.bitstream import (
     parse_h265_slice_context,
 )
 
-CORPUS = Path(__file__).parents[3] / "fuzz" / "bitstream" / "corpus"
+CORPUS = Path(__file__).parents[3] / "fuzz/media/bitstream" / "corpus"
 SPS = (CORPUS / "h265-slices.sps").read_bytes()
 PPS = (CORPUS / "h265-slices.pps").read_bytes()
 CODING = H265SliceContext(

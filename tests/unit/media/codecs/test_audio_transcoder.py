@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 from av.audio.codeccontext import AudioCodecContext
 from av.audio.frame import AudioFrame
-from testlib.audio_samples import onset, pitch
 from numpy.typing import NDArray
+from testlib.audio_samples import onset, pitch
 
 from kilocam.media.codecs import (
     AacFormat,

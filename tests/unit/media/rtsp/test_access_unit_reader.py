@@ -7,14 +7,14 @@ import av
 import numpy as np
 import pytest
 
-from kilocam.media.bitstream import split_annex_b
+from kilocam.cameras.simulate.rtcp_reports import sender_report
 from kilocam.core import Track
+from kilocam.media.bitstream import split_annex_b
 from kilocam.media.rtsp.access_unit_reader import AccessUnitReader
 from kilocam.media.rtsp.depacketize import AccessUnit, UnitKind
 from kilocam.media.rtsp.packetize import packetize_aac, packetize_h264
 from kilocam.media.rtsp.rtp import RtpPacket, build_rtp
 from kilocam.media.rtsp.sdp import parse_sdp
-from kilocam.cameras.simulate.rtcp_reports import sender_report
 
 VIDEO = Track(
     index=0,

@@ -16,7 +16,7 @@ from kilocam.media.rtsp.depacketize_h265 import (
 )
 from kilocam.media.rtsp.packetize import packetize_h265
 
-CORPUS = Path(__file__).parents[3] / "fuzz" / "bitstream" / "corpus"
+CORPUS = Path(__file__).parents[3] / "fuzz/media/bitstream" / "corpus"
 VPS, SPS, PPS = ((CORPUS / f"h265-main.{kind}").read_bytes() for kind in ("vps", "sps", "pps"))
 SPS_2 = (CORPUS / "h265-main10.sps").read_bytes()
 SEI, SUFFIX, AUD = b"\x4e\1\5\1\0\x80", b"\x50\1\x84\1\0\x80", b"\x46\1\x10"

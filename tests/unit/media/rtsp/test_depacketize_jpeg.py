@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from kilocam.media.bitstream import jpeg_size, split_jpeg
 from kilocam.core import Track
+from kilocam.media.bitstream import jpeg_size, split_jpeg
 from kilocam.media.codecs import rtp_picture_format
 from kilocam.media.rtsp import AccessUnit, AccessUnitReader, frame, parse_sdp
 from kilocam.media.rtsp.packetize_jpeg import packetize_jpeg

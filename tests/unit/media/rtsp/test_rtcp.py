@@ -1,5 +1,5 @@
-from kilocam.media.rtsp.rtcp import SenderReport, parse_sender_reports
 from kilocam.cameras.simulate.rtcp_reports import sender_report
+from kilocam.media.rtsp.rtcp import SenderReport, parse_sender_reports
 
 NOW_US = 1_800_000_000_500_000
 

@@ -2,7 +2,12 @@
 
 from pathlib import Path
 
-from kilocam.media.rtsp.states import CLIENT_TRANSITIONS, SERVER_TRANSITIONS, ClientState, ServerState
+from kilocam.media.rtsp.states import (
+    CLIENT_TRANSITIONS,
+    SERVER_TRANSITIONS,
+    ClientState,
+    ServerState,
+)
 
 PAGE = Path(__file__).parents[4] / "docs" / "design" / "rtsp.md"
 

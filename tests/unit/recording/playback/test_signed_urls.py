@@ -1,6 +1,11 @@
 import pytest
 
-from kilocam.recording.playback import MediaUrlKeys, MediaUrlRefused, sign_media_url, verify_media_url
+from kilocam.recording.playback import (
+    MediaUrlKeys,
+    MediaUrlRefused,
+    sign_media_url,
+    verify_media_url,
+)
 from kilocam.recording.playback.signed_urls import PERIOD_US, decode_base64url, encode_base64url
 
 OLD = MediaUrlKeys(current="k1", keys={"k1": b"one"})

@@ -3,9 +3,9 @@ from collections.abc import Iterable, Iterator
 import pytest
 
 from kilocam.core import CameraKey, CameraSession, Gap, GapCause, Piece, Span
+from kilocam.recording.log import PieceRef
 from kilocam.recording.playback import NoFootage, footage
 from kilocam.recording.playback.timeline import gap_at, newest_moment
-from kilocam.recording.log import PieceRef
 
 GATE = CameraKey("default", "gate")
 S = 1_000_000

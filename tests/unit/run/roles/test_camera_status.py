@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from kilocam.cameras.ingest import CameraState, CameraStatus
 from kilocam.core import CameraKey
 from kilocam.core.status_file import StatusFile
-from kilocam.cameras.ingest import CameraState, CameraStatus
 from kilocam.run.installation.camera_status_reader import CameraStatusReader
 from kilocam.run.roles.recorder.camera_status_writer import CameraStatusWriter
 

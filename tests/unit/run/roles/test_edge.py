@@ -7,13 +7,13 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from kilocam.alerts.outputs.errors import OutputRefused
 from kilocam.core import CameraKey, Gap, Span
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import Settings
 from kilocam.core.database import TenantDatabase
-from kilocam.run.installation.installation import Installation
-from kilocam.alerts.outputs.errors import OutputRefused
+from kilocam.core.settings import Settings
 from kilocam.recording.log import Archive
+from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.edge import LocalSiteStatus
 from kilocam.sites.central_client import CentralClient
 

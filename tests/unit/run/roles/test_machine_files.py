@@ -13,6 +13,8 @@ from kilocam.core import CameraKey
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import CameraSettings, Settings
 from kilocam.fleet import AddressCipher
+from kilocam.fleet.machines import ListedCamera, PlacementPlan
+from kilocam.fleet.machines.declared_cameras import make_declaration, merge_declarations
 from kilocam.run.installation import corrected_clock
 from kilocam.run.installation.assignment_file import AssignedCamera, camera_item, read_assignment
 from kilocam.run.installation.corrected_clock import ClockCorrection
@@ -20,8 +22,6 @@ from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.local_assignments import LocalAssignments
 from kilocam.run.installation.local_machine import announced_address, footage_address
 from kilocam.run.installation.machine_identity import log_names, prepare_to_join, remember_declared
-from kilocam.fleet.machines import ListedCamera, PlacementPlan
-from kilocam.fleet.machines.declared_cameras import make_declaration, merge_declarations
 from kilocam.run.roles.machine.clock_check import ClockCheck
 from kilocam.run.roles.machine.recording import MachineRecording
 

@@ -33,7 +33,14 @@ def test_role_imports_no_library_that_it_does_not_use(role, unused):
 def test_recorder_imports_neither_api_nor_decoder() -> None:
     loaded = loaded_by("recorder")
     assert "kilocam.cameras.ingest" in loaded
-    unneeded = {"fastapi", "av", "numpy", "onnxruntime", "kilocam.api", "kilocam.recording.playback"}
+    unneeded = {
+        "fastapi",
+        "av",
+        "numpy",
+        "onnxruntime",
+        "kilocam.api",
+        "kilocam.recording.playback",
+    }
     assert not loaded & {*unneeded, "aiohttp"}
 
 

@@ -40,7 +40,9 @@ async def test_time_without_the_model_is_switched_off_and_gets_no_turn(service, 
 
 def test_failed_installation_shows_in_health_only_with_a_microphone(service, tmp_path, monkeypatch):
     failure = partial(LastingFailure, TASK_FAILING, "models", clock=service.clock)
-    monkeypatch.setattr("kilocam.run.roles.analyst.sounds.task_failure", lambda name, _: failure(name))
+    monkeypatch.setattr(
+        "kilocam.run.roles.analyst.sounds.task_failure", lambda name, _: failure(name)
+    )
     problem = InstallFiles("yamnet", tmp_path).file("problem")
     problem.parent.mkdir()
     for codec, text, is_shown in ("g729", "no route", 0), ("pcmu", "no route", 1), ("pcmu", "", 0):

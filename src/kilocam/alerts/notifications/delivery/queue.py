@@ -4,11 +4,11 @@ import asyncio
 import time
 from dataclasses import fields
 
+from kilocam.alerts.notifications.inbox import Notification
 from kilocam.core.background import wait_for_event
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.named_queries import load_queries
 from kilocam.fleet import tenant_transaction
-from kilocam.alerts.notifications.inbox import Notification
 
 _SQL = load_queries("kilocam.alerts.notifications.delivery")
 

@@ -6,12 +6,12 @@ from dataclasses import replace
 
 from pydantic import BaseModel
 
-from kilocam.core.units import HOUR_US, SECOND_US
-from kilocam.core.database import Transaction
-from kilocam.core.database.named_queries import load_queries
 from kilocam.alerts.notifications.problems.findings import HealthFinding
 from kilocam.alerts.notifications.problems.names import notification_kind, problem_of
 from kilocam.alerts.notifications.rules import NotificationRule
+from kilocam.core.database import Transaction
+from kilocam.core.database.named_queries import load_queries
+from kilocam.core.units import HOUR_US, SECOND_US
 
 _SQL = load_queries("kilocam.alerts.notifications.problems")
 

@@ -4,17 +4,17 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field, replace
 
-from kilocam.fleet.accounts import UserDirectory
-from kilocam.core.types.reported_events import FAULT_LABELS
-from kilocam.core.types.reported_status import OFFLINE_AFTER_US
-from kilocam.core.units import MINUTE_US, SECOND_US
-from kilocam.core.database import TenantDatabase
-from kilocam.fleet import DocumentStore, FleetUnavailable, Principal, tenant_transaction
 from kilocam.alerts.notifications.problems.findings import HealthFinding, HealthReport
 from kilocam.alerts.notifications.problems.names import KINDS_OF_FAULTS
 from kilocam.alerts.notifications.problems.notified import NotifiedProblem, NotifiedProblems, key_of
 from kilocam.alerts.notifications.rules import NotificationRule, Occurrence, Presence
 from kilocam.alerts.notifications.stored_rules import StoredRules
+from kilocam.core.database import TenantDatabase
+from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.core.types.reported_status import OFFLINE_AFTER_US
+from kilocam.core.units import MINUTE_US, SECOND_US
+from kilocam.fleet import DocumentStore, FleetUnavailable, Principal, tenant_transaction
+from kilocam.fleet.accounts import UserDirectory
 
 _PATIENCE_US = OFFLINE_AFTER_US
 """Shorter problems, and shorter pauses of one, are not worth a message."""

@@ -3,11 +3,11 @@
 import json
 from typing import Self
 
+from kilocam.alerts.notifications.problems.findings import UNCHECKED, HealthReport
 from kilocam.core import format_time
 from kilocam.core.problem_kinds import describe_problem
 from kilocam.core.units import MINUTE_US
 from kilocam.fleet import Document, Principal, Role
-from kilocam.alerts.notifications.problems.findings import UNCHECKED, HealthReport
 
 _MAX_LISTED = 30
 """Home Assistant stores no history of attributes over 16 kB."""

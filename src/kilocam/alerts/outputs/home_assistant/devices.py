@@ -4,8 +4,6 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
-from kilocam.core.settings import StreamSettings
-from kilocam.fleet import DEFAULT_TENANT
 from kilocam.alerts.outputs.home_assistant.entities import (
     ALARM_SOUND_PATHS,
     ANY_FAULT,
@@ -32,6 +30,8 @@ from kilocam.alerts.outputs.home_assistant.entities import (
     zone_sensor,
 )
 from kilocam.alerts.outputs.home_assistant.interfaces import HomeCamera, HomeState
+from kilocam.core.settings import StreamSettings
+from kilocam.fleet import DEFAULT_TENANT
 
 MAX_CLASS_SENSORS = 50
 """Of one camera: other programs can report any number of classes."""

@@ -7,8 +7,8 @@ output subscribes to one entity of each device, and then to the devices that it 
 import json
 from collections.abc import Callable
 
-from kilocam.core.settings import StreamSettings
 from kilocam.alerts.outputs.home_assistant.entities import MAX_CONFIG_BYTES, parse_config
+from kilocam.core.settings import StreamSettings
 
 _MAX_DEVICES = 20_000
 """A broker can make up any number."""

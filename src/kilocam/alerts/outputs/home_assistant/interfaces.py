@@ -4,9 +4,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, Protocol
 
+from kilocam.alerts.outputs.interfaces import OutgoingEvent
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.events.rules.stays import ZoneVisits
-from kilocam.alerts.outputs.interfaces import OutgoingEvent
 
 
 class HomeStateBox(NamedTuple):

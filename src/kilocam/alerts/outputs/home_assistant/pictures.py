@@ -6,11 +6,11 @@ import time
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
 
+from kilocam.alerts.outputs.home_assistant.interfaces import EventMoments, Home, HomeCamera
+from kilocam.alerts.outputs.interfaces import OutgoingEvent
 from kilocam.core import KilocamError
 from kilocam.core.failures import LastingFailure
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.alerts.outputs.home_assistant.interfaces import EventMoments, Home, HomeCamera
-from kilocam.alerts.outputs.interfaces import OutgoingEvent
 
 PAUSE_S = 2.0
 """Between two pictures of a camera."""

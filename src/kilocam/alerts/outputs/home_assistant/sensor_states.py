@@ -3,6 +3,14 @@
 from collections import defaultdict
 from collections.abc import Mapping
 
+from kilocam.alerts.outputs.home_assistant.entities import (
+    FACE_SENSORS,
+    GROUP_SENSORS,
+    PARCEL_SENSORS,
+    person_path,
+    zone_sensor,
+)
+from kilocam.alerts.outputs.interfaces import OutgoingEvent
 from kilocam.core.ids import EventSource
 from kilocam.core.types.analysis_results import SOUND, TEXT
 from kilocam.core.types.event_attributes import STATE
@@ -12,14 +20,6 @@ from kilocam.core.units import SECOND_US
 from kilocam.events import stored_labels
 from kilocam.events.rules.stays import ZoneVisits
 from kilocam.fleet.camera_details import id_from_name
-from kilocam.alerts.outputs.home_assistant.entities import (
-    FACE_SENSORS,
-    GROUP_SENSORS,
-    PARCEL_SENSORS,
-    person_path,
-    zone_sensor,
-)
-from kilocam.alerts.outputs.interfaces import OutgoingEvent
 
 MOVING_S, STILL_S = 30, 90
 """How long an object counts as present after its last detection. Still objects are reported every

@@ -4,8 +4,6 @@ import time
 
 import numpy as np
 
-from kilocam.core import Span
-from kilocam.core.units import SECOND_US
 from kilocam.analysis.enrichments.audio.audio_reader import AudioReader
 from kilocam.analysis.enrichments.audio.loudness import (
     BLOCK_SAMPLES,
@@ -15,6 +13,8 @@ from kilocam.analysis.enrichments.audio.loudness import (
     loudness_db,
 )
 from kilocam.analysis.enrichments.audio.types import LoudnessOutcome, LoudnessTask
+from kilocam.core import Span
+from kilocam.core.units import SECOND_US
 
 _BLOCK_US = BLOCK_SAMPLES * SECOND_US // SAMPLE_RATE
 _MARGIN_US = 2 * SECOND_US

@@ -13,12 +13,11 @@ from dataclasses import dataclass, field, replace
 
 from typing_extensions import override
 
-from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
-from kilocam.analysis.retry import FAILED, read_footage
-from kilocam.analysis.types import event_id
-from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import SPEECH, Contribution, ResultRejected
-from kilocam.analysis.enrichments.audio.camera_queue import AudioQueue, AudioQueueOptions, AudioRequest
+from kilocam.analysis.enrichments.audio.camera_queue import (
+    AudioQueue,
+    AudioQueueOptions,
+    AudioRequest,
+)
 from kilocam.analysis.enrichments.audio.interfaces import AudioStorage
 from kilocam.analysis.enrichments.audio.sound_events import SoundEvents, audio_contribution
 from kilocam.analysis.enrichments.audio.types import (
@@ -36,6 +35,11 @@ from kilocam.analysis.enrichments.declaration import (
     Failure,
     always_on,
 )
+from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
+from kilocam.analysis.retry import FAILED, read_footage
+from kilocam.analysis.types import event_id
+from kilocam.core import CameraKey
+from kilocam.core.types.analysis_results import SPEECH, Contribution, ResultRejected
 
 _log = logging.getLogger(__name__)
 

@@ -7,10 +7,6 @@ patches that are half a second apart. Even a short sound lies in both, but a mis
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache
 
-from kilocam.analysis.errors import ModelError
-from kilocam.analysis.models.manifest import FORMER_SOUND_MODEL, Model
-from kilocam.analysis.models.onnx_session import OnnxSession
-from kilocam.core.types.sounds import INCLUDED_SOUNDS
 from kilocam.analysis.enrichments.audio.loudness import SAMPLE_RATE, Waveform
 from kilocam.analysis.enrichments.audio.sound_rules import (
     BANG,
@@ -38,6 +34,10 @@ from kilocam.analysis.enrichments.audio.spectrogram import (
     is_narrow_band,
     log_mel,
 )
+from kilocam.analysis.errors import ModelError
+from kilocam.analysis.models.manifest import FORMER_SOUND_MODEL, Model
+from kilocam.analysis.models.onnx_session import OnnxSession
+from kilocam.core.types.sounds import INCLUDED_SOUNDS
 
 HOP_SAMPLES = SAMPLE_RATE // 2
 CONTEXT_SAMPLES = 5 * SAMPLE_RATE

@@ -10,10 +10,6 @@ from dataclasses import replace
 
 import numpy as np
 
-from kilocam.analysis.models.manifest import Model
-from kilocam.core import CameraKey
-from kilocam.core.cache import Cache
-from kilocam.core.units import SECOND_US
 from kilocam.analysis.enrichments.audio.audio_reader import AudioReader, AudioSegment
 from kilocam.analysis.enrichments.audio.loudness import (
     SAMPLE_RATE,
@@ -22,7 +18,11 @@ from kilocam.analysis.enrichments.audio.loudness import (
     loud_level_db,
     loudness_db,
 )
-from kilocam.analysis.enrichments.audio.sound_classifier import CONTEXT_SAMPLES, HOP_SAMPLES, SoundClassifier
+from kilocam.analysis.enrichments.audio.sound_classifier import (
+    CONTEXT_SAMPLES,
+    HOP_SAMPLES,
+    SoundClassifier,
+)
 from kilocam.analysis.enrichments.audio.types import (
     LEAD_US,
     STORED_LEAD_US,
@@ -30,6 +30,10 @@ from kilocam.analysis.enrichments.audio.types import (
     AudioTask,
     DetectedSound,
 )
+from kilocam.analysis.models.manifest import Model
+from kilocam.core import CameraKey
+from kilocam.core.cache import Cache
+from kilocam.core.units import SECOND_US
 
 HOP_US = HOP_SAMPLES * SECOND_US // SAMPLE_RATE
 _MOMENT_SAMPLES = 3 * HOP_SAMPLES

@@ -16,13 +16,13 @@ from faster_whisper.vad import (  # type: ignore[import-untyped] # it ships no t
     get_speech_timestamps,
 )
 
-from kilocam.analysis.models.speech_models import SpeechModelChoice
-from kilocam.core import CameraKey
-from kilocam.core.cache import Cache
 from kilocam.analysis.enrichments.audio.audio_reader import AudioReader, AudioSegment
 from kilocam.analysis.enrichments.audio.loudness import SAMPLE_RATE, is_loud
 from kilocam.analysis.enrichments.audio.types import AudioOutcome, AudioTask, Transcript
 from kilocam.analysis.enrichments.audio.whisper_model import SHORT_S, WhisperRecogniser
+from kilocam.analysis.models.speech_models import SpeechModelChoice
+from kilocam.core import CameraKey
+from kilocam.core.cache import Cache
 
 PAUSE_US = 800_000
 """A longer pause ends a transcript."""

@@ -4,14 +4,18 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from kilocam.analysis.interfaces import TaskWorkers
-from kilocam.analysis.retry import read_footage
-from kilocam.core import CameraKey, Span
-from kilocam.analysis.enrichments.audio.camera_queue import AudioQueueOptions, AudioRange, AudioRequest
+from kilocam.analysis.enrichments.audio.camera_queue import (
+    AudioQueueOptions,
+    AudioRange,
+    AudioRequest,
+)
 from kilocam.analysis.enrichments.audio.service import AudioService
 from kilocam.analysis.enrichments.audio.types import LATE_US, LEAD_US, LoudnessOutcome, LoudnessTask
 from kilocam.analysis.enrichments.declaration import TIMEOUT_S
 from kilocam.analysis.enrichments.replay import Replay
+from kilocam.analysis.interfaces import TaskWorkers
+from kilocam.analysis.retry import read_footage
+from kilocam.core import CameraKey, Span
 
 _LENGTH_US = AudioQueueOptions().max_length_us
 _FOLLOW_US = 6_000_000

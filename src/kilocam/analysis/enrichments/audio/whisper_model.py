@@ -16,11 +16,11 @@ from faster_whisper import WhisperModel  # type: ignore[import-untyped] # it shi
 from faster_whisper.audio import pad_or_trim  # type: ignore[import-untyped] # as above
 from faster_whisper.tokenizer import Tokenizer  # type: ignore[import-untyped] # as above
 
-from kilocam.analysis.errors import ModelError, format_error
-from kilocam.analysis.models.manifest import Model, repair_hint
 from kilocam.analysis.enrichments.audio.audio_reader import AudioSegment
 from kilocam.analysis.enrichments.audio.loudness import SAMPLE_RATE
 from kilocam.analysis.enrichments.audio.types import Transcript
+from kilocam.analysis.errors import ModelError, format_error
+from kilocam.analysis.models.manifest import Model, repair_hint
 
 MAX_COMPRESSION_RATIO = 2.4
 """Text that compresses better repeats itself, which Whisper does when it hallucinates."""

@@ -10,13 +10,13 @@ from collections import Counter
 from dataclasses import dataclass
 
 from kilocam.analysis.detection.tracking.object_tracker import MOVED_OVERLAP
+from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey
 from kilocam.core.cache import Cache
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.geometry import iou
 from kilocam.core.types.object_classes import UNKNOWN, final_label
-from kilocam.analysis.enrichments.work_queue import WorkQueue
 
 _S = 1_000_000
 

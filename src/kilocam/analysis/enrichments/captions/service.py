@@ -16,11 +16,6 @@ from typing import Protocol
 
 from typing_extensions import override
 
-from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
-from kilocam.core import CameraKey, CircuitBreaker
-from kilocam.core.types.analysis_results import CaptionReservation
-from kilocam.core.types.object_classes import UNKNOWN
-from kilocam.core.types.stored_analysis import StoredAnalysis
 from kilocam.analysis.enrichments.captions.crop import CropOutcome, CropTask
 from kilocam.analysis.enrichments.captions.event_queue import (
     CaptionQueue,
@@ -28,7 +23,12 @@ from kilocam.analysis.enrichments.captions.event_queue import (
     CaptionRequest,
 )
 from kilocam.analysis.enrichments.declaration import EnrichmentService, Failure
+from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
+from kilocam.core import CameraKey, CircuitBreaker
 from kilocam.core.llm import LlmError, LlmFailure, PictureQuestion
+from kilocam.core.types.analysis_results import CaptionReservation
+from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.core.types.stored_analysis import StoredAnalysis
 
 _log = logging.getLogger(__name__)
 

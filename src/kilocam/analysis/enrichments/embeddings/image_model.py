@@ -12,6 +12,7 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
+from kilocam.analysis.enrichments.embeddings.types import ImageEmbeddingTask, ObjectEmbeddingTask
 from kilocam.analysis.errors import FootageError, ModelError, format_error
 from kilocam.analysis.models.manifest import (
     EMBEDDING_RUNTIME,
@@ -24,7 +25,6 @@ from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import Picture, PictureSource, picture_at
 from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.core.types.geometry import Box
-from kilocam.analysis.enrichments.embeddings.types import ImageEmbeddingTask, ObjectEmbeddingTask
 from kilocam.media.codecs import DecodeError, decode_image
 
 MAX_DIMENSIONS = 2000

@@ -10,12 +10,16 @@ import numpy as np
 import tokenizers
 from numpy.typing import NDArray
 
+from kilocam.analysis.enrichments.embeddings.image_model import (
+    Floats,
+    check_embedding_model,
+    normalise,
+)
+from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import EmbeddingFormat, Model
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.core.types.analysis_results import EmbeddingOutcome
-from kilocam.analysis.enrichments.embeddings.image_model import Floats, check_embedding_model, normalise
-from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
 
 _WHOLE = {"tensor(int64)": np.int64, "tensor(int32)": np.int32}
 

@@ -7,10 +7,10 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from kilocam.analysis.enrichments.faces.types import DETECTOR_FILE
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.core.types.geometry import Box, iou
-from kilocam.analysis.enrichments.faces.types import DETECTOR_FILE
 
 _MIN_SCORE = 0.6
 _STRIDES = (8, 16, 32)

@@ -8,14 +8,13 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from kilocam.analysis.errors import FootageError
-from kilocam.analysis.models.manifest import Model
-from kilocam.analysis.pictures import TOLERANCE_US, Picture, PictureSource, box_slices
-from kilocam.core.types.camera_rules import Redactions, touches_mask
-from kilocam.core.types.faces import MAX_PHOTO_PIXELS, FaceProblem
-from kilocam.core.types.geometry import Box, middle_of
 from kilocam.analysis.enrichments.faces.detector import FaceDetector, FoundFace
-from kilocam.analysis.enrichments.faces.recogniser import CLEAR, MIN_FACE_SCORE, USABLE, FaceRecogniser
+from kilocam.analysis.enrichments.faces.recogniser import (
+    CLEAR,
+    MIN_FACE_SCORE,
+    USABLE,
+    FaceRecogniser,
+)
 from kilocam.analysis.enrichments.faces.types import (
     MIN_FACE_PIXELS,
     MIN_SPACING_US,
@@ -25,6 +24,12 @@ from kilocam.analysis.enrichments.faces.types import (
     FaceTask,
     PersonPicture,
 )
+from kilocam.analysis.errors import FootageError
+from kilocam.analysis.models.manifest import Model
+from kilocam.analysis.pictures import TOLERANCE_US, Picture, PictureSource, box_slices
+from kilocam.core.types.camera_rules import Redactions, touches_mask
+from kilocam.core.types.faces import MAX_PHOTO_PIXELS, FaceProblem
+from kilocam.core.types.geometry import Box, middle_of
 from kilocam.media.codecs import DecodeError, decode_image
 from kilocam.media.codecs.image_decoder import ImageTooLarge
 from kilocam.media.codecs.video_decoder import Pixels

@@ -2,15 +2,15 @@
 
 from collections.abc import Iterable, Sequence
 
-from kilocam.core.types.analysis_results import Contribution, TimedBox
-from kilocam.core.types.geometry import Box
-from kilocam.core.units import SECOND_US
 from kilocam.analysis.enrichments.faces.types import (
     MIN_FACE_PIXELS,
     MIN_SPACING_US,
     PICTURES_PER_TASK,
     PersonPicture,
 )
+from kilocam.core.types.analysis_results import Contribution, TimedBox
+from kilocam.core.types.geometry import Box
+from kilocam.core.units import SECOND_US
 
 PERSON = "person"
 STILL_US = 35 * SECOND_US

@@ -5,12 +5,17 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from kilocam.analysis.enrichments.faces.detector import FoundFace
+from kilocam.analysis.enrichments.faces.landmarks import LandmarkModel, cut_chip
+from kilocam.analysis.enrichments.faces.types import (
+    CHIP_SIDE,
+    LANDMARKS_FILE,
+    MIN_FACE_PIXELS,
+    FaceReading,
+)
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.core.types.faces import FaceProblem, FaceSample
-from kilocam.analysis.enrichments.faces.detector import FoundFace
-from kilocam.analysis.enrichments.faces.landmarks import LandmarkModel, cut_chip
-from kilocam.analysis.enrichments.faces.types import CHIP_SIDE, LANDMARKS_FILE, MIN_FACE_PIXELS, FaceReading
 from kilocam.media.codecs import encode_jpeg
 from kilocam.media.codecs.video_decoder import Pixels
 

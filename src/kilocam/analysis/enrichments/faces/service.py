@@ -7,18 +7,6 @@ from typing import Protocol
 
 from typing_extensions import override
 
-from kilocam.analysis.errors import FootageAwayError, FootageError, WorkerError, WorkerStartError
-from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
-from kilocam.analysis.retry import read_footage
-from kilocam.core import CameraKey, KilocamError, Window
-from kilocam.core.cache import Cache
-from kilocam.core.failures import TASK_FAILING, LastingFailure
-from kilocam.core.types.analysis_results import Contribution, TimedBox
-from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_STRANGER
-from kilocam.core.types.geometry import Box
-from kilocam.core.types.stored_analysis import StoredAnalysis
-from kilocam.core.units import SECOND_US
 from kilocam.analysis.enrichments.declaration import (
     TIMEOUT_S,
     CameraSwitch,
@@ -39,6 +27,18 @@ from kilocam.analysis.enrichments.faces.person_pictures import (
 from kilocam.analysis.enrichments.faces.types import FaceOutcome, FaceTask
 from kilocam.analysis.enrichments.faces.vote import FaceVote
 from kilocam.analysis.enrichments.work_queue import WorkQueue
+from kilocam.analysis.errors import FootageAwayError, FootageError, WorkerError, WorkerStartError
+from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
+from kilocam.analysis.retry import read_footage
+from kilocam.core import CameraKey, KilocamError, Window
+from kilocam.core.cache import Cache
+from kilocam.core.failures import TASK_FAILING, LastingFailure
+from kilocam.core.types.analysis_results import Contribution, TimedBox
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_STRANGER
+from kilocam.core.types.geometry import Box
+from kilocam.core.types.stored_analysis import StoredAnalysis
+from kilocam.core.units import SECOND_US
 
 TITLE = "recognising faces"
 MAX_WAITING = 2_000

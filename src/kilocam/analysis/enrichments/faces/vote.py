@@ -4,12 +4,12 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 
+from kilocam.analysis.enrichments.faces.matching import NOT_SEEN, STRANGER, FaceVerdict
+from kilocam.analysis.enrichments.faces.person_pictures import best_boxes, is_apart
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.geometry import Box
 from kilocam.core.units import SECOND_US
-from kilocam.analysis.enrichments.faces.matching import NOT_SEEN, STRANGER, FaceVerdict
-from kilocam.analysis.enrichments.faces.person_pictures import best_boxes, is_apart
 
 NAME_VOTES, STRANGER_VOTES = 2, 3
 GONE_US = 12 * SECOND_US

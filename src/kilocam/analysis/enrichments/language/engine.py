@@ -17,9 +17,6 @@ from typing import Self
 import numpy as np
 import tokenizers
 
-from kilocam.analysis.models.manifest import Model, load_model
-from kilocam.analysis.models.onnx_session import OnnxSession
-from kilocam.core.types.model_states import LANGUAGE_MODEL
 from kilocam.analysis.enrichments.language.types import (
     HEAD_COUNT,
     HEAD_WIDTH,
@@ -27,7 +24,10 @@ from kilocam.analysis.enrichments.language.types import (
     MAX_POSITIONS,
     LanguageTask,
 )
+from kilocam.analysis.models.manifest import Model, load_model
+from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.core.llm import TextPrompt
+from kilocam.core.types.model_states import LANGUAGE_MODEL
 
 PROMPT_FILE = "prompt.npz"
 _TOKENS_AT_ONCE = 96

@@ -11,9 +11,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 
-from kilocam.core.types.geometry import WHOLE_PICTURE, Box, enclosing_box, intersection, iou
 from kilocam.analysis.enrichments.ocr.text_matching import MIN_STAMP_DIGITS
 from kilocam.analysis.enrichments.ocr.types import TextLine
+from kilocam.core.types.geometry import WHOLE_PICTURE, Box, enclosing_box, intersection, iou
 
 EDGE = 0.15
 """Share of the picture's height, at its top and at its bottom."""

@@ -17,12 +17,12 @@ from rapidocr.ch_ppocr_rec import TextRecOutput
 from rapidocr.utils.output import RapidOCROutput
 from rapidocr.utils.process_img import get_rotate_crop_image
 
+from kilocam.analysis.enrichments.ocr.types import OcrOutcome, OcrTask, TextLine
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.models.onnx_session import open_lean_session
 from kilocam.analysis.pictures import Picture, PictureSource, box_slices, picture_at
 from kilocam.core.types.geometry import Box
-from kilocam.analysis.enrichments.ocr.types import OcrOutcome, OcrTask, TextLine
 
 MAX_PIXELS = 640 * 480
 """The part of the picture is scaled to at most this size, because cost grows with the area."""

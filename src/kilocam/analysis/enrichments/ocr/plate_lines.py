@@ -7,6 +7,7 @@ its vehicle, so it does not become an event of text too.
 import re
 from collections.abc import Sequence
 
+from kilocam.analysis.enrichments.ocr.types import TextLine
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import Box, expand_box, intersection
 from kilocam.core.types.plates import (
@@ -15,7 +16,6 @@ from kilocam.core.types.plates import (
     looks_like_plate,
     normalise_plate,
 )
-from kilocam.analysis.enrichments.ocr.types import TextLine
 
 _SMALL_LETTER = re.compile("[abdefghmnqrt]")
 """Plates have capitals. OCR confuses the case of the other letters."""

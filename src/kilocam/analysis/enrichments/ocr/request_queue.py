@@ -15,20 +15,24 @@ from typing import Any
 from typing_extensions import override
 
 from kilocam.analysis.detection.motion.motion_detection import Grey
+from kilocam.analysis.enrichments.ocr.camera_clock import CameraClocks
+from kilocam.analysis.enrichments.ocr.plate_lines import VehiclePlaces, remove_plates
+from kilocam.analysis.enrichments.ocr.scene_changes import (
+    TextlessMotion,
+    looks_different,
+    shows_the_same,
+)
+from kilocam.analysis.enrichments.ocr.text_ends import WatchedTexts, extend_texts
+from kilocam.analysis.enrichments.ocr.text_starts import StartSearch
+from kilocam.analysis.enrichments.ocr.text_tracker import TextTracker
+from kilocam.analysis.enrichments.ocr.types import OcrOutcome
+from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import WHOLE_PICTURE, Box, enclosing_box, iou
 from kilocam.core.types.plates import PLATE_LABELS
 from kilocam.core.types.stored_analysis import ChangedWindow, StoredAnalysis
-from kilocam.analysis.enrichments.ocr.camera_clock import CameraClocks
-from kilocam.analysis.enrichments.ocr.plate_lines import VehiclePlaces, remove_plates
-from kilocam.analysis.enrichments.ocr.scene_changes import TextlessMotion, looks_different, shows_the_same
-from kilocam.analysis.enrichments.ocr.text_ends import WatchedTexts, extend_texts
-from kilocam.analysis.enrichments.ocr.text_starts import StartSearch
-from kilocam.analysis.enrichments.ocr.text_tracker import TextTracker
-from kilocam.analysis.enrichments.ocr.types import OcrOutcome
-from kilocam.analysis.enrichments.work_queue import WorkQueue
 
 _S = 1_000_000
 MAX_BACKOFF_DOUBLINGS = 6

@@ -7,11 +7,6 @@ from typing import Any, Protocol
 
 from typing_extensions import override
 
-from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
-from kilocam.analysis.retry import read_footage
-from kilocam.core import CameraKey, Window, parse_timed_id
-from kilocam.core.types.analysis_results import Contribution
-from kilocam.core.types.stored_analysis import StoredAnalysis
 from kilocam.analysis.enrichments.declaration import (
     PICTURE_US,
     TIMEOUT_S,
@@ -27,6 +22,11 @@ from kilocam.analysis.enrichments.ocr.request_queue import (
 )
 from kilocam.analysis.enrichments.ocr.text_tracker import MAX_AGE_US, MAX_TEXTS
 from kilocam.analysis.enrichments.ocr.types import OcrOutcome, OcrTask
+from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
+from kilocam.analysis.retry import read_footage
+from kilocam.core import CameraKey, Window, parse_timed_id
+from kilocam.core.types.analysis_results import Contribution
+from kilocam.core.types.stored_analysis import StoredAnalysis
 
 StoredTexts = Callable[[CameraKey, int, int], Awaitable[Sequence[Contribution]]]
 """Loads up to a number of a camera's text events that had not ended at a time."""

@@ -3,8 +3,8 @@
 import re
 from difflib import SequenceMatcher
 
-from kilocam.core.types.geometry import Box, intersection, iou
 from kilocam.analysis.enrichments.ocr.types import TextLine
+from kilocam.core.types.geometry import Box, intersection, iou
 
 MIN_OVERLAP = 0.3
 """Intersection over union from which two boxes are the same place."""

@@ -6,9 +6,9 @@ activity. The time since the last picture without the text is halved until one w
 
 from dataclasses import dataclass, replace
 
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.analysis.enrichments.ocr.text_ends import extend_texts
 from kilocam.analysis.enrichments.ocr.types import OcrOutcome
+from kilocam.core.types.analysis_results import Contribution
 
 STEP_US = 2_000_000
 """Pictures are read this far apart at least. It is the usual time between key frames."""

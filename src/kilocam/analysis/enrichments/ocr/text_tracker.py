@@ -14,11 +14,6 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 
 from kilocam.analysis.detection.motion.motion_detection import Grey
-from kilocam.analysis.models.manifest import OCR_MODEL
-from kilocam.analysis.types import event_id
-from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import TEXT, Contribution, TimedBox
-from kilocam.core.types.geometry import WHOLE_PICTURE, Box, intersection
 from kilocam.analysis.enrichments.ocr.scene_changes import has_other_light, shows_the_same
 from kilocam.analysis.enrichments.ocr.text_matching import (
     is_same_display,
@@ -27,6 +22,11 @@ from kilocam.analysis.enrichments.ocr.text_matching import (
     match_score,
 )
 from kilocam.analysis.enrichments.ocr.types import TextLine
+from kilocam.analysis.models.manifest import OCR_MODEL
+from kilocam.analysis.types import event_id
+from kilocam.core import CameraKey
+from kilocam.core.types.analysis_results import TEXT, Contribution, TimedBox
+from kilocam.core.types.geometry import WHOLE_PICTURE, Box, intersection
 
 MAX_AGE_US = 3 * 86_400_000_000
 """A text that was not found for this long is forgotten. A sign may be unlit for a weekend."""

@@ -10,14 +10,14 @@ from numpy.lib.stride_tricks import sliding_window_view
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Cells, Mask
 from kilocam.analysis.detection.motion.motion_regions import find_regions
 from kilocam.analysis.detection.motion.recent_motion import widen
-from kilocam.core.types.camera_rules import ParcelArea
-from kilocam.core.types.geometry import Box, contains, enclosing_box, overlaps
 from kilocam.analysis.enrichments.lasting_changes.detector import (
     MIN_STEP,
     LastingChange,
     cells_of,
     correlation,
 )
+from kilocam.core.types.camera_rules import ParcelArea
+from kilocam.core.types.geometry import Box, contains, enclosing_box, overlaps
 
 MIN_CELLS, MAX_PICTURE_SHARE = 8, 0.25
 MIN_FILLED_SHARE, MAX_SIDE_RATIO = 0.4, 4.0

@@ -8,6 +8,28 @@ from typing import Any, Protocol
 from typing_extensions import override
 
 from kilocam.analysis.detection.corrections import CameraCorrections
+from kilocam.analysis.enrichments.declaration import (
+    DatabaseAway,
+    EnrichmentService,
+    Failure,
+    PastWindows,
+)
+from kilocam.analysis.enrichments.embeddings.types import ObjectEmbeddingTask
+from kilocam.analysis.enrichments.lasting_changes.detector import LastingChange
+from kilocam.analysis.enrichments.lasting_changes.obstacles import STILL_US
+from kilocam.analysis.enrichments.lasting_changes.stored_pictures import (
+    GreyPictureOutcome,
+    GreyPictureTask,
+)
+from kilocam.analysis.enrichments.parcels.camera_watch import CameraWatch
+from kilocam.analysis.enrichments.parcels.classifier import ParcelClassifier
+from kilocam.analysis.enrichments.parcels.events import (
+    PERSON_MARGIN_US,
+    find_person,
+    parcel_contribution,
+)
+from kilocam.analysis.enrichments.parcels.places import box_in_area
+from kilocam.analysis.enrichments.parcels.verdicts import ParcelVerdict, judge_place, without_moves
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.core import CameraKey, Detection, Window
@@ -18,16 +40,6 @@ from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.units import SECOND_US
-from kilocam.analysis.enrichments.declaration import DatabaseAway, EnrichmentService, Failure, PastWindows
-from kilocam.analysis.enrichments.embeddings.types import ObjectEmbeddingTask
-from kilocam.analysis.enrichments.lasting_changes.detector import LastingChange
-from kilocam.analysis.enrichments.lasting_changes.obstacles import STILL_US
-from kilocam.analysis.enrichments.lasting_changes.stored_pictures import GreyPictureOutcome, GreyPictureTask
-from kilocam.analysis.enrichments.parcels.camera_watch import CameraWatch
-from kilocam.analysis.enrichments.parcels.classifier import ParcelClassifier
-from kilocam.analysis.enrichments.parcels.events import PERSON_MARGIN_US, find_person, parcel_contribution
-from kilocam.analysis.enrichments.parcels.places import box_in_area
-from kilocam.analysis.enrichments.parcels.verdicts import ParcelVerdict, judge_place, without_moves
 
 RETRY_US, MAX_ATTEMPTS = 5 * SECOND_US, 3
 MAX_BACKLOG_WAIT_US = 60 * SECOND_US

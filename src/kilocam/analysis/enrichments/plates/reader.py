@@ -14,9 +14,6 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis.pictures import Picture, PictureSource, box_slices, picture_at
-from kilocam.core.types.geometry import Box, Point, enclosing_box, overlaps
-from kilocam.core.types.plates import looks_like_plate, normalise_plate
 from kilocam.analysis.enrichments.ocr.engine import Corners, OcrEngine
 from kilocam.analysis.enrichments.ocr.plate_lines import could_be_fleet_number, plausible_plate
 from kilocam.analysis.enrichments.ocr.types import OcrOutcome, OcrTask
@@ -29,6 +26,9 @@ from kilocam.analysis.enrichments.plates.types import (
     PlateTask,
     is_large_enough,
 )
+from kilocam.analysis.pictures import Picture, PictureSource, box_slices, picture_at
+from kilocam.core.types.geometry import Box, Point, enclosing_box, overlaps
+from kilocam.core.types.plates import looks_like_plate, normalise_plate
 
 MARGIN = 0.08
 """Around the vehicle's box, as a share of its sides: boxes often cut off the bumper."""

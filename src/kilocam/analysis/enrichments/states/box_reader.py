@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import numpy as np
 
+from kilocam.analysis.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.core import CameraKey
 from kilocam.core.types.state_boxes import StateDoubt, TaughtBox
-from kilocam.analysis.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.events.visual_search.states.appearance import Floats, look_vector
 from kilocam.events.visual_search.states.classifier import StateClassifier, StateVerdict
 

@@ -10,15 +10,15 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from kilocam.analysis.detection.motion.motion_detection import Grey, cells_under
-from kilocam.core import CameraKey
-from kilocam.core.types.state_boxes import COVERED, NOT_ANALYSED, UNFAMILIAR, PresentState, StateBox
-from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.analysis.enrichments.lasting_changes.detector import (
     MIN_STEP,
     SETTLE_US,
     LastingChange,
     LastingChangeDetector,
 )
+from kilocam.core import CameraKey
+from kilocam.core.types.state_boxes import COVERED, NOT_ANALYSED, UNFAMILIAR, PresentState, StateBox
+from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.events.visual_search.states.classifier import StateVerdict
 from kilocam.events.visual_search.states.periods import MIN_GAP_US, StateSpan
 

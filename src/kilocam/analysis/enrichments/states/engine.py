@@ -7,10 +7,10 @@ from dataclasses import dataclass
 
 from PIL import Image
 
+from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder, crop, decode_picture
 from kilocam.analysis.pictures import Picture, PictureSource, StoredPieces, picture_at
 from kilocam.core import CameraKey
 from kilocam.core.types.geometry import Box
-from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder, crop, decode_picture
 from kilocam.events.visual_search.states.appearance import GREY_SIDE, BoxAppearance
 
 _JPEG_SIDE = 240

@@ -5,6 +5,11 @@ from dataclasses import dataclass
 from itertools import groupby, pairwise
 from typing import NamedTuple
 
+from kilocam.analysis.enrichments.lasting_changes.detector import SETTLE_US, LastingChangeDetector
+from kilocam.analysis.enrichments.lasting_changes.obstacles import STILL_US
+from kilocam.analysis.enrichments.states.box_reader import BoxReader
+from kilocam.analysis.enrichments.states.engine import BoxViewTask
+from kilocam.analysis.enrichments.states.interfaces import StatePeriodStorage
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey, Span
@@ -12,11 +17,6 @@ from kilocam.core.spans import uncovered_parts
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import Box
 from kilocam.core.units import MINUTE_US, SECOND_US
-from kilocam.analysis.enrichments.lasting_changes.detector import SETTLE_US, LastingChangeDetector
-from kilocam.analysis.enrichments.lasting_changes.obstacles import STILL_US
-from kilocam.analysis.enrichments.states.box_reader import BoxReader
-from kilocam.analysis.enrichments.states.engine import BoxViewTask
-from kilocam.analysis.enrichments.states.interfaces import StatePeriodStorage
 from kilocam.events.visual_search.states.periods import StateSpan
 
 STEP_US, QUIET_STEP_US = 15 * SECOND_US, 5 * MINUTE_US

@@ -7,6 +7,15 @@ from functools import partial
 
 from typing_extensions import override
 
+from kilocam.analysis.enrichments.declaration import EnrichmentService, Failure
+from kilocam.analysis.enrichments.lasting_changes.detector import LastingChangeDetector
+from kilocam.analysis.enrichments.lasting_changes.obstacles import STILL_US
+from kilocam.analysis.enrichments.states.box_reader import BoxReader, ViewBox
+from kilocam.analysis.enrichments.states.box_watch import BoxWatch
+from kilocam.analysis.enrichments.states.engine import BoxView, BoxViewTask
+from kilocam.analysis.enrichments.states.footage_scan import FootageScan, is_hidden
+from kilocam.analysis.enrichments.states.interfaces import StateBoxStorage, StatePeriodStorage
+from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.core import CameraKey, Gap, Span
 from kilocam.core.failures import TASK_FAILING, LastingFailure
@@ -25,15 +34,6 @@ from kilocam.core.types.state_boxes import (
 )
 from kilocam.core.types.stored_analysis import MAX_AGE_US
 from kilocam.core.units import MINUTE_US, SECOND_US
-from kilocam.analysis.enrichments.declaration import EnrichmentService, Failure
-from kilocam.analysis.enrichments.lasting_changes.detector import LastingChangeDetector
-from kilocam.analysis.enrichments.lasting_changes.obstacles import STILL_US
-from kilocam.analysis.enrichments.states.box_reader import BoxReader, ViewBox
-from kilocam.analysis.enrichments.states.box_watch import BoxWatch
-from kilocam.analysis.enrichments.states.engine import BoxView, BoxViewTask
-from kilocam.analysis.enrichments.states.footage_scan import FootageScan, is_hidden
-from kilocam.analysis.enrichments.states.interfaces import StateBoxStorage, StatePeriodStorage
-from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.events.visual_search.states.appearance import BoxAppearance
 from kilocam.events.visual_search.states.periods import (
     MAX_UNKNOWN_US,

@@ -14,12 +14,12 @@ from kilocam.analysis.detection.picture_detection import add_appearances, add_co
 from kilocam.analysis.detection.plugins import Detector, detector_pixels
 from kilocam.analysis.detection.tiling import is_same_object
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
+from kilocam.analysis.enrichments.embeddings.types import ObjectEmbeddingTask
 from kilocam.analysis.models.manifest import STRONG_MODEL, load_model
 from kilocam.analysis.pictures import Picture, PictureSource, StoredPieces, picture_at
 from kilocam.core import CameraKey, Detection
 from kilocam.core.types.geometry import Box, iou
 from kilocam.core.types.object_classes import KIND_OF, THING_KINDS
-from kilocam.analysis.enrichments.embeddings.types import ObjectEmbeddingTask
 
 MIN_MOTION_SHARE = 0.5
 """Share of a box that must be unexplained motion, because only its cause is searched for ..."""
@@ -72,8 +72,8 @@ class StrongLookEngine:
             ModelError: it is missing, damaged or too large for the memory; one line.
         """
         # The analysis process imports this module for its types alone.
-        from kilocam.analysis.picture_reader import PictureReader
         from kilocam.analysis.enrichments.strong_look.detr import DetrDetector
+        from kilocam.analysis.picture_reader import PictureReader
 
         return cls(DetrDetector(load_model(STRONG_MODEL, models)), PictureReader())
 
@@ -110,7 +110,10 @@ class StrongLookEngine:
 
     def find_in_box(self, picture: Picture, box: Box) -> list[Detection]:
         """The objects that fill a box. The detector sees only a crop, in a fifth of the time."""
-        from kilocam.analysis.enrichments.embeddings.image_model import crop, square_around  # as in `load`
+        from kilocam.analysis.enrichments.embeddings.image_model import (  # as in `load`
+            crop,
+            square_around,
+        )
 
         x, y, w, h = area = square_around(box, picture.width, picture.height, CROP_SIDE)
         aspect = w * picture.width / (h * picture.height)

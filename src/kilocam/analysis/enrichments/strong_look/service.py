@@ -16,6 +16,20 @@ from typing_extensions import override
 from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.detection.tracking.tracked_object import REJOIN_US
+from kilocam.analysis.enrichments.declaration import DatabaseAway, EnrichmentService, PastWindows
+from kilocam.analysis.enrichments.embeddings.types import ObjectEmbeddingTask
+from kilocam.analysis.enrichments.strong_look.camera_queue import StrongLookQueue, StrongLookRequest
+from kilocam.analysis.enrichments.strong_look.class_votes import (
+    Opinion,
+    contradicts,
+    detector_opinion,
+    is_undecided,
+)
+from kilocam.analysis.enrichments.strong_look.crop_classifier import CropClassifier
+from kilocam.analysis.enrichments.strong_look.engine import StrongLookOutcome, StrongLookTask
+from kilocam.analysis.enrichments.strong_look.missed_objects import is_confirmed, track_missed
+from kilocam.analysis.enrichments.strong_look.neighbours import events_beside
+from kilocam.analysis.enrichments.strong_look.unknown_queue import OpinionRequest, UnknownQueue
 from kilocam.analysis.errors import ModelError, WorkerError
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.analysis.models.manifest import STRONG_MODEL
@@ -31,20 +45,6 @@ from kilocam.core.types.analysis_results import (
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.object_classes import UNKNOWN, kind_of_label
 from kilocam.core.types.stored_analysis import StoredAnalysis
-from kilocam.analysis.enrichments.declaration import DatabaseAway, EnrichmentService, PastWindows
-from kilocam.analysis.enrichments.embeddings.types import ObjectEmbeddingTask
-from kilocam.analysis.enrichments.strong_look.camera_queue import StrongLookQueue, StrongLookRequest
-from kilocam.analysis.enrichments.strong_look.class_votes import (
-    Opinion,
-    contradicts,
-    detector_opinion,
-    is_undecided,
-)
-from kilocam.analysis.enrichments.strong_look.crop_classifier import CropClassifier
-from kilocam.analysis.enrichments.strong_look.engine import StrongLookOutcome, StrongLookTask
-from kilocam.analysis.enrichments.strong_look.missed_objects import is_confirmed, track_missed
-from kilocam.analysis.enrichments.strong_look.neighbours import events_beside
-from kilocam.analysis.enrichments.strong_look.unknown_queue import OpinionRequest, UnknownQueue
 
 _log = logging.getLogger(__name__)
 _CROP_MARGIN = 0.25

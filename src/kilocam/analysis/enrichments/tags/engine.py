@@ -8,6 +8,7 @@ from importlib.metadata import entry_points
 from itertools import islice
 from pathlib import Path
 
+from kilocam.analysis.enrichments.plugin import ENTRY_POINT_GROUP, MAX_TAGS, TagFunction, Tagger
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.pictures import PictureSource, StoredPieces, box_slices, picture_at
@@ -15,7 +16,6 @@ from kilocam.core import CameraKey
 from kilocam.core.types.event_attributes import TAG_PATTERN
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import SEEN_LABELS
-from kilocam.analysis.enrichments.plugin import ENTRY_POINT_GROUP, MAX_TAGS, TagFunction, Tagger
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

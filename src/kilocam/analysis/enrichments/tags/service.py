@@ -6,13 +6,13 @@ from typing import Any
 
 from typing_extensions import override
 
+from kilocam.analysis.enrichments.best_pictures import BestPicture, BestPictureService
+from kilocam.analysis.enrichments.tags.engine import TaggerOptions, TagTask
 from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.camera_rules import Redactions, touches_mask
 from kilocam.core.types.geometry import Box
-from kilocam.analysis.enrichments.best_pictures import BestPicture, BestPictureService
-from kilocam.analysis.enrichments.tags.engine import TaggerOptions, TagTask
 
 
 @dataclass(eq=False)

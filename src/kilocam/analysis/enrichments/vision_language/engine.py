@@ -13,10 +13,6 @@ import tokenizers
 from numpy.typing import NDArray
 from PIL import Image
 
-from kilocam.analysis.errors import FootageError, format_error
-from kilocam.analysis.models.manifest import Model
-from kilocam.analysis.models.onnx_session import OnnxSession
-from kilocam.core.cache import Cache
 from kilocam.analysis.enrichments.vision_language.types import (
     HEAD_WIDTH,
     KEY_HEAD_COUNT,
@@ -28,6 +24,10 @@ from kilocam.analysis.enrichments.vision_language.types import (
     CaptionTask,
     VisionTask,
 )
+from kilocam.analysis.errors import FootageError, format_error
+from kilocam.analysis.models.manifest import Model
+from kilocam.analysis.models.onnx_session import OnnxSession
+from kilocam.core.cache import Cache
 
 Floats = NDArray[np.float32]
 MAX_QUESTION_TOKENS = 160

@@ -5,9 +5,9 @@ import zipfile
 from collections.abc import Sequence
 from pathlib import Path
 
+from kilocam.analysis.model_catalogue.conversion.layout import ModelLayout
 from kilocam.analysis.models.coco import COCO
 from kilocam.analysis.models.manifest import SPEECH_RUNTIME, YOLOX_RUNTIME
-from kilocam.analysis.model_catalogue.conversion.layout import ModelLayout
 
 
 def copy_yolox(sources: Sequence[Path], folder: Path) -> ModelLayout:

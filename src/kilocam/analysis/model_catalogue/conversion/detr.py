@@ -11,11 +11,11 @@ from pathlib import Path
 import numpy as np
 import onnx
 
-from kilocam.analysis.models.coco import COCO
-from kilocam.analysis.models.manifest import DETR_RUNTIME
 from kilocam.analysis.model_catalogue.conversion.layout import ModelLayout
 from kilocam.analysis.model_catalogue.conversion.onnx_graph import OnnxGraph
 from kilocam.analysis.model_catalogue.conversion.safetensors_file import SafetensorsFile
+from kilocam.analysis.models.coco import COCO
+from kilocam.analysis.models.manifest import DETR_RUNTIME
 
 WIDTH = 256
 HEAD_COUNT = 8

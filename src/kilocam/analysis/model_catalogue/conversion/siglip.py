@@ -12,10 +12,10 @@ from pathlib import Path
 
 import numpy as np
 
-from kilocam.analysis.models.manifest import EMBEDDING_RUNTIME, EmbeddingFormat
 from kilocam.analysis.model_catalogue.conversion.layout import ModelLayout
 from kilocam.analysis.model_catalogue.conversion.onnx_graph import ORT_DOMAIN, OnnxGraph
 from kilocam.analysis.model_catalogue.conversion.safetensors_file import SafetensorsFile
+from kilocam.analysis.models.manifest import EMBEDDING_RUNTIME, EmbeddingFormat
 
 WIDTH = 768
 HEAD_COUNT = 12

@@ -6,12 +6,17 @@ from pathlib import Path
 
 import numpy as np
 
-from kilocam.analysis.models.manifest import LANGUAGE_RUNTIME
-from kilocam.analysis.enrichments.language.types import HEAD_COUNT, HEAD_WIDTH, LAYER_COUNT, MAX_POSITIONS
+from kilocam.analysis.enrichments.language.types import (
+    HEAD_COUNT,
+    HEAD_WIDTH,
+    LAYER_COUNT,
+    MAX_POSITIONS,
+)
 from kilocam.analysis.model_catalogue.conversion.layout import ModelLayout
 from kilocam.analysis.model_catalogue.conversion.llama import LlamaLayers, LlamaShape
 from kilocam.analysis.model_catalogue.conversion.onnx_graph import GraphInput, OnnxGraph
 from kilocam.analysis.model_catalogue.conversion.safetensors_file import SafetensorsFile
+from kilocam.analysis.models.manifest import LANGUAGE_RUNTIME
 
 SHAPE = LlamaShape(
     layer_count=LAYER_COUNT,

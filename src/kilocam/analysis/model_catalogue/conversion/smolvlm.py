@@ -12,7 +12,6 @@ from pathlib import Path
 import numpy as np
 import tokenizers
 
-from kilocam.analysis.models.manifest import VISION_RUNTIME
 from kilocam.analysis.enrichments.vision_language.types import (
     HEAD_WIDTH,
     KEY_HEAD_COUNT,
@@ -26,7 +25,13 @@ from kilocam.analysis.model_catalogue.conversion.layout import ModelLayout
 from kilocam.analysis.model_catalogue.conversion.llama import LlamaLayers, LlamaShape
 from kilocam.analysis.model_catalogue.conversion.onnx_graph import ORT_DOMAIN, GraphInput, OnnxGraph
 from kilocam.analysis.model_catalogue.conversion.safetensors_file import SafetensorsFile
-from kilocam.analysis.model_catalogue.conversion.siglip import HEAD_COUNT, LAYER_COUNT, PATCH_SIDE, WIDTH
+from kilocam.analysis.model_catalogue.conversion.siglip import (
+    HEAD_COUNT,
+    LAYER_COUNT,
+    PATCH_SIDE,
+    WIDTH,
+)
+from kilocam.analysis.models.manifest import VISION_RUNTIME
 
 INPUT = (1, 3, PICTURE_SIDE, PICTURE_SIDE)
 MERGED_SIDE = 4

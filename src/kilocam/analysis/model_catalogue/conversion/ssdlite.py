@@ -11,10 +11,10 @@ from pathlib import Path
 
 import onnx
 
-from kilocam.analysis.models.coco import COCO
-from kilocam.analysis.models.manifest import BUILT_IN_RUNTIME, EMBEDDING_RUNTIME, EmbeddingFormat
 from kilocam.analysis.model_catalogue.conversion import embedding_model, quantisation, tfjs_to_onnx
 from kilocam.analysis.model_catalogue.conversion.layout import ModelLayout
+from kilocam.analysis.models.coco import COCO
+from kilocam.analysis.models.manifest import BUILT_IN_RUNTIME, EMBEDDING_RUNTIME, EmbeddingFormat
 
 _GRAPH = "package/models/coco-ssd/"
 _FLOAT_SHA256 = "c274a201fd9f13ee75723fde40cd32b483b61702dbaf8eadd0dee415382ee64d"

@@ -10,9 +10,9 @@ from typing import Any, TypeAlias
 import numpy as np
 from ctranslate2.specs import WhisperSpec  # type: ignore[import-untyped] # it ships no types
 
-from kilocam.analysis.models.manifest import SPEECH_RUNTIME
 from kilocam.analysis.model_catalogue.conversion.layout import ModelLayout
 from kilocam.analysis.model_catalogue.conversion.safetensors_file import SafetensorsFile
+from kilocam.analysis.models.manifest import SPEECH_RUNTIME
 
 _Spec: TypeAlias = Any
 """A layer of CTranslate2's model specification, which has no types."""

@@ -27,14 +27,14 @@ from typing_extensions import override
 
 from kilocam import __version__
 from kilocam.analysis.errors import DownloadError
-from kilocam.analysis.models.manifest import file_digest
-from kilocam.core import now_us, parse_retry_after
-from kilocam.core.units import SECOND_US
 from kilocam.analysis.model_catalogue.download.download_retries import (
     DownloadRetries,
     FailureKind,
     TransferError,
 )
+from kilocam.analysis.models.manifest import file_digest
+from kilocam.core import now_us, parse_retry_after
+from kilocam.core.units import SECOND_US
 
 PATIENCE_S = 30.0
 """Longest wait for an answer, and for further bytes of it."""

@@ -6,10 +6,10 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.sites.calls.links import SiteLinks
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.sites.calls.links import SiteLinks
 
 
 class SiteOut(ApiModel):

@@ -5,14 +5,14 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.fleet.accounts import Credentials, Grant, User, UserDirectory, UserRole, user_id
+from kilocam.alerts.notifications import Inbox
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import DEFAULT_TENANT, DisplayName, FleetConflict, InvalidField, Role, random_id
 from kilocam.fleet.access.caller import Caller
-from kilocam.alerts.notifications import Inbox
+from kilocam.fleet.accounts import Credentials, Grant, User, UserDirectory, UserRole, user_id
 
 
 class Permissions(ApiModel):

@@ -7,6 +7,8 @@ from pydantic import AfterValidator, Field
 
 from kilocam.alerts.checker import EventJudge
 from kilocam.alerts.condition import Condition
+from kilocam.alerts.notifications import NotificationService
+from kilocam.alerts.notifications.rule_targets import find_zone_obstacle
 from kilocam.alerts.types import SavedSearch
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
@@ -18,9 +20,6 @@ from kilocam.api.endpoints.alerts.saved_searches import (
     saved_out,
 )
 from kilocam.api.endpoints.typed_times import TypedTimes
-from kilocam.sites.regions.sent_conditions import RegionConditions
-from kilocam.sites.regions.zones import AllZones, check_zones_known
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.ask import Question
 from kilocam.ask.public_plan import Plan
 from kilocam.core import now_us
@@ -30,8 +29,9 @@ from kilocam.events import InvalidEventRequest
 from kilocam.fleet import DisplayName, InvalidFleetRequest, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.rules import CameraRuleStore
-from kilocam.alerts.notifications import NotificationService
-from kilocam.alerts.notifications.rule_targets import find_zone_obstacle
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.sent_conditions import RegionConditions
+from kilocam.sites.regions.zones import AllZones, check_zones_known
 
 
 class CreateAlert(TypedTimes):

@@ -4,11 +4,11 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 
 from kilocam.alerts.abilities import AbilityReader, CameraAbility
-from kilocam.sites.regions.site_setups import SiteSetups, copy_caller
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.site_setups import SiteSetups, copy_caller
 
 
 class AllAbilities:

@@ -7,17 +7,17 @@ from uuid import UUID
 
 from pydantic import Field
 
+from kilocam.alerts.notifications import NotificationSender, PushDevice
+from kilocam.alerts.notifications.problems.names import problem_of
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.accounts.account import Secret
 from kilocam.api.endpoints.events.events import Limit, split_names
 from kilocam.api.input_checks import REPEATABLE
-from kilocam.sites.regions.notified_events import NotifiedEvents
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import InvalidField, Role, hash_secret
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.alerts.notifications import NotificationSender, PushDevice
-from kilocam.alerts.notifications.problems.names import problem_of
+from kilocam.sites.regions.notified_events import NotifiedEvents
 
 _MAX_DEVICES = 20
 

@@ -9,23 +9,6 @@ from pydantic import AfterValidator, Field
 
 from kilocam.alerts.absence.evidence import AbsenceEvidence
 from kilocam.alerts.condition import Condition
-from kilocam.alerts.visibility import visible_searches
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
-from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets, check_places
-from kilocam.api.endpoints.alerts.rule_actions import ActionChanges, RuleActions
-from kilocam.api.endpoints.cameras.layouts import ChosenId
-from kilocam.api.endpoints.footage.footage import Moment
-from kilocam.sites.regions.condition_plans import RegionPlan
-from kilocam.sites.regions.rule_previews import RulePreviews
-from kilocam.sites.regions.sent_conditions import RegionConditions
-from kilocam.sites.calls.region_calls import Regions
-from kilocam.core import format_time, now_us
-from kilocam.core.languages import ENGLISH, language_codes, use_language
-from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.fleet import InvalidField, Principal, Role, missing_document
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.rules import CameraRuleStore, CameraZone
 from kilocam.alerts.notifications import (
     Notification,
     NotificationRule,
@@ -38,6 +21,23 @@ from kilocam.alerts.notifications.absences import AbsenceWatcher
 from kilocam.alerts.notifications.rule_targets import Obstacle, RuleTargets
 from kilocam.alerts.notifications.rules import PresetTurn, RuleLanguage
 from kilocam.alerts.notifications.stored_rules import owns_search
+from kilocam.alerts.visibility import visible_searches
+from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
+from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets, check_places
+from kilocam.api.endpoints.alerts.rule_actions import ActionChanges, RuleActions
+from kilocam.api.endpoints.cameras.layouts import ChosenId
+from kilocam.api.endpoints.footage.footage import Moment
+from kilocam.core import format_time, now_us
+from kilocam.core.languages import ENGLISH, language_codes, use_language
+from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.fleet import InvalidField, Principal, Role, missing_document
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.rules import CameraRuleStore, CameraZone
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.condition_plans import RegionPlan
+from kilocam.sites.regions.rule_previews import RulePreviews
+from kilocam.sites.regions.sent_conditions import RegionConditions
 
 
 def _check_language(code: str) -> str:

@@ -15,10 +15,16 @@ from typing import Annotated
 
 from pydantic import BaseModel, Field
 
+from kilocam.alerts.notifications import Notification, NotificationRule
+from kilocam.alerts.notifications.delivery.receivers import Receiver
+from kilocam.alerts.notifications.message import NotificationMessage
+from kilocam.alerts.notifications.problems.names import problem_of
+from kilocam.alerts.notifications.rules import PresetTurn
+from kilocam.alerts.outputs.errors import OutputError
+from kilocam.alerts.outputs.webhook import open_client, post_json, webhook_host
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.endpoints.cameras.camera_controls import PresetList
 from kilocam.api.problems import ProblemTranslator
-from kilocam.fleet.access.tenant_reach import NetworkGuard
 from kilocam.core import KilocamError, format_time, now_us, parse_timed_id
 from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.network.network_rule import AddressClosed
@@ -39,13 +45,7 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.alerts.notifications import Notification, NotificationRule
-from kilocam.alerts.notifications.delivery.receivers import Receiver
-from kilocam.alerts.notifications.message import NotificationMessage
-from kilocam.alerts.notifications.problems.names import problem_of
-from kilocam.alerts.notifications.rules import PresetTurn
-from kilocam.alerts.outputs.errors import OutputError
-from kilocam.alerts.outputs.webhook import open_client, post_json, webhook_host
+from kilocam.fleet.access.tenant_reach import NetworkGuard
 
 _ANSWER_S = 10.0
 _MAX_EVENT_AGE_US = 60 * SECOND_US

@@ -11,14 +11,10 @@ from kilocam.alerts.released_searches import released_labels, released_words
 from kilocam.alerts.saved_searches import SavedSearchStore, describe_taken_name
 from kilocam.alerts.types import Alert, SavedSearch
 from kilocam.alerts.visibility import visible_searches
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets, check_places
 from kilocam.api.endpoints.events.events import Limit
 from kilocam.api.endpoints.typed_times import TypedTimes
-from kilocam.sites.regions.alerts import AlertReader, resume_number
-from kilocam.sites.regions.sent_conditions import RegionConditions
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.ask import AlertReading, Question
 from kilocam.core import format_time
 from kilocam.core.languages import translate
@@ -27,8 +23,12 @@ from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.events import InvalidEventRequest
 from kilocam.events.public_event import EventOut, event_out
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.alerts import AlertReader, resume_number
+from kilocam.sites.regions.sent_conditions import RegionConditions
 
 _MAX_ALERTS = 500
 Name = Annotated[str, Field(min_length=1, max_length=100)]

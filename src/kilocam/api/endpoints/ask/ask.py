@@ -23,11 +23,6 @@ from kilocam.api.endpoints.ask.shared_reads import SharedReads
 from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.endpoints.typed_times import TypedTimes, ZoneOf
 from kilocam.api.problems import ProblemTranslator
-from kilocam.fleet.access.rate_limit import RateLimit
-from kilocam.sites.regions.questions.inquiries import Inquiry, InquirySubject
-from kilocam.sites.regions.questions.queries import SharedQueries
-from kilocam.sites.regions.zones import AllZones
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.ask import (
     AlertReading,
     AskService,
@@ -45,11 +40,16 @@ from kilocam.ask.plan import TEXT_CLASSES
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, parse_language, use_language
 from kilocam.core.types.api_model import ApiModel
+from kilocam.events.reports.story.public_story import StoryOut, story_out
 from kilocam.events.search.back_translation import translate_back
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.events.reports.story.public_story import StoryOut, story_out
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.questions.inquiries import Inquiry, InquirySubject
+from kilocam.sites.regions.questions.queries import SharedQueries
+from kilocam.sites.regions.zones import AllZones
 
 MAX_QUESTIONS, MAX_QUESTIONS_PER_CALLER = 8, 2
 """Largest number of questions at once, of all callers and of one."""

@@ -13,18 +13,15 @@ from uuid import UUID
 from pydantic import BaseModel
 
 from kilocam.alerts.condition import Condition
+from kilocam.alerts.notifications.rules import RuleConditions
 from kilocam.alerts.types import Alert
-from kilocam.events.visibility.camera_lookup import access_filter
 from kilocam.api.catalogue import Endpoint
 from kilocam.api.endpoints.alerts.notification_rules import PreviewNotificationRule, RulePreviewOut
 from kilocam.api.endpoints.ask.reads import AnswerSources, LocalReads
 from kilocam.api.endpoints.cameras.cameras import UNREPORTED
 from kilocam.api.endpoints.search.similarity import RouteOf, SimilarTo
 from kilocam.api.input_checks import check_time_order
-from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.api.problems import ProblemTranslator
-from kilocam.fleet.access.rate_limit import RateLimit
-from kilocam.sites.regions.zones import AllZones
 from kilocam.ask import (
     PAGE_SIZE,
     AnalysisCoverage,
@@ -56,13 +53,11 @@ from kilocam.events import (
 )
 from kilocam.events.errors import DayNotStored
 from kilocam.events.public_event import clip_url, snapshot_url
-from kilocam.events.rules.stays import ZoneVisits
-from kilocam.fleet import Camera, Role
-from kilocam.fleet.access.caller import Caller, role_allows
-from kilocam.fleet.rules import CameraZone
-from kilocam.alerts.notifications.rules import RuleConditions
 from kilocam.events.reports.digest.daily_digest import Digest, EventCounts
 from kilocam.events.reports.story.facts import ObjectPath
+from kilocam.events.rules.stays import ZoneVisits
+from kilocam.events.visibility.camera_lookup import access_filter
+from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
@@ -71,6 +66,11 @@ from kilocam.events.visual_search.picture_checks.types import (
     PictureResult,
     ReportProgress,
 )
+from kilocam.fleet import Camera, Role
+from kilocam.fleet.access.caller import Caller, role_allows
+from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.rules import CameraZone
+from kilocam.sites.regions.zones import AllZones
 
 _MAX_CAMERAS = _MAX_EVENTS = 5_000
 

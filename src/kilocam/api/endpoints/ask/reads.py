@@ -8,14 +8,9 @@ from kilocam.alerts.abilities import CameraAbility
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert
 from kilocam.alerts.visibility import visible_alerts
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.cameras.cameras import CameraStatusSource
 from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
-from kilocam.events.visibility.picture_checks import PictureChecks
-from kilocam.sites.regions.imported_times import ImportedTimes
-from kilocam.sites.regions.object_paths import PathLookup
-from kilocam.sites.regions.questions.inquiries import Inquiry
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
 from kilocam.core import CameraKey, GapCause, now_us
 from kilocam.core.types.state_boxes import StateBox
@@ -29,13 +24,11 @@ from kilocam.events import (
     RuleHit,
     RuleHitStore,
 )
+from kilocam.events.reports.digest.daily_digest import EventCounts
 from kilocam.events.rules.stays import ZoneVisits
 from kilocam.events.search.event_search import EventSearch
-from kilocam.fleet import Fleet
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.rules import load_rule_titles
-from kilocam.recording.playback import Playback
-from kilocam.events.reports.digest.daily_digest import EventCounts
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.picture_checks import PictureChecks
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
@@ -44,6 +37,13 @@ from kilocam.events.visual_search.picture_checks.types import (
     PictureResult,
     ReportProgress,
 )
+from kilocam.fleet import Fleet
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.rules import load_rule_titles
+from kilocam.recording.playback import Playback
+from kilocam.sites.regions.imported_times import ImportedTimes
+from kilocam.sites.regions.object_paths import PathLookup
+from kilocam.sites.regions.questions.inquiries import Inquiry
 
 
 class _LoadBoxes(Protocol):

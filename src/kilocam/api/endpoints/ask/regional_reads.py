@@ -19,19 +19,15 @@ from kilocam.api.endpoints.ask.shared_reads import (
     RuleInTime,
     SharedReads,
 )
-from kilocam.sites.regions.camera_split import CameraSplit
-from kilocam.sites.regions.questions.inquiries import Inquiry, join_problems
-from kilocam.sites.calls.region_calls import CENTRAL
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
 from kilocam.ask.coverage import MAX_CAMERAS
 from kilocam.core.languages import translate
 from kilocam.core.types.api_model import Nothing
 from kilocam.events import Event, EventFilter, HitCount, ResultPage, RuleHit
+from kilocam.events.reports.digest.daily_digest import EventCounts
 from kilocam.events.rules.stays import ZoneVisits
 from kilocam.events.search.event_search import EventSearch
 from kilocam.events.search.merging import merge_zone_names
-from kilocam.fleet.access.problem import Problem
-from kilocam.events.reports.digest.daily_digest import EventCounts
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
@@ -40,6 +36,10 @@ from kilocam.events.visual_search.picture_checks.types import (
     PictureResult,
     ReportProgress,
 )
+from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.region_calls import CENTRAL
+from kilocam.sites.regions.camera_split import CameraSplit
+from kilocam.sites.regions.questions.inquiries import Inquiry, join_problems
 
 
 class RegionalReads(LocalReads):

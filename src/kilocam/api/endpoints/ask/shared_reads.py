@@ -10,18 +10,14 @@ from pydantic import Field
 
 from kilocam.alerts.types import Alert
 from kilocam.api.endpoints.ask.reads import AnswerSources, LocalReads
-from kilocam.sites.regions.gap_causes import SharedFootage
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.ask import AnalysisCoverage, CameraRule
 from kilocam.ask.service import ASK_TIMEOUT_S
 from kilocam.core import KilocamError
 from kilocam.core.languages import translate
 from kilocam.core.types.api_model import Nothing
 from kilocam.events import Event, EventFilter, HitCount, ResultPage, RuleHit
-from kilocam.events.rules.stays import Stay
-from kilocam.fleet import FleetNotFound
-from kilocam.fleet.access.caller import Caller
 from kilocam.events.reports.digest.daily_digest import EventCounts
+from kilocam.events.rules.stays import Stay
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
@@ -29,6 +25,10 @@ from kilocam.events.visual_search.picture_checks.types import (
     PictureRequest,
     PictureResult,
 )
+from kilocam.fleet import FleetNotFound
+from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.gap_causes import SharedFootage
 
 _Visit = tuple[tuple[str, str], Sequence[Stay]]
 

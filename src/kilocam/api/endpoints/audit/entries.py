@@ -9,7 +9,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.fleet.accounts import UserDirectory
+from kilocam.alerts.notifications import NotificationRule
 from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
 from kilocam.api.endpoints.alerts.notification_rules import Language
 from kilocam.api.endpoints.audit.wording import (
@@ -25,12 +25,12 @@ from kilocam.api.input_checks import check_time_order
 from kilocam.core import format_time
 from kilocam.core.languages import use_language
 from kilocam.core.types.api_model import ApiModel
-from kilocam.recording.evidence import Case
 from kilocam.fleet import AuditEntry, AuditLog, DocumentStore, Role
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.people.types import KnownPerson
 from kilocam.fleet.types import ListPage
-from kilocam.alerts.notifications import NotificationRule
+from kilocam.recording.evidence import Case
 
 _COLUMNS = ("time", "who", "sentence", "facts", "camera", "address", "actor", "action", "detail")
 _FORMULA_START = re.compile(r'(^|[;\t\r\n])(?=[\s"]*[=+\-@\uff1d\uff0b\uff0d\uff20])')

@@ -12,7 +12,6 @@ from typing import Annotated, Literal, get_origin
 
 from pydantic import BaseModel, Field
 
-from kilocam.fleet.accounts import UserDirectory
 from kilocam.api.catalogue import BinaryAnswer, Body, Catalogue, EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import (
     AddCamera,
@@ -29,6 +28,7 @@ from kilocam.api.endpoints.storage.retention_preview import (
 from kilocam.api.input_checks import parse_input
 from kilocam.api.long_calls import LongCalls
 from kilocam.core import ConfigError, check_id, format_duration, redact_camera_url
+from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.fleet import (
@@ -48,9 +48,9 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.camera_csv import COLUMNS, NAME_COLUMNS, CsvCameras
 from kilocam.fleet.csv_values import is_placeholder, read_keep, read_number, read_switch
-from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 
 _Result = Literal["added", "changed", "unchanged", "refused"]
 _Cells = Mapping[str, str]

@@ -6,13 +6,13 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import OneCamera
-from kilocam.sites.regions.gap_causes import ReleasedGapCause
 from kilocam.core import CameraKey, format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.card_fills import CardFill, FillState
 from kilocam.core.types.device_reports import DeviceReports
 from kilocam.fleet import Fleet, Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.sites.regions.gap_causes import ReleasedGapCause
 
 _NO_REPORT = (
     "no machine reports on this camera's card yet; if that lasts, check the log of the process "

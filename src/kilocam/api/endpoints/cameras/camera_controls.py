@@ -10,13 +10,13 @@ from typing import Annotated
 from pydantic import Field, StringConstraints
 
 from kilocam.api.catalogue import EndpointSet, endpoint
+from kilocam.cameras.onvif import OnvifError, OnvifUnsupportedError
+from kilocam.cameras.onvif.controls import MAX_MOVE_S, CameraControls
+from kilocam.cameras.onvif.ptz import MAX_NAME_CHARS, NoSuchPresetError, Preset, Velocity
 from kilocam.core import CameraKey, KilocamError, check_id
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.cameras.onvif import OnvifError, OnvifUnsupportedError
-from kilocam.cameras.onvif.controls import MAX_MOVE_S, CameraControls
-from kilocam.cameras.onvif.ptz import MAX_NAME_CHARS, NoSuchPresetError, Preset, Velocity
 
 CONTROL_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     OnvifError: (502, "camera"),

@@ -7,12 +7,9 @@ from typing import Annotated, Protocol
 
 from pydantic import AfterValidator, Field
 
-from kilocam.fleet.accounts import UserDirectory
+from kilocam.alerts.notifications.muted_cameras import set_muted
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.input_checks import parse_duration_field
-from kilocam.events.visibility.mask_access import redact_urls_for, sees_unmasked
-from kilocam.sites.regions.imported_times import ImportedTimes
-from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
 from kilocam.cameras.setup.brands import brand_url
 from kilocam.core import CameraKey, format_duration, format_time
 from kilocam.core.settings import MAX_WEIGHT, MIN_WEIGHT
@@ -21,6 +18,7 @@ from kilocam.core.types.camera_options import CameraOptions, Transport
 from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
 from kilocam.events import explain_unknown_class
 from kilocam.events.imported_ranges import ImportedExtent
+from kilocam.events.visibility.mask_access import redact_urls_for, sees_unmasked
 from kilocam.fleet import (
     UNSET,
     Camera,
@@ -39,7 +37,9 @@ from kilocam.fleet import (
     with_login,
 )
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.alerts.notifications.muted_cameras import set_muted
+from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.sites.regions.imported_times import ImportedTimes
 
 CameraId = Annotated[str, Field(description="Id of the camera, unique in its tenant.")]
 DetectUrl = Annotated[

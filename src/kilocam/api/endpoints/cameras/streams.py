@@ -7,17 +7,17 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraStatusSource, OneCamera
+from kilocam.core import SITE_SCHEME, now_us, url_scheme
+from kilocam.core.settings.rtsp import RtspSettings
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.sub_streams import StreamFit
+from kilocam.core.units import DAY_S
 from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.events.visibility.stream_choice import (
     STORED_AFTER_US,
     StreamFigures,
     StreamReportSource,
 )
-from kilocam.core import SITE_SCHEME, now_us, url_scheme
-from kilocam.core.settings.rtsp import RtspSettings
-from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.sub_streams import StreamFit
-from kilocam.core.units import DAY_S
 from kilocam.fleet import Camera, Fleet, Role
 from kilocam.fleet.access.caller import Caller, Reach
 

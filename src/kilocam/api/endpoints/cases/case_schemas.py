@@ -12,8 +12,8 @@ from kilocam.api.endpoints.alerts.notification_rules import Language
 from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
-from kilocam.recording.evidence import Case, KeptClip
 from kilocam.fleet import DisplayName, OptionalName
+from kilocam.recording.evidence import Case, KeptClip
 
 
 class KeepFootage(ApiModel):

@@ -6,7 +6,6 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 
-from kilocam.fleet.accounts import UserDirectory, hash_password
 from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
 from kilocam.api.endpoints.cases.case_schemas import (
     AddNote,
@@ -32,10 +31,21 @@ from kilocam.api.endpoints.footage.stored_files import (
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.core import format_time, now_us
+from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import Nothing
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import EventQueries
 from kilocam.events.public_event import event_title
+from kilocam.fleet import (
+    DocumentStore,
+    FleetNotFound,
+    InvalidField,
+    Role,
+    hash_secret,
+    random_id,
+)
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.accounts import UserDirectory, hash_password
 from kilocam.recording.evidence import (
     Case,
     CaseEvent,
@@ -47,16 +57,6 @@ from kilocam.recording.evidence import (
     ShareLink,
     name_zip,
 )
-from kilocam.fleet import (
-    DocumentStore,
-    FleetNotFound,
-    InvalidField,
-    Role,
-    hash_secret,
-    random_id,
-)
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.core.operations import NewOperation
 
 _MAX_CLIP_US = HOUR_US
 _MAX_LINK_US = 365 * DAY_US

@@ -1,6 +1,5 @@
 """The endpoints with which administrators preview and order an erasure."""
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.erasure.schemas import (
     EraseEvent,
@@ -14,11 +13,12 @@ from kilocam.api.endpoints.erasure.schemas import (
 from kilocam.api.endpoints.erasure.site_erasures import SiteErasures
 from kilocam.api.endpoints.footage.footage import RangeIn
 from kilocam.api.long_calls import LongCalls
-from kilocam.sites.regions.event_lookup import EventLookup
 from kilocam.core import now_us
+from kilocam.core.operations import NewOperation
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.core.operations import NewOperation
+from kilocam.sites.regions.event_lookup import EventLookup
 
 
 class ErasureEndpoints(EndpointSet):

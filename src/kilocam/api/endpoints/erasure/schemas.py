@@ -7,10 +7,10 @@ from pydantic import BaseModel, Field, StringConstraints
 
 from kilocam.api.endpoints.footage.footage import RangeIn
 from kilocam.api.endpoints.sites.site_messages import SiteMessage
+from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.erasures import ERASE_KIND, Erasure
 from kilocam.fleet.access.problem import Problem
-from kilocam.core.operations import NewOperation
 from kilocam.sites.erasure_deliveries import PassedErasure, RemainingCopy
 
 _MAX_NAMED = 10

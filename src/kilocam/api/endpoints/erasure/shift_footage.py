@@ -24,19 +24,10 @@ from kilocam.api.endpoints.footage.import_footage import (
     refuse_while_open,
 )
 from kilocam.api.long_calls import LongCalls
-from kilocam.core import CameraKey, Span, format_time, merge_spans, now_us
-from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
-from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
-from kilocam.events.backfill.import_orders import ImportAnalysisOrders
-from kilocam.events.imported_ranges import ImportedRanges
-from kilocam.fleet import CameraChange, Fleet, FleetNotFound, InvalidField, Role
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.camera_details import CameraDetails
-from kilocam.fleet.rules import RuleTitle, load_rule_titles
 from kilocam.cameras.importing.client import ImportClient
 from kilocam.cameras.importing.errors import NoRoomForImport
 from kilocam.cameras.importing.messages import HostRequest, ImportReport
+from kilocam.core import CameraKey, Span, format_time, merge_spans, now_us
 from kilocam.core.operations import (
     Finished,
     NewOperation,
@@ -45,9 +36,18 @@ from kilocam.core.operations import (
     OperationKind,
     OperationRun,
 )
-from kilocam.recording.playback import Playback
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
+from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
+from kilocam.events.backfill.import_orders import ImportAnalysisOrders
+from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.retention.erased_rows.tables import find_holding_cases
 from kilocam.events.retention.rule_store import StoredRetentionRule
+from kilocam.fleet import CameraChange, Fleet, FleetNotFound, InvalidField, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.camera_details import CameraDetails
+from kilocam.fleet.rules import RuleTitle, load_rule_titles
+from kilocam.recording.playback import Playback
 
 _CLEARANCE_US = 2 * SECOND_US
 """Between old and new footage; an erasure reaches a little beyond its time."""

@@ -25,13 +25,6 @@ from kilocam.core.erasure_list import ErasureList
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.machine_list import KnownMachine
-from kilocam.core.settings import EdgeSettings
-from kilocam.core.types.erasures import ERASE_KIND, Erasure
-from kilocam.core.units import SECOND_US
-from kilocam.recording.evidence import ClipFiles
-from kilocam.fleet import AuditEntry, DocumentStore
-from kilocam.fleet.audit_log import insert_audit_entry
-from kilocam.fleet.documents import put_document
 from kilocam.core.operations import (
     Finished,
     NewOperation,
@@ -40,6 +33,9 @@ from kilocam.core.operations import (
     OperationKind,
     OperationRun,
 )
+from kilocam.core.settings import EdgeSettings
+from kilocam.core.types.erasures import ERASE_KIND, Erasure
+from kilocam.core.units import SECOND_US
 from kilocam.events.retention.erased_rows.events import (
     FIRST_EVENT,
     EventCursor,
@@ -50,6 +46,10 @@ from kilocam.events.retention.erased_rows.tables import (
     hold_writers,
 )
 from kilocam.events.retention.erasures import add_erasure, erasure_progress, list_erasures
+from kilocam.fleet import AuditEntry, DocumentStore
+from kilocam.fleet.audit_log import insert_audit_entry
+from kilocam.fleet.documents import put_document
+from kilocam.recording.evidence import ClipFiles
 from kilocam.sites.erasure_deliveries import (
     ErasureDelivery,
     PassedErasure,

@@ -9,7 +9,6 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.footage.footage import Moment
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import CameraKey, check_id, format_time, now_us
 from kilocam.core.types.analysis_results import ResultDeferred
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
@@ -34,6 +33,7 @@ from kilocam.events.search.lexicon import class_of
 from kilocam.events.store.reported_events import MAX_TEXT_LENGTH
 from kilocam.fleet import Fleet, InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.sites.calls.region_calls import Regions
 
 _NAME = "add_event"
 _MAX_AGE_US = 7 * DAY_US

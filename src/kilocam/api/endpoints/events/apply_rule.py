@@ -9,6 +9,7 @@ from kilocam.api.endpoints.footage.footage import RangeIn
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.long_calls import LongCalls
 from kilocam.core import format_time
+from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import RuleHitStore
@@ -16,7 +17,6 @@ from kilocam.fleet import Fleet, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.rules import load_rule_titles
-from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 
 _KIND = "apply_rule"
 _MAX_DAYS = 366

@@ -4,7 +4,6 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import refuse_unknown_cameras
 from kilocam.api.endpoints.events.rules import check_classes
@@ -20,6 +19,7 @@ from kilocam.events import (
     BackfillScope,
     labels_of_class,
 )
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem

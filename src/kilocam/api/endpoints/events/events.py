@@ -8,16 +8,10 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.name_filters import narrow_to_faces, narrow_to_name
 from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.input_checks import REPEATABLE, check_time_order
-from kilocam.sites.regions.event_feed import MAX_WAIT_S, RegionalFeed
-from kilocam.sites.regions.event_list import RegionalEventList
-from kilocam.sites.regions.event_lookup import EventLookup
-from kilocam.sites.regions.zones import AllZones
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import KilocamError, format_time
 from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected, TimedBox
 from kilocam.core.types.api_model import ApiModel
@@ -44,10 +38,16 @@ from kilocam.events.public_event import (
     box_out,
     event_out,
 )
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.plates.lists import ANY_LIST, NO_LIST
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.event_feed import MAX_WAIT_S, RegionalFeed
+from kilocam.sites.regions.event_list import RegionalEventList
+from kilocam.sites.regions.event_lookup import EventLookup
+from kilocam.sites.regions.zones import AllZones
 
 EVENT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     EventsNotFound: (404, "not-found"),

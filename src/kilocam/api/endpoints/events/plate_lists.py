@@ -8,6 +8,7 @@ from typing import Annotated
 
 from pydantic import Field
 
+from kilocam.alerts.notifications import NotificationRule
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.api.catalogue import Body, EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.layouts import ChosenId
@@ -35,7 +36,6 @@ from kilocam.fleet.plates.lists import (
     PlateList,
     check_plate,
 )
-from kilocam.alerts.notifications import NotificationRule
 
 _EXAMPLE_COUNT = 3
 

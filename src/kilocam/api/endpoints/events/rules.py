@@ -7,7 +7,6 @@ from urllib.parse import quote
 
 from pydantic import Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.events.events import Limit, refuse_unknown_cameras
@@ -18,6 +17,7 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import IGNORE_KIND
 from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Fleet, OptionalName, Role, StoredRule
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem

@@ -4,7 +4,6 @@ from collections.abc import AsyncGenerator, Awaitable, Callable
 from dataclasses import dataclass, replace
 from typing import Any
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, Endpoint, EndpointSet, In, endpoint
 from kilocam.api.endpoints.footage.stored_files import (
     check_case,
@@ -14,14 +13,15 @@ from kilocam.api.endpoints.footage.stored_files import (
 )
 from kilocam.api.long_calls import LongCalls, OperationStatus, Prepare, may_see
 from kilocam.core import format_time, now_us, parse_time
+from kilocam.core.operations import Finished, NewOperation, OperationKind, OperationRun
+from kilocam.core.operations.store import missing_operation
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US
-from kilocam.recording.evidence import EXPORT_PREFIX, Case, ExportsFull, OperationFiles, StoredFile
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import DocumentStore, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.core.operations import Finished, NewOperation, OperationKind, OperationRun
-from kilocam.core.operations.store import missing_operation
+from kilocam.recording.evidence import EXPORT_PREFIX, Case, ExportsFull, OperationFiles, StoredFile
 
 EXPORT = "export"
 _KEEP_US = DAY_US

@@ -8,12 +8,7 @@ from pydantic import Field
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.footage.footage import RangeIn
 from kilocam.api.long_calls import LongCalls
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import format_time, now_us
-from kilocam.core.types.api_model import ApiModel
-from kilocam.fleet import FootageRequest, Role, SiteCameras
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
 from kilocam.core.operations import (
     Finished,
     NewOperation,
@@ -22,6 +17,11 @@ from kilocam.core.operations import (
     OperationKind,
     OperationRun,
 )
+from kilocam.core.types.api_model import ApiModel
+from kilocam.fleet import FootageRequest, Role, SiteCameras
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.region_calls import Regions
 
 
 class FetchOut(ApiModel):

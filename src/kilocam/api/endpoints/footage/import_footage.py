@@ -8,18 +8,10 @@ from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.endpoints.footage.uploads import MAX_IMPORT_FILES, UploadId
 from kilocam.api.long_calls import LongCalls
-from kilocam.core import SITE_SCHEME, CameraKey, Span, format_time, merge_spans, now_us, url_scheme
-from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
-from kilocam.core.units import DAY_US, MINUTE_US
-from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ImportAnalysisOrders
-from kilocam.events.imported_ranges import ImportedRanges
-from kilocam.fleet import Camera, Fleet, Role
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
 from kilocam.cameras.importing.client import ImportClient
 from kilocam.cameras.importing.errors import ImportingError, NoRoomForImport, VideoRefused
 from kilocam.cameras.importing.messages import ImportReport, UploadedFile
+from kilocam.core import SITE_SCHEME, CameraKey, Span, format_time, merge_spans, now_us, url_scheme
 from kilocam.core.operations import (
     Finished,
     NewOperation,
@@ -31,6 +23,14 @@ from kilocam.core.operations import (
     OperationState,
     OperationStore,
 )
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
+from kilocam.core.units import DAY_US, MINUTE_US
+from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ImportAnalysisOrders
+from kilocam.events.imported_ranges import ImportedRanges
+from kilocam.fleet import Camera, Fleet, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 
 STORING_SHARE = 0.2
 """Of the progress."""

@@ -5,11 +5,12 @@ from uuid import UUID, uuid5
 
 from pydantic import BaseModel
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.footage.stored_files import check_case
 from kilocam.api.long_calls import LongCalls
 from kilocam.core import Span, now_us
-from kilocam.recording.evidence import Case, KeptClip, OperationFiles
+from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
+from kilocam.events.retention.erased_rows.tables import was_erased_since
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import (
     FleetNotFound,
     InvalidField,
@@ -20,9 +21,8 @@ from kilocam.fleet import (
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.documents import change_document, put_document
-from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
+from kilocam.recording.evidence import Case, KeptClip, OperationFiles
 from kilocam.recording.playback import FootageTimeline, Playback
-from kilocam.events.retention.erased_rows.tables import was_erased_since
 
 _KIND = "keep_footage"
 _TOLERANCE_US = 500_000

@@ -6,12 +6,12 @@ from contextlib import aclosing
 from urllib.parse import quote
 
 from kilocam.api.byte_ranges import SizedBody, choose_part
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer
 from kilocam.core import CameraKey
-from kilocam.recording.evidence import Case, StoredFile
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import missing_document
 from kilocam.fleet.access.caller import Caller
+from kilocam.recording.evidence import Case, StoredFile
 from kilocam.recording.playback import ViewOptions
 
 

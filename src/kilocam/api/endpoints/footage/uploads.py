@@ -7,12 +7,6 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import BodyStream, EndpointSet, endpoint
-from kilocam.core import KilocamError, format_time, now_us
-from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.core.units import DAY_US, format_size
-from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
 from kilocam.cameras.importing.camera_names import suggest_camera
 from kilocam.cameras.importing.client import ImportClient
 from kilocam.cameras.importing.errors import (
@@ -25,6 +19,12 @@ from kilocam.cameras.importing.folders import frigate_camera
 from kilocam.cameras.importing.messages import UploadedFile, VideoFacts
 from kilocam.cameras.importing.start_times import find_start
 from kilocam.cameras.importing.uploads import UPLOAD_KEEP_US
+from kilocam.core import KilocamError, format_time, now_us
+from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.core.units import DAY_US, format_size
+from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
 
 MAX_UPLOAD_BYTES = 64_000_000_000
 MAX_IMPORT_FILES = 10_000

@@ -5,6 +5,12 @@ from collections.abc import Awaitable, Callable, Collection, Iterator
 from dataclasses import replace
 from functools import partial
 
+from kilocam.alerts.notifications.problems.findings import (
+    OFF,
+    UNCHECKED,
+    Audience,
+    HealthFinding,
+)
 from kilocam.api.endpoints.cameras.cameras import UNREPORTED, CameraStatusSource
 from kilocam.api.endpoints.health.checks import STARTING_US, HealthCheck
 from kilocam.api.endpoints.health.shared_results import SharedResults
@@ -20,12 +26,6 @@ from kilocam.core.types.reported_status import (
 from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.events import CameraWindowCounts, EventQueries
 from kilocam.fleet import Fleet, FleetUnavailable
-from kilocam.alerts.notifications.problems.findings import (
-    OFF,
-    UNCHECKED,
-    Audience,
-    HealthFinding,
-)
 
 _FRESH_US = 2 * SECOND_US
 _DATABASE_S = 4.0

@@ -3,8 +3,8 @@
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 
-from kilocam.core.units import SECOND_US
 from kilocam.alerts.notifications.problems.findings import Audience, HealthFinding
+from kilocam.core.units import SECOND_US
 
 STARTING_US = 30 * SECOND_US
 """For so long, a camera, process or output that does not run yet is no problem."""

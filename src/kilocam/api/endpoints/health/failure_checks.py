@@ -4,16 +4,16 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
+from kilocam.alerts.notifications.problems.findings import (
+    Audience,
+    HealthFinding,
+)
 from kilocam.api.endpoints.health.shared_results import SharedResults
 from kilocam.api.endpoints.system.machines import MachineSource
 from kilocam.core import Clock
 from kilocam.core.failures import FailureReport
 from kilocam.core.units import SECOND_US
 from kilocam.fleet.machines import MachineError
-from kilocam.alerts.notifications.problems.findings import (
-    Audience,
-    HealthFinding,
-)
 
 _FRESH_US = 2 * SECOND_US
 _ByMachine = dict[str, Sequence[FailureReport]]

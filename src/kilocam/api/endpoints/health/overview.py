@@ -12,21 +12,6 @@ from typing import Annotated, Literal
 from pydantic import AfterValidator, Field
 
 from kilocam import __version__
-from kilocam.api.catalogue import Catalogue, Endpoint
-from kilocam.api.endpoints.health.camera_effort import CameraEffortOut
-from kilocam.api.endpoints.health.checks import HealthCheck
-from kilocam.api.endpoints.health.failure_checks import FailureChecks
-from kilocam.api.endpoints.health.problem_starts import ProblemStarts
-from kilocam.api.endpoints.health.shared_results import SharedResults
-from kilocam.events.visibility.mask_access import redact_urls_for
-from kilocam.core import Clock, KilocamError, RetryDelay, format_time
-from kilocam.core.languages import ENGLISH, parse_language, use_language
-from kilocam.core.problem_kinds import PROBLEM_KINDS, describe_problem
-from kilocam.core.types.api_model import ApiModel
-from kilocam.core.units import SECOND_US
-from kilocam.fleet import SYSTEM, Fleet, Role
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.reports import ReportReader
 from kilocam.alerts.notifications.problems.findings import (
     OFF,
     UNCHECKED,
@@ -35,7 +20,22 @@ from kilocam.alerts.notifications.problems.findings import (
     HealthReport,
 )
 from kilocam.alerts.notifications.problems.published import PublishedProblems
+from kilocam.api.catalogue import Catalogue, Endpoint
+from kilocam.api.endpoints.health.camera_effort import CameraEffortOut
+from kilocam.api.endpoints.health.checks import HealthCheck
+from kilocam.api.endpoints.health.failure_checks import FailureChecks
+from kilocam.api.endpoints.health.problem_starts import ProblemStarts
+from kilocam.api.endpoints.health.shared_results import SharedResults
+from kilocam.core import Clock, KilocamError, RetryDelay, format_time
+from kilocam.core.languages import ENGLISH, parse_language, use_language
+from kilocam.core.problem_kinds import PROBLEM_KINDS, describe_problem
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.units import SECOND_US
 from kilocam.events.retention.storage_reports import StorageReport
+from kilocam.events.visibility.mask_access import redact_urls_for
+from kilocam.fleet import SYSTEM, Fleet, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.reports import ReportReader
 
 _CHECK_S = 6.0
 _WATCH_EVERY_S = 30.0

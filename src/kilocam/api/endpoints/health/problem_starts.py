@@ -3,13 +3,13 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.core import Clock
-from kilocam.core.units import MINUTE_US
-from kilocam.fleet import Document, DocumentStore
 from kilocam.alerts.notifications.problems.findings import (
     UNCHECKED,
     HealthFinding,
 )
+from kilocam.core import Clock
+from kilocam.core.units import MINUTE_US
+from kilocam.fleet import Document, DocumentStore
 
 _SETTLING_US = 15 * MINUTE_US
 """After a start, the forecast for the disks needs minutes until it warns again."""

@@ -7,19 +7,19 @@ from typing import Annotated
 
 from pydantic import BaseModel, Field
 
-from kilocam.api.endpoints.health.checks import HealthCheck
-from kilocam.api.endpoints.health.overview import HealthIn, HealthOut
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
-from kilocam.core import KilocamError
-from kilocam.core.types.api_model import Nothing
-from kilocam.fleet import Principal, Role
-from kilocam.fleet.access.caller import Caller
 from kilocam.alerts.notifications.problems.findings import (
     OFF,
     Audience,
     HealthFinding,
 )
+from kilocam.api.endpoints.health.checks import HealthCheck
+from kilocam.api.endpoints.health.overview import HealthIn, HealthOut
+from kilocam.core import KilocamError
+from kilocam.core.types.api_model import Nothing
+from kilocam.fleet import Principal, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
 
 _ANSWER_S = 5.0
 

@@ -9,12 +9,6 @@ from functools import partial
 
 import psutil
 
-from kilocam.api.endpoints.health.checks import STARTING_US, HealthCheck
-from kilocam.api.endpoints.system.machines import MachineSource
-from kilocam.api.endpoints.system.model_catalogue import ModelSource
-from kilocam.api.endpoints.system.models import ModelList
-from kilocam.fleet.reports import ReportReader
-from kilocam.fleet.machines import MachineError
 from kilocam.alerts.notifications.problems.findings import (
     OFF,
     UNCHECKED,
@@ -22,8 +16,14 @@ from kilocam.alerts.notifications.problems.findings import (
     HealthFinding,
 )
 from kilocam.alerts.outputs import OutputStatus
+from kilocam.api.endpoints.health.checks import STARTING_US, HealthCheck
+from kilocam.api.endpoints.system.machines import MachineSource
+from kilocam.api.endpoints.system.model_catalogue import ModelSource
+from kilocam.api.endpoints.system.models import ModelList
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.events.retention.store_reports import StoreReport
+from kilocam.fleet.machines import MachineError
+from kilocam.fleet.reports import ReportReader
 
 _BUILT_IN_DETECTOR = re.compile(r"\S+ detects objects in place of \S+ it is not installed;[^;]*")
 """The notice for an owner who has not added the larger detector. That is a choice, not a fault."""

@@ -8,23 +8,23 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraStatusSource, OneCamera
 from kilocam.api.endpoints.health.shared_results import SharedResults
-from kilocam.sites.regions.camera_split import split_cameras
-from kilocam.sites.calls.region_calls import Regions
-from kilocam.events.visibility.stream_choice import StreamRequest
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.machine.resources import machine_cores
 from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.reported_status import ReportedCameraStatus, offline_reason
 from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.events.store.active_cameras import ActiveCamera
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.stream_choice import StreamRequest
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.recording.playback import Jpeg, NoFootage, Playback
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.camera_split import split_cameras
 
 _FRESH_US = 2 * SECOND_US
 _ACTIVE_US = 15 * SECOND_US

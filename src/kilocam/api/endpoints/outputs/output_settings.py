@@ -8,10 +8,12 @@ from urllib.parse import urlsplit
 
 from pydantic import Field, ValidationError
 
+from kilocam.alerts.outputs import OutputStatusReader, check_outputs, cursor_name
+from kilocam.alerts.outputs.output_config import RESTRICTABLE_KINDS
+from kilocam.alerts.outputs.stored_outputs import StoredOutput, parquet_folder, shown_target
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.outputs.outputs import StreamOut, stream_out
 from kilocam.api.input_checks import parse_duration_field
-from kilocam.fleet.access.tenant_reach import NetworkGuard
 from kilocam.core import ConfigError, format_duration
 from kilocam.core.data_dir import DataDir
 from kilocam.core.network.network_rule import AddressClosed
@@ -21,10 +23,8 @@ from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.units import DAY_US, SECOND_US
 from kilocam.fleet import AddressCipher, Fleet, InvalidField, Keyring, Role
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.tenant_reach import NetworkGuard
 from kilocam.fleet.errors import DecryptionFailed
-from kilocam.alerts.outputs import OutputStatusReader, check_outputs, cursor_name
-from kilocam.alerts.outputs.output_config import RESTRICTABLE_KINDS
-from kilocam.alerts.outputs.stored_outputs import StoredOutput, parquet_folder, shown_target
 
 _Kind = Literal["webhook", "mqtt", "kafka", "parquet"]
 _Classes = Annotated[

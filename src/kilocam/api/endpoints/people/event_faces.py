@@ -7,10 +7,7 @@ from typing import Annotated, Protocol
 
 from pydantic import Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.people.site_copies import FaceNumbers, PersonId
-from kilocam.events.visibility.mask_access import MaskAccess
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import CameraKey, KilocamError
 from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.camera_rules import Redactions
@@ -18,9 +15,12 @@ from kilocam.core.types.event_attributes import FACE_KNOWN
 from kilocam.core.types.faces import FaceSample
 from kilocam.events import Event, EventQueries
 from kilocam.events.store.faces import EventFaceStore
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.region_calls import Regions
 
 _MAX_PHOTO_LENGTH = 200_000
 

@@ -16,7 +16,6 @@ from kilocam.api.endpoints.events.events import OneEvent
 from kilocam.api.endpoints.people.event_faces import EventFaces, FaceSampler
 from kilocam.api.endpoints.people.face_settings import InLanguage
 from kilocam.api.endpoints.people.site_copies import PeopleStores, PersonId, SitePeople
-from kilocam.sites.regions.event_lookup import EventLookup
 from kilocam.core.languages import current_language, use_language
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.faces import MAX_PHOTO_BYTES, FaceSample
@@ -26,6 +25,7 @@ from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.documents import missing_document
 from kilocam.fleet.people.types import FaceSettings, KnownPerson, PhotoOrigin
+from kilocam.sites.regions.event_lookup import EventLookup
 
 _PHOTO_TYPES = ("image/jpeg", "image/heic", "image/png", "image/webp")
 _Name = Annotated[

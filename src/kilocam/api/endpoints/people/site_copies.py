@@ -17,8 +17,6 @@ from typing import Annotated
 
 from pydantic import Field, FiniteFloat
 
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import KilocamError, RetryDelay, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.errors import skip_partial_outage
@@ -39,6 +37,8 @@ from kilocam.fleet.people.types import (
     FaceSettings,
     KnownPerson,
 )
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
 
 _EVERY_S = 15.0
 _MAX_SITES = 10_000

@@ -5,7 +5,6 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import SightOut
 from kilocam.api.endpoints.footage.footage import RangeIn
@@ -17,11 +16,12 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Box, overlaps
 from kilocam.core.units import MINUTE_US
+from kilocam.events.reports.timeline.event_timeline import EventTimeline, ObjectTrack
 from kilocam.events.store.window_pictures import ANALYSED, StoredWindow
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.events.reports.timeline.event_timeline import EventTimeline, ObjectTrack
 
 _MAX_MINUTES = 2
 REMOVED = "removed"

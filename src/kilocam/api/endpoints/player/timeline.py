@@ -5,7 +5,6 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import Limit, Restricted, event_filter, permitted_cameras
 from kilocam.api.endpoints.footage.footage import (
@@ -16,19 +15,20 @@ from kilocam.api.endpoints.footage.footage import (
     check_range,
 )
 from kilocam.api.input_checks import REPEATABLE
-from kilocam.sites.regions.camera_split import split_cameras
-from kilocam.sites.regions.event_lookup import RegionEvent
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import Span, format_time
 from kilocam.core.languages import translate
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.geometry import overlaps
 from kilocam.events import EventFilter
 from kilocam.events.public_event import EventOut, event_out
+from kilocam.events.reports.timeline.event_timeline import EventTimeline
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.events.reports.timeline.event_timeline import EventTimeline
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.camera_split import split_cameras
+from kilocam.sites.regions.event_lookup import RegionEvent
 
 _MAX_CAMERAS = 9
 

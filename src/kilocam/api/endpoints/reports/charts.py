@@ -7,7 +7,6 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, tzinfo
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import check_labels, permitted_cameras, split_names
 from kilocam.api.endpoints.reports.chart_schemas import (
@@ -20,18 +19,19 @@ from kilocam.api.endpoints.reports.chart_schemas import (
     write_hours_csv,
 )
 from kilocam.api.endpoints.typed_times import ZoneOf
-from kilocam.sites.regions.camera_split import refuse_if_silent, split_cameras
-from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.types.analysis_results import TEXT
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.units import find_timezone
+from kilocam.events.reports.charts.hours import ChartHour, add_hours
+from kilocam.events.reports.charts.service import ChartScope, ChartService
 from kilocam.events.search.lexicon import CYCLIST
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Fleet, FleetNotFound, InvalidField, Role
 from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.events.reports.charts.hours import ChartHour, add_hours
-from kilocam.events.reports.charts.service import ChartScope, ChartService
+from kilocam.sites.calls.region_calls import CENTRAL, Regions
+from kilocam.sites.regions.camera_split import refuse_if_silent, split_cameras
 
 _MAX_REQUESTS = 16
 """Of one tenant at once."""

@@ -11,18 +11,12 @@ from zoneinfo import ZoneInfo
 
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import Clock, format_time
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events import DayNotStored, Event
 from kilocam.events.public_event import EventOut, event_out
-from kilocam.events.search.silent_regions import describe_silent_regions
-from kilocam.fleet import Fleet, Role
-from kilocam.fleet.access.caller import NO_CAMERA, Caller
-from kilocam.fleet.access.problem import Problem
 from kilocam.events.reports.digest.anomalies import describe_anomaly
 from kilocam.events.reports.digest.daily_digest import (
     FIRST_DAY,
@@ -32,6 +26,12 @@ from kilocam.events.reports.digest.daily_digest import (
     DigestService,
 )
 from kilocam.events.reports.digest.merging import merge_digests
+from kilocam.events.search.silent_regions import describe_silent_regions
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.fleet import Fleet, Role
+from kilocam.fleet.access.caller import NO_CAMERA, Caller
+from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.region_calls import Regions
 
 MAX_CAMERAS = 50
 """Largest number in each list; the totals include all cameras."""

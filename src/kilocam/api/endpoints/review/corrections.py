@@ -6,8 +6,6 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.fleet.accounts import UserDirectory
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.events.events import Limit
@@ -25,8 +23,10 @@ from kilocam.events.corrections.store import (
     no_correction,
 )
 from kilocam.events.public_event import Box, box_out
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.accounts import UserDirectory
 from kilocam.recording.playback import Playback, PlaybackError
 
 _PATH = "/v1/cameras/{id}/corrections"

@@ -5,14 +5,14 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.footage.footage import Moment, parse_picture_part
-from kilocam.events.visibility.stream_choice import STORED_AFTER_US
 from kilocam.core import now_us
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import ApiModel
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.stream_choice import STORED_AFTER_US
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.recording.playback import Playback

@@ -8,8 +8,6 @@ from functools import partial
 from uuid import uuid4
 from zoneinfo import ZoneInfo
 
-from kilocam.fleet.accounts import UserDirectory
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import (
     EventList,
@@ -52,22 +50,12 @@ from kilocam.api.endpoints.review.schemas import (
     UndoMark,
 )
 from kilocam.api.endpoints.review.seen_events import name_actor
-from kilocam.sites.regions.camera_split import CameraSplit, refuse_if_silent, split_cameras
-from kilocam.sites.regions.pages import PageOrder, SortKey, merge_pages, page_start
-from kilocam.sites.regions.positions import format_positions, parse_positions
-from kilocam.sites.regions.zones import AllZones
-from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import current_language, use_language
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.api_model import Nothing
 from kilocam.events import CYCLIST
 from kilocam.events.public_event import event_out
-from kilocam.events.search.query_parser import stored_labels
-from kilocam.events.types import ResultPage
-from kilocam.fleet import Fleet, InvalidField, Role
-from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
-from kilocam.fleet.access.problem import Problem
 from kilocam.events.reports.digest.anomalies import describe_anomaly
 from kilocam.events.reports.review.neighbours import find_neighbours
 from kilocam.events.reports.review.service import ReviewService
@@ -75,6 +63,18 @@ from kilocam.events.reports.review.types import LEFT_OUT, IncidentCard, Position
 from kilocam.events.reports.story.facts import StoryFacts
 from kilocam.events.reports.story.public_story import story_out
 from kilocam.events.reports.story.sentences import tell_story
+from kilocam.events.search.query_parser import stored_labels
+from kilocam.events.types import ResultPage
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.fleet import Fleet, InvalidField, Role
+from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
+from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.sites.calls.region_calls import CENTRAL, Regions
+from kilocam.sites.regions.camera_split import CameraSplit, refuse_if_silent, split_cameras
+from kilocam.sites.regions.pages import PageOrder, SortKey, merge_pages, page_start
+from kilocam.sites.regions.positions import format_positions, parse_positions
+from kilocam.sites.regions.zones import AllZones
 
 _MAX_MISSING = 50
 _MAX_NOTE_DAYS = 2

@@ -12,9 +12,9 @@ from kilocam.core import Span, format_time, merge_spans, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Micro
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
-from kilocam.fleet.access.caller import Caller
 from kilocam.events.reports.digest.daily_digest import Digest
 from kilocam.events.reports.review.ranges import CameraRange
+from kilocam.fleet.access.caller import Caller
 
 _MIN_SKIPPED = 0.1
 """With fewer missed windows, an object is still found in the next one."""

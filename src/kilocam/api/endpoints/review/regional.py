@@ -9,20 +9,20 @@ from uuid import UUID
 
 from pydantic import AfterValidator, Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.review.notes import BlindTime, ReviewDigests, find_blind_times
-from kilocam.sites.regions.event_lookup import RegionEvent
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core.types.api_model import Micro, Nothing
 from kilocam.core.units import find_timezone
-from kilocam.events.search.clock_times import local_time_us
-from kilocam.fleet import Fleet
-from kilocam.fleet.access.caller import Caller
 from kilocam.events.reports.digest.anomalies import Anomaly
 from kilocam.events.reports.digest.daily_digest import Digest
 from kilocam.events.reports.review.ranges import CameraRange
 from kilocam.events.reports.review.service import ReviewService
 from kilocam.events.reports.review.types import LEFT_OUT, IncidentCard, Position, Selection
+from kilocam.events.search.clock_times import local_time_us
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.fleet import Fleet
+from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.event_lookup import RegionEvent
 
 MAX_COUNT = 99
 

@@ -6,18 +6,18 @@ from uuid import UUID, uuid4
 
 from pydantic import Field
 
-from kilocam.fleet.accounts import UserDirectory
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.alerts.inbox import ListReviewed
 from kilocam.api.endpoints.events.events import split_names
 from kilocam.api.endpoints.review.schemas import SeenMark
-from kilocam.sites.regions.camera_split import split_cameras
-from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.units import DAY_US
+from kilocam.events.reports.review.service import ReviewService
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
-from kilocam.events.reports.review.service import ReviewService
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.sites.calls.region_calls import CENTRAL, Regions
+from kilocam.sites.regions.camera_split import split_cameras
 
 
 class MarkEventsSeen(ApiModel):

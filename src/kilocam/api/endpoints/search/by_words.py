@@ -7,7 +7,6 @@ from dataclasses import dataclass, replace
 from datetime import UTC, tzinfo
 from functools import partial
 
-from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import (
     check_labels,
@@ -28,10 +27,6 @@ from kilocam.api.endpoints.search.word_schemas import (
 )
 from kilocam.api.endpoints.typed_times import ZoneOf
 from kilocam.api.input_checks import check_time_order
-from kilocam.sites.regions.questions.descriptions import SharedDescriptions
-from kilocam.sites.regions.questions.inquiries import Inquiry, InquirySubject
-from kilocam.sites.regions.questions.queries import SharedQueries
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.ask import describe_search_limits, describe_unapplied
 from kilocam.ask.question_language import translate_question
 from kilocam.ask.text_format import join_parts
@@ -75,8 +70,13 @@ from kilocam.events.search.near_speech import (
 )
 from kilocam.events.search.silent_regions import describe_silent_regions
 from kilocam.events.search.vocabulary import COLOURS
+from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.questions.descriptions import SharedDescriptions
+from kilocam.sites.regions.questions.inquiries import Inquiry, InquirySubject
+from kilocam.sites.regions.questions.queries import SharedQueries
 
 _NEAR_SCORE = 0.5
 

@@ -11,7 +11,6 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
 from kilocam.api.catalogue import Body, EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import (
     Limit,
@@ -28,15 +27,6 @@ from kilocam.api.endpoints.search.picture_matches import (
     progress_out,
 )
 from kilocam.api.input_checks import REPEATABLE, check_time_order
-from kilocam.sites.regions.questions.inquiries import Inquiry, InquirySubject
-from kilocam.sites.regions.questions.queries import SharedQueries
-from kilocam.sites.regions.questions.similar_events import (
-    PictureUpload,
-    SimilarEventSearch,
-    SimilaritySources,
-    SimilarRequest,
-)
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.geometry import WHOLE_PICTURE
@@ -53,12 +43,22 @@ from kilocam.events import (
 )
 from kilocam.events.errors import NoVectorSupport
 from kilocam.events.public_event import EventOut, event_out
+from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
+from kilocam.events.visual_search.embeddings.routes import Reason, Sighting, choose_sightings
+from kilocam.events.visual_search.embeddings.same_object import SameObjects, SameObjectSearch
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.documents import DocumentStore
-from kilocam.events.visual_search.embeddings.routes import Reason, Sighting, choose_sightings
-from kilocam.events.visual_search.embeddings.same_object import SameObjects, SameObjectSearch
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.questions.inquiries import Inquiry, InquirySubject
+from kilocam.sites.regions.questions.queries import SharedQueries
+from kilocam.sites.regions.questions.similar_events import (
+    PictureUpload,
+    SimilarEventSearch,
+    SimilaritySources,
+    SimilarRequest,
+)
 
 MAX_UPLOAD_BYTES = 8 << 20
 MAX_UPLOADS = 16

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from typing import Protocol
 from uuid import UUID
 
-from kilocam.fleet.access.peers import ApiPeers
 from kilocam.core import CameraKey
 from kilocam.core.types.reported_status import ReportedCameraStatus
+from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 

@@ -31,7 +31,6 @@ from kilocam.api.endpoints.sites.site_messages import (
     TaggedSiteEvents,
 )
 from kilocam.api.endpoints.sites.site_sharing import SiteSharing, SiteTurn, hash_masks
-from kilocam.fleet.access.peers import ApiPeers
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, format_time, now_us
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.api_model import Nothing
@@ -43,6 +42,7 @@ from kilocam.events.imported_ranges import ImportedRange
 from kilocam.events.public_event import SiteEventIn
 from kilocam.fleet import Role, SiteCameras
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.fleet.site_cameras import SiteCameraNames

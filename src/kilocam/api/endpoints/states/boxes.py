@@ -6,14 +6,11 @@ from typing import Annotated
 
 from pydantic import BeforeValidator, Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.events.events import permitted_cameras, split_names
 from kilocam.api.endpoints.states.schemas import BOX_PATH, BOXES_PATH, OneStateBox, StateBoxRange
 from kilocam.api.input_checks import REPEATABLE
-from kilocam.sites.regions.state_boxes import StateBoxLookup
-from kilocam.sites.calls.links import SiteLinks
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import touches_mask
@@ -23,9 +20,12 @@ from kilocam.core.units import SECOND_US
 from kilocam.events import EventQueries
 from kilocam.events.public_event import box_out
 from kilocam.events.state_boxes.history import load_history
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import DisplayName, Fleet, InvalidField, OptionalName, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.links import SiteLinks
+from kilocam.sites.regions.state_boxes import StateBoxLookup
 
 _MAX_STATES = 6
 _MAX_NAME_LENGTH = 40

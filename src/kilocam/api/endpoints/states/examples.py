@@ -12,9 +12,9 @@ from kilocam.core import CameraKey, format_time
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.state_boxes import UNKNOWN_STATE
+from kilocam.events.visual_search.state_teaching.service import StateTeaching
 from kilocam.fleet import DisplayName, InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.events.visual_search.state_teaching.service import StateTeaching
 
 _HEADERS = {"Cache-Control": "private, max-age=300", "Vary": "Cookie, Authorization"}
 

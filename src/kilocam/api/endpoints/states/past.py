@@ -10,6 +10,7 @@ from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.states.schemas import BOX_PATH, OneStateBox, StateBoxRange
 from kilocam.api.long_calls import LongCalls
 from kilocam.core import CameraKey, now_us
+from kilocam.core.operations import NewOperation, OperationConflict, OperationRecord, OperationState
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.state_boxes import HISTORY_KIND, StateBox
 from kilocam.core.units import DAY_US
@@ -17,7 +18,6 @@ from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.core.operations import NewOperation, OperationConflict, OperationRecord, OperationState
 
 _DAYS, _MAX_DAYS = 2, 31
 """Two days include all of yesterday."""

@@ -19,10 +19,6 @@ from kilocam.api.endpoints.storage.retention_preview import (
 )
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.fleet import SYSTEM, Fleet, FleetConflict, InvalidField, Role
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
-from kilocam.fleet.reports import ReportReader
 from kilocam.events.retention.rule_store import (
     CHOSEN_RULE_ID,
     StorageDefaults,
@@ -31,6 +27,10 @@ from kilocam.events.retention.rule_store import (
     size_in_settings,
 )
 from kilocam.events.retention.storage_reports import StorageReport
+from kilocam.fleet import SYSTEM, Fleet, FleetConflict, InvalidField, Role
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.reports import ReportReader
 
 _BUILT_IN = StorageSettings()
 

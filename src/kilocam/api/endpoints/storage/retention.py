@@ -14,6 +14,15 @@ from kilocam.core.settings import StorageSettings
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.retention_rule import FOR_EVER_US, RetentionRule, check_margin
 from kilocam.core.units import DAY_US
+from kilocam.events.retention.rule_store import (
+    RULE_FIELDS,
+    CameraRetention,
+    RetentionValues,
+    StoredRetentionRule,
+    load_defaults,
+)
+from kilocam.events.retention.storage_reports import StorageReport
+from kilocam.events.retention.store_reports import StoreReport, store_problems, store_summary
 from kilocam.fleet import (
     CameraChange,
     CameraDetails,
@@ -25,15 +34,6 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.reports import ReportReader
-from kilocam.events.retention.rule_store import (
-    RULE_FIELDS,
-    CameraRetention,
-    RetentionValues,
-    StoredRetentionRule,
-    load_defaults,
-)
-from kilocam.events.retention.storage_reports import StorageReport
-from kilocam.events.retention.store_reports import StoreReport, store_problems, store_summary
 
 _Duration = Annotated[str | None, Field(max_length=30)]
 

@@ -15,12 +15,12 @@ from kilocam.core import SITE_SCHEME, CameraKey, Gap, Span, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.retention_rule import LostAges, RetentionRule, lost_ages
 from kilocam.core.units import format_size
+from kilocam.events.retention.forecast import ASSUMED_SHARES
+from kilocam.events.retention.rule_store import CameraRetention, RetentionValues
 from kilocam.fleet import CameraDetails, Fleet, Role, Tags
 from kilocam.fleet.access.caller import Caller
 from kilocam.recording.playback.errors import PlaybackError
 from kilocam.recording.playback.service import Playback
-from kilocam.events.retention.forecast import ASSUMED_SHARES
-from kilocam.events.retention.rule_store import CameraRetention, RetentionValues
 
 _MEASURE_S = 10.0
 """After this time the remaining cameras count as if they had recorded without a gap."""

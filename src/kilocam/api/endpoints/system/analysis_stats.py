@@ -6,14 +6,11 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.ask.reads import read_analysis
 from kilocam.api.endpoints.events.events import permitted_cameras, split_names
 from kilocam.api.endpoints.footage.footage import Moment, SpanOut, span_out
 from kilocam.api.input_checks import REPEATABLE
-from kilocam.sites.regions.camera_split import split_cameras
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.ask import AnalysisCoverage
 from kilocam.core import format_time, now_us
 from kilocam.core.types.analysis_results import StageCount
@@ -28,8 +25,11 @@ from kilocam.events import (
     estimate_miss_rate,
     total_stages,
 )
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.camera_split import split_cameras
 
 _STAGES = (GATE, "residual", "decode", "difference", "detector", "whole", "tiles", "detail", AUDIT)
 """In the order in which a window goes through them."""

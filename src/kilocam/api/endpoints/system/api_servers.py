@@ -15,10 +15,10 @@ from pydantic import BaseModel, Field, ValidationError
 from kilocam import __version__
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.draining import Drain
-from kilocam.fleet.access.peers import ApiPeers
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import SYSTEM, Role
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.access.problem import Problem
 
 

@@ -12,6 +12,14 @@ from pydantic import Field
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.long_calls import LongCalls, OperationStatus
 from kilocam.core import KilocamError
+from kilocam.core.operations import (
+    Finished,
+    NewOperation,
+    NextStep,
+    OperationFailed,
+    OperationKind,
+    OperationRun,
+)
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.model_states import (
     INTERRUPTED,
@@ -22,14 +30,6 @@ from kilocam.core.types.model_states import (
 from kilocam.fleet import SYSTEM, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
-from kilocam.core.operations import (
-    Finished,
-    NewOperation,
-    NextStep,
-    OperationFailed,
-    OperationKind,
-    OperationRun,
-)
 
 ADD_MODEL = "add_model"
 _POLL_S = 1.0

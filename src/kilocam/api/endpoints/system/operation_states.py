@@ -11,13 +11,13 @@ from kilocam.api.endpoints.events.backfill import BackfillEndpoints, OperationOu
 from kilocam.api.endpoints.system.model_catalogue import ADD_MODEL
 from kilocam.api.long_calls import KINDS, LongCalls, OperationStatus, may_see, operation_status
 from kilocam.api.sse import KEEPALIVE_S, ListenerLimit
+from kilocam.core.operations import OperationNotFound, OperationRecord, OperationsUnavailable
+from kilocam.core.operations.store import missing_operation
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.backfill.requests import BACKFILL_KIND
 from kilocam.fleet import SYSTEM, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.core.operations import OperationNotFound, OperationRecord, OperationsUnavailable
-from kilocam.core.operations.store import missing_operation
 
 _MAX_FOLLOWERS = 50
 """Each of them queries the database twice a second."""

@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from math import log2
 from typing import NamedTuple, Protocol
 
-from kilocam.core.compiled import shared_with
 from kilocam.cameras.ingest.compiled_loop import compiled_packet_loop
+from kilocam.core.compiled import shared_with
 
 UNDECIDED, OTHER, KEY, BEGIN = range(4)
 """What a packet shows about its access unit."""

@@ -5,7 +5,6 @@ rate, where the size alone does not (measured: docs/design/analysis.md). The qua
 first 40 bytes of a slice, so nothing is decoded. A few P-frames of each GOP are enough.
 """
 
-from kilocam.media.bitstream import H264QpReader
 from kilocam.cameras.ingest.activity.frame_complexity import (
     BEGIN,
     KEY,
@@ -14,6 +13,7 @@ from kilocam.cameras.ingest.activity.frame_complexity import (
     ComplexitySampler,
     SkippablePackets,
 )
+from kilocam.media.bitstream import H264QpReader
 
 HEAD_BYTES = 40
 

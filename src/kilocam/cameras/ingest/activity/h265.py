@@ -5,6 +5,14 @@
 
 from collections.abc import Iterable
 
+from kilocam.cameras.ingest.activity.frame_complexity import (
+    BEGIN,
+    NO_SKIPPABLE_PACKETS,
+    OTHER,
+    UNDECIDED,
+    ComplexitySampler,
+    SkippablePackets,
+)
 from kilocam.media.bitstream import (
     H265NalKind,
     H265QpReader,
@@ -13,14 +21,6 @@ from kilocam.media.bitstream import (
     is_h265_picture,
     is_irap,
     split_annex_b,
-)
-from kilocam.cameras.ingest.activity.frame_complexity import (
-    BEGIN,
-    NO_SKIPPABLE_PACKETS,
-    OTHER,
-    UNDECIDED,
-    ComplexitySampler,
-    SkippablePackets,
 )
 from kilocam.media.rtsp import split_aggregate
 from kilocam.media.rtsp.decoding_order import split_numbered

@@ -4,6 +4,13 @@ from contextlib import suppress
 from dataclasses import dataclass
 from math import log2
 
+from kilocam.cameras.ingest.activity.frame_complexity import (
+    BEGIN,
+    NO_SKIPPABLE_PACKETS,
+    OTHER,
+    UNDECIDED,
+    ComplexitySampler,
+)
 from kilocam.media.bitstream import BitstreamError
 from kilocam.media.bitstream.mpeg4_video import (
     START_CODE,
@@ -11,13 +18,6 @@ from kilocam.media.bitstream.mpeg4_video import (
     Mpeg4Layer,
     mpeg4_config,
     parse_mpeg4_layer,
-)
-from kilocam.cameras.ingest.activity.frame_complexity import (
-    BEGIN,
-    NO_SKIPPABLE_PACKETS,
-    OTHER,
-    UNDECIDED,
-    ComplexitySampler,
 )
 
 _HEAD_BYTES = 12

@@ -5,9 +5,9 @@ import logging
 from pathlib import Path
 from urllib.parse import quote
 
+from kilocam.cameras.ingest.errors import ConnectFailed
 from kilocam.core import GapCause
 from kilocam.core.files import write_atomic
-from kilocam.cameras.ingest.errors import ConnectFailed
 
 log = logging.getLogger(__name__)
 

@@ -3,9 +3,9 @@
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
+from kilocam.cameras.ingest.errors import ConnectFailed, NotRtsp, TransportRefused
 from kilocam.core import GapCause
 from kilocam.core.types.camera_options import Transport
-from kilocam.cameras.ingest.errors import ConnectFailed, NotRtsp, TransportRefused
 
 _Result = TypeVar("_Result")
 _TUNNELS: tuple[Transport, ...] = ("http", "websocket")

@@ -3,7 +3,6 @@
 import socket
 from collections.abc import Awaitable, Callable
 
-from kilocam.core.types.camera_options import Transport
 from kilocam.cameras.ingest.transport.certificate_pins import CertificatePins
 from kilocam.cameras.ingest.transport.links import Link
 from kilocam.cameras.ingest.transport.tls import open_tls
@@ -13,6 +12,7 @@ from kilocam.cameras.ingest.transport.tunnels import (
     open_http_tunnel,
     open_websocket,
 )
+from kilocam.core.types.camera_options import Transport
 from kilocam.media.rtsp import Handshake
 
 

@@ -11,10 +11,10 @@ import ssl
 from collections.abc import Awaitable, Callable
 from functools import cache
 
-from kilocam.core import GapCause
 from kilocam.cameras.ingest.errors import ConnectFailed
 from kilocam.cameras.ingest.transport.certificate_pins import AUTHORITY, CertificatePins
 from kilocam.cameras.ingest.transport.links import Layer, receive, send_all
+from kilocam.core import GapCause
 
 log = logging.getLogger(__name__)
 

@@ -13,9 +13,9 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from kilocam.core import GapCause
 from kilocam.cameras.ingest.errors import ConnectFailed, TransportRefused
 from kilocam.cameras.ingest.transport.links import Layer, Link, flush, receive, send_all
+from kilocam.core import GapCause
 from kilocam.media.rtsp import Authenticator
 
 if TYPE_CHECKING:

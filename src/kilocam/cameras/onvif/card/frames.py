@@ -8,8 +8,8 @@ import struct
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from kilocam.core import Track
 from kilocam.cameras.onvif.card.errors import ReplayFailed
+from kilocam.core import Track
 from kilocam.media.rtsp import SenderReport, has_rtcp_bye, resync, signed_step
 
 MAX_FRAME_BYTES = 8 << 20

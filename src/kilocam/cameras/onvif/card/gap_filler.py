@@ -11,9 +11,6 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from kilocam.core import CameraKey, Span, format_duration, format_time
-from kilocam.core.types.card_fills import CardFill, CardLedger, FillState
-from kilocam.core.units import HOUR_US
 from kilocam.cameras.ingest import CertificatePins
 from kilocam.cameras.onvif.card.errors import ReplayFailed
 from kilocam.cameras.onvif.card.missing_footage import forget_old_fills, missing_in, note_gaps
@@ -27,6 +24,9 @@ from kilocam.cameras.onvif.card.replay import ReplayOptions
 from kilocam.cameras.onvif.card.transfer import CardTransfer, FootageLog, ReplayAddress
 from kilocam.cameras.onvif.device import OnvifDevice
 from kilocam.cameras.onvif.errors import OnvifError, OnvifUnreachableError
+from kilocam.core import CameraKey, Span, format_duration, format_time
+from kilocam.core.types.card_fills import CardFill, CardLedger, FillState
+from kilocam.core.units import HOUR_US
 from kilocam.recording.log import LogError
 
 MAX_TRANSFERS = 4

@@ -2,10 +2,10 @@
 
 from dataclasses import replace
 
-from kilocam.core import CameraSession, Piece, PieceFlag
 from kilocam.cameras.ingest.packet_scanner import PieceScanner, ScannedPiece, activity_meter_for
 from kilocam.cameras.onvif.card.anchors import Seam, key_frame_of
 from kilocam.cameras.onvif.card.frames import ReplayFrame
+from kilocam.core import CameraSession, Piece, PieceFlag
 from kilocam.media.rtsp import packet_filter_for, signed_step
 
 SAME_FRAME_US = 2000

@@ -6,12 +6,12 @@ from datetime import UTC, datetime
 from urllib.parse import urlsplit
 from xml.etree.ElementTree import Element
 
-from kilocam.core.types.camera_url import url_login, url_scheme
 from kilocam.cameras.onvif.addresses import MAX_ADDRESS_LENGTH
 from kilocam.cameras.onvif.card.errors import ReplayFailed
 from kilocam.cameras.onvif.device import OnvifDevice
 from kilocam.cameras.onvif.errors import OnvifAnswerError, OnvifError, OnvifFaultError
 from kilocam.cameras.onvif.xml_values import find_all, read_text
+from kilocam.core.types.camera_url import url_login, url_scheme
 
 MAX_RECORDINGS = 32
 _SEARCH_ROUNDS = 5

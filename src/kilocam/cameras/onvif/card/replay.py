@@ -13,8 +13,6 @@ from contextlib import aclosing, asynccontextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
-from kilocam.core import Clock, SystemClock
-from kilocam.core.token_bucket import TokenBucket
 from kilocam.cameras.ingest import (
     CameraConnection,
     CertificatePins,
@@ -25,6 +23,8 @@ from kilocam.cameras.ingest import (
 )
 from kilocam.cameras.onvif.card.errors import ReplayFailed
 from kilocam.cameras.onvif.card.frames import ReplayFrame, ReplayFrameReader
+from kilocam.core import Clock, SystemClock
+from kilocam.core.token_bucket import TokenBucket
 from kilocam.media.rtsp import Sdp, SdpMedia, SessionRequest
 
 INVALID_RANGE = 457

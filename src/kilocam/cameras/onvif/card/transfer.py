@@ -5,12 +5,12 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from kilocam.core import CameraKey, CameraSession, Piece, Span
-from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.cameras.onvif.card.anchors import Anchor, Seam, find_on_card, read_anchors
 from kilocam.cameras.onvif.card.errors import ReplayFailed
 from kilocam.cameras.onvif.card.pieces import LatePieceBuilder
 from kilocam.cameras.onvif.card.replay import ReplayOptions, open_replay
+from kilocam.core import CameraKey, CameraSession, Piece, Span
+from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.recording.log import NO_KEYS, Archive, DiskIdentities, LateFootageWriter, RecordCipher
 
 SEARCH_US = 5_000_000

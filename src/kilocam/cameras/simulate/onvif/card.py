@@ -14,6 +14,8 @@ from collections.abc import Callable, Iterator
 from datetime import UTC, datetime
 from typing import Self
 
+from kilocam.cameras.simulate.camera import SimulatorCamera
+from kilocam.cameras.simulate.packet_loop import RTP_HEADER, stamp
 from kilocam.core.network.stream_server import StreamServer
 from kilocam.media.rtsp import (
     Credentials,
@@ -24,8 +26,6 @@ from kilocam.media.rtsp import (
     TornDown,
     frame,
 )
-from kilocam.cameras.simulate.camera import SimulatorCamera
-from kilocam.cameras.simulate.packet_loop import RTP_HEADER, stamp
 
 PATH = "/recording"
 _FEATURE = "onvif-replay"

@@ -11,7 +11,6 @@ from urllib.parse import parse_qsl, urlsplit
 
 import h11
 
-from kilocam.core.network.stream_server import StreamServer
 from kilocam.cameras.simulate.errors import ListenError
 from kilocam.cameras.simulate.onvif.device_service import (
     write_capabilities,
@@ -20,7 +19,11 @@ from kilocam.cameras.simulate.onvif.device_service import (
 )
 from kilocam.cameras.simulate.onvif.event_service import DETECTIONS, SimulatedEvents
 from kilocam.cameras.simulate.onvif.login import DeviceLogin
-from kilocam.cameras.simulate.onvif.media_service import DeviceProfile, media2_operations, media_operations
+from kilocam.cameras.simulate.onvif.media_service import (
+    DeviceProfile,
+    media2_operations,
+    media_operations,
+)
 from kilocam.cameras.simulate.onvif.messages import (
     PREFIXES,
     SERVICES,
@@ -31,6 +34,7 @@ from kilocam.cameras.simulate.onvif.messages import (
     write_envelope,
     write_fields,
 )
+from kilocam.core.network.stream_server import StreamServer
 
 MAX_REQUEST_BYTES = 1 << 18
 _REQUEST_S = 30.0

@@ -10,8 +10,6 @@ from collections.abc import AsyncIterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from kilocam.media.bitstream import parse_h264_sps
-from kilocam.media.codecs import PatternSpec, StillSpec, VideoEncoding
 from kilocam.cameras.simulate.errors import ListenError, SimulateError
 from kilocam.cameras.simulate.fleet import CameraGroup, SimulatedFleet
 from kilocam.cameras.simulate.onvif.device import SimulatedDevice
@@ -21,6 +19,8 @@ from kilocam.cameras.simulate.onvif.ptz import add_ptz
 from kilocam.cameras.simulate.onvif.recording_services import add_cards, card_of
 from kilocam.cameras.simulate.server import Simulator
 from kilocam.cameras.simulate.speaker import SimulatedSpeaker
+from kilocam.media.bitstream import parse_h264_sps
+from kilocam.media.codecs import PatternSpec, StillSpec, VideoEncoding
 
 _SUB_WIDTH, _SUB_HEIGHT, _SUB_KBPS = 320, 180, 96
 

@@ -4,7 +4,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from xml.sax.saxutils import quoteattr
 
-from kilocam.cameras.simulate.onvif.messages import OperationHandler, SoapFault, SoapRequest, write_fields
+from kilocam.cameras.simulate.onvif.messages import (
+    OperationHandler,
+    SoapFault,
+    SoapRequest,
+    write_fields,
+)
 
 _MULTICAST = (
     "<tt:Multicast><tt:Address><tt:Type>IPv4</tt:Type></tt:Address>"

@@ -7,7 +7,12 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from kilocam.cameras.simulate.onvif.device import SimulatedDevice
-from kilocam.cameras.simulate.onvif.messages import OperationHandler, SoapFault, SoapRequest, write_fields
+from kilocam.cameras.simulate.onvif.messages import (
+    OperationHandler,
+    SoapFault,
+    SoapRequest,
+    write_fields,
+)
 
 MAX_PRESETS = 32
 _SPEED = 0.2

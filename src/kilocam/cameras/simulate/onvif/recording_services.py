@@ -4,11 +4,11 @@ import secrets
 from collections import deque
 from collections.abc import Sequence
 
-from kilocam.media.rtsp import Credentials
 from kilocam.cameras.simulate.camera import SimulatorCamera
 from kilocam.cameras.simulate.onvif.card import SimulatedCard
 from kilocam.cameras.simulate.onvif.device import SimulatedDevice
 from kilocam.cameras.simulate.onvif.messages import SoapFault, SoapRequest, write_fields, write_time
+from kilocam.media.rtsp import Credentials
 
 _SOURCE = write_fields(
     "tt", SourceId="urn:camera", Name="camera", Location="", Description="", Address="urn:camera"

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-from kilocam.media.bitstream import join_avcc
 from kilocam.core import ConfigError
+from kilocam.media.bitstream import join_avcc
 from kilocam.media.codecs import (
     DecodedPicture,
     FileTrack,

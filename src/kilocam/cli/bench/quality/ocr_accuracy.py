@@ -11,6 +11,7 @@ from pathlib import Path
 import numpy as np
 from PIL import Image, ImageDraw, ImageFilter, ImageFont
 
+from kilocam.analysis.enrichments.ocr.engine import OcrEngine
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.cli.bench.quality.edit_distance import edit_distance, normalise_text
@@ -18,7 +19,6 @@ from kilocam.cli.bench.quality.labelled_clips import clip_pictures, decode_track
 from kilocam.cli.bench.quality.result_table import Measure, MeasureSection
 from kilocam.core import ConfigError
 from kilocam.core.types.geometry import WHOLE_PICTURE
-from kilocam.analysis.enrichments.ocr.engine import OcrEngine
 from kilocam.media.codecs import PictureArray, VideoEncoding, encode_media
 
 WIDTH, HEIGHT, FPS = 640, 360, 15

@@ -13,13 +13,13 @@ from pathlib import Path
 
 import numpy as np
 
-from kilocam.analysis.models.manifest import Model
-from kilocam.cli.bench.quality.edit_distance import edit_distance, normalise_text
-from kilocam.cli.bench.quality.result_table import Measure, MeasureSection
 from kilocam.analysis.enrichments.audio.audio_reader import AudioSegment
 from kilocam.analysis.enrichments.audio.loudness import SAMPLE_RATE, Waveform
 from kilocam.analysis.enrichments.audio.speech_recognition import find_speech
 from kilocam.analysis.enrichments.audio.whisper_model import WhisperRecogniser
+from kilocam.analysis.models.manifest import Model
+from kilocam.cli.bench.quality.edit_distance import edit_distance, normalise_text
+from kilocam.cli.bench.quality.result_table import Measure, MeasureSection
 from kilocam.media.codecs import decode_audio_file
 
 REAL = {"front-center.wav": "front center", "front-left.wav": "front left"}

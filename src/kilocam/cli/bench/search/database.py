@@ -10,9 +10,9 @@ from pathlib import Path
 
 from kilocam.cli.bench.record import BenchError
 from kilocam.core.data_dir import DataDir
+from kilocam.core.database import ControlDatabase, DatabaseUnavailable, TenantDatabase, bootstrap
 from kilocam.core.machine.process_progress import ProgressDeadline, progress_timeout
 from kilocam.core.settings import DatabaseSettings, SecuritySettings, Settings
-from kilocam.core.database import ControlDatabase, DatabaseUnavailable, TenantDatabase, bootstrap
 from kilocam.run.engines.postgres import EmbeddedPostgres
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 

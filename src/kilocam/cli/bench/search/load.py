@@ -26,9 +26,9 @@ from kilocam.cli.bench.search.synthetic_events import (
     SyntheticTenant,
     day_us,
 )
+from kilocam.core.database import Outbox, OutboxMessage
 from kilocam.core.files import write_atomic
 from kilocam.core.types.analysis_results import ObjectEmbedding
-from kilocam.core.database import Outbox, OutboxMessage
 from kilocam.events import PartitionMaintenance, SimilarityIndex, WindowWriter, create_partitions
 
 AT_ONCE = 1_000

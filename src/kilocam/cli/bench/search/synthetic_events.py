@@ -16,8 +16,8 @@ import numpy as np
 import numpy.typing as npt
 
 from kilocam.analysis import Contribution, StageCount, TimedBox, WindowResult, event_id
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
+from kilocam.core.bus import StreamPosition
 from kilocam.core.types.analysis_results import ObjectEmbedding
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import EventFilter

@@ -18,6 +18,7 @@ from kilocam.analysis.detection.unexplained_motion import (
     UnexplainedMotion,
     find_unexplained_motion,
 )
+from kilocam.analysis.enrichments.strong_look.engine import StrongLookEngine
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed
 from kilocam.analysis.pictures import Picture
@@ -25,7 +26,6 @@ from kilocam.cli.bench.sight.picture_sets import Figures, PictureSet, SetPicture
 from kilocam.core import Detection
 from kilocam.core.types.geometry import intersection, iou
 from kilocam.core.types.object_classes import KIND_OF
-from kilocam.analysis.enrichments.strong_look.engine import StrongLookEngine
 
 MIN_OVERLAP = 0.5
 

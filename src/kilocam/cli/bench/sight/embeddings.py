@@ -9,13 +9,13 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
+from kilocam.analysis.enrichments.embeddings.image_model import Floats, ObjectEmbedder
+from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
+from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.models.manifest import EMBEDDING_MODEL, Model, is_installed, load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.cli.bench.sight.picture_sets import Fields, Figures, PictureSet
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.analysis.enrichments.embeddings.image_model import Floats, ObjectEmbedder
-from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
-from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
 from kilocam.events.search.query_parser import parse_query
 from kilocam.events.visual_search.embeddings.camera_means import (
     CameraMeans,

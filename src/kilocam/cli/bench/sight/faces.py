@@ -9,14 +9,14 @@ from collections import defaultdict
 from pathlib import Path
 from statistics import fmean
 
+from kilocam.analysis.enrichments.faces.engine import HEAD_SEARCH_SIDE, FaceEngine
+from kilocam.analysis.enrichments.faces.matching import NOT_SEEN, STRANGER, FaceGallery
+from kilocam.analysis.enrichments.faces.types import FacePhotoTask, FaceReading
 from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.cli.bench.sight.picture_sets import Figures, PictureSet, SetPicture
 from kilocam.core import ConfigError
 from kilocam.core.types.faces import FACE_MODEL
-from kilocam.analysis.enrichments.faces.engine import HEAD_SEARCH_SIDE, FaceEngine
-from kilocam.analysis.enrichments.faces.matching import NOT_SEEN, STRANGER, FaceGallery
-from kilocam.analysis.enrichments.faces.types import FacePhotoTask, FaceReading
 
 _Household = dict[str, list[tuple[float, ...]]]
 

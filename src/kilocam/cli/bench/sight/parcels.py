@@ -12,6 +12,8 @@ from pathlib import Path
 
 from PIL import Image
 
+from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder, square_around
+from kilocam.analysis.enrichments.parcels.classifier import MIN_SCORE, ParcelClassifier
 from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import Picture
@@ -19,8 +21,6 @@ from kilocam.cli.bench.sight.picture_sets import MAX_PIXELS, Figures, PictureSet
 from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.core.types.geometry import Box, intersection
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder, square_around
-from kilocam.analysis.enrichments.parcels.classifier import MIN_SCORE, ParcelClassifier
 from kilocam.media.codecs import decode_image
 
 _BOX_PIXELS = 64

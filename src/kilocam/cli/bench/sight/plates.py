@@ -17,6 +17,12 @@ from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Mask, detect_motion
 from kilocam.analysis.detection.picture_detection import add_closer, detect_closer, detect_whole
 from kilocam.analysis.detection.plugins import Detector
+from kilocam.analysis.enrichments.ocr.engine import OcrEngine
+from kilocam.analysis.enrichments.ocr.plate_lines import remove_plates
+from kilocam.analysis.enrichments.ocr.request_queue import OcrOptions, region_around
+from kilocam.analysis.enrichments.plates.reader import PlateReader
+from kilocam.analysis.enrichments.plates.types import is_large_enough
+from kilocam.analysis.enrichments.plates.vote import PlateVote
 from kilocam.analysis.models.manifest import OCR_MODEL, load_model
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import Picture
@@ -24,12 +30,6 @@ from kilocam.cli.bench.sight.picture_sets import MAX_PIXELS, Figures, PictureSet
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.types.plates import PLATE_LABELS, match_plate
-from kilocam.analysis.enrichments.ocr.engine import OcrEngine
-from kilocam.analysis.enrichments.ocr.plate_lines import remove_plates
-from kilocam.analysis.enrichments.ocr.request_queue import OcrOptions, region_around
-from kilocam.analysis.enrichments.plates.reader import PlateReader
-from kilocam.analysis.enrichments.plates.types import is_large_enough
-from kilocam.analysis.enrichments.plates.vote import PlateVote
 from kilocam.events.phrases import extract_phrases
 from kilocam.media.codecs import decode_image
 

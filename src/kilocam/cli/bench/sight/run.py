@@ -7,7 +7,13 @@ from kilocam.cli.bench.sight.detection import score_detection
 from kilocam.cli.bench.sight.embeddings import score_descriptions, score_same_person
 from kilocam.cli.bench.sight.faces import score_faces
 from kilocam.cli.bench.sight.parcels import is_parcel_set, score_parcels
-from kilocam.cli.bench.sight.picture_sets import LABEL_FILE, Figures, PictureSet, find_sets, read_set
+from kilocam.cli.bench.sight.picture_sets import (
+    LABEL_FILE,
+    Figures,
+    PictureSet,
+    find_sets,
+    read_set,
+)
 from kilocam.cli.bench.sight.plates import score_plates
 from kilocam.cli.bench.sight.sounds import score_sounds
 from kilocam.cli.bench.sight.states import score_states

@@ -13,16 +13,16 @@ from statistics import fmean
 
 import numpy as np
 
-from kilocam.analysis.models.manifest import load_model, sound_model_name
-from kilocam.cli.bench.sight.picture_sets import Figures, PictureSet
-from kilocam.core import CameraKey
-from kilocam.core.types.sounds import expand_sounds
-from kilocam.core.units import SECOND_US
 from kilocam.analysis.enrichments.audio.audio_reader import AudioSegment
 from kilocam.analysis.enrichments.audio.loudness import SAMPLE_RATE, Waveform
 from kilocam.analysis.enrichments.audio.service import SOUND_OPTIONS
 from kilocam.analysis.enrichments.audio.sound_recognition import SoundRecogniser
 from kilocam.analysis.enrichments.audio.types import AudioOutcome, AudioTask
+from kilocam.analysis.models.manifest import load_model, sound_model_name
+from kilocam.cli.bench.sight.picture_sets import Figures, PictureSet
+from kilocam.core import CameraKey
+from kilocam.core.types.sounds import expand_sounds
+from kilocam.core.units import SECOND_US
 from kilocam.media.codecs import AudioDecoder, PcmFormat, decode_audio_file
 from kilocam.media.codecs.speech_encoder import SpeechEncoder
 

@@ -10,11 +10,11 @@ from fractions import Fraction
 from itertools import cycle, pairwise
 from pathlib import Path
 
+from kilocam.cameras.simulate import CameraGroup, SimulatedFleet
 from kilocam.cli.bench.visits.labels import LabelledFilm, LabelledTake
 from kilocam.cli.bench.visits.scoring import PlayedFilm
 from kilocam.core import ConfigError
 from kilocam.media.codecs import FileSample, FileTrack, MediaFile, open_media, open_raw_video
-from kilocam.cameras.simulate import CameraGroup, SimulatedFleet
 
 MAX_FILE_BYTES = 500_000_000
 """All footage is held in memory."""

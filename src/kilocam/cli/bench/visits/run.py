@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from kilocam.cameras.simulate import Simulator
 from kilocam.cli.bench.cpu_usage import ProcessUsage, UsageMeter
 from kilocam.cli.bench.lost_packets import camera_id
 from kilocam.cli.bench.recorder_process import process, wait_until
@@ -22,7 +23,6 @@ from kilocam.cli.bench.visits.scoring import PlayedFilm, ReceivedEvent, score_vi
 from kilocam.client import ApiError, AsyncClient, Client
 from kilocam.core import KilocamError
 from kilocam.core.data_dir import DataDir
-from kilocam.cameras.simulate import Simulator
 
 _START_S = 900.0
 """The first start downloads models."""

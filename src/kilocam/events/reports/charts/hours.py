@@ -14,8 +14,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.core.units import HOUR_US
-from kilocam.events.search.clock_times import local_time_us
 from kilocam.events.reports.digest.anomalies import MIN_DAYS
+from kilocam.events.search.clock_times import local_time_us
 
 Numbers = NDArray[np.float64]
 HourState = Literal[

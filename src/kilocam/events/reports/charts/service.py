@@ -11,18 +11,14 @@ import numpy as np
 
 from kilocam.core import Clock
 from kilocam.core.cache import Cache
+from kilocam.core.database import Row, TenantDatabase
+from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.analysis_results import SkipReason
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.object_classes import CAMERA_GROUPS, SEEN_LABELS
 from kilocam.core.units import HOUR_US, MINUTE_US
-from kilocam.core.database import Row, TenantDatabase
-from kilocam.core.database.named_queries import load_queries
 from kilocam.events import EventQueries
 from kilocam.events.backfill.disabled_classes import SPAN_US
-from kilocam.events.search.query_parser import stored_labels
-from kilocam.events.store.erased_times import load_erasure_version
-from kilocam.events.transactions import custom_plan_transaction
-from kilocam.events.types import ANALYSED, EventFilter
 from kilocam.events.reports.charts.heat_map import count_tracks
 from kilocam.events.reports.charts.hours import (
     ChartHour,
@@ -34,6 +30,10 @@ from kilocam.events.reports.charts.hours import (
     window_shares,
 )
 from kilocam.events.reports.digest.daily_digest import DAYS_BEFORE, DigestService, EventCounts
+from kilocam.events.search.query_parser import stored_labels
+from kilocam.events.store.erased_times import load_erasure_version
+from kilocam.events.transactions import custom_plan_transaction
+from kilocam.events.types import ANALYSED, EventFilter
 
 _SQL = load_queries("kilocam.events.reports.charts")
 

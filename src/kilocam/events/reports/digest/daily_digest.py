@@ -14,19 +14,14 @@ from datetime import date, datetime, timedelta, tzinfo
 from itertools import pairwise
 
 from kilocam.core import Clock, Span, SystemClock, merge_spans
+from kilocam.core.database import Row, TenantDatabase, Transaction, repeat_on_primary
 from kilocam.core.types.analysis_results import TEXT, SkipReason
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.units import HOUR_US
-from kilocam.core.database import Row, TenantDatabase, Transaction, repeat_on_primary
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
-from kilocam.events.search.clock_times import local_time_us
-from kilocam.events.search.ranking import filter_parameters
-from kilocam.events.store.erased_times import load_erasure_version
-from kilocam.events.transactions import custom_plan_transaction, event_transaction
-from kilocam.events.types import ANALYSED, Event, EventFilter, event_from_row
 from kilocam.events.reports.digest.anomalies import (
     Anomaly,
     AnomalyKind,
@@ -35,6 +30,11 @@ from kilocam.events.reports.digest.anomalies import (
     find_anomalies,
 )
 from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, load_paths
+from kilocam.events.search.clock_times import local_time_us
+from kilocam.events.search.ranking import filter_parameters
+from kilocam.events.store.erased_times import load_erasure_version
+from kilocam.events.transactions import custom_plan_transaction, event_transaction
+from kilocam.events.types import ANALYSED, Event, EventFilter, event_from_row
 
 _SQL = load_event_queries("kilocam.events.reports.digest")
 

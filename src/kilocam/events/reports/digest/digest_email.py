@@ -10,11 +10,11 @@ from typing import NamedTuple
 from kilocam.core import now_us
 from kilocam.core.languages import ENGLISH, use_language
 from kilocam.core.settings import MailSettings
-from kilocam.events.search.silent_regions import describe_silent_regions
 from kilocam.events.reports.digest.anomalies import MIN_DAYS, describe_anomaly
 from kilocam.events.reports.digest.daily_digest import CameraDay, Digest, DigestAnomaly
 from kilocam.events.reports.story.public_story import link_to_moment
 from kilocam.events.reports.story.sentences import StoryClause, join_clauses, tell_in_message
+from kilocam.events.search.silent_regions import describe_silent_regions
 
 _MOST = 12
 """Maximum number of lines in a list."""

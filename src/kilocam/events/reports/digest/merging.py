@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.events.search.facets import add_counts
 from kilocam.events.reports.digest.daily_digest import MAX_ANOMALIES, Digest
+from kilocam.events.search.facets import add_counts
 
 
 def merge_digests(parts: Sequence[Digest]) -> Digest:

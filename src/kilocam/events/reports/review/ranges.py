@@ -6,8 +6,8 @@ from typing import NamedTuple
 from kilocam.core.database import Row, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.events.columns import event_fragments
-from kilocam.events.search.incidents import STEP_US
 from kilocam.events.reports.review.types import Selection
+from kilocam.events.search.incidents import STEP_US
 
 _PACKAGE = "kilocam.events.reports.review"
 SQL = load_queries(

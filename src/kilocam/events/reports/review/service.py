@@ -7,20 +7,26 @@ from itertools import chain
 
 from kilocam.core import now_us
 from kilocam.core.cache import Cache
-from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.core.database import Row, TenantDatabase, Transaction
+from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
+from kilocam.events.reports.review.incident_scan import has_events, load_parts, scan_incidents
+from kilocam.events.reports.review.neighbours import join_neighbours
+from kilocam.events.reports.review.ranges import SQL, CameraRange, fetch_in_ranges
+from kilocam.events.reports.review.types import (
+    ClassTally,
+    IncidentCard,
+    IncidentPart,
+    Position,
+    Selection,
+)
+from kilocam.events.reports.review.unseen_regions import EarlierScan
+from kilocam.events.reports.story.facts import NO_PATH, StoryFacts, load_paths
 from kilocam.events.search.incidents import STEP_US
 from kilocam.events.transactions import custom_plan_transaction
 from kilocam.events.types import Event, event_from_row
 from kilocam.events.weak_classes import is_weak
-from kilocam.events.reports.review.incident_scan import has_events, load_parts, scan_incidents
-from kilocam.events.reports.review.neighbours import join_neighbours
-from kilocam.events.reports.review.ranges import SQL, CameraRange, fetch_in_ranges
-from kilocam.events.reports.review.types import ClassTally, IncidentCard, IncidentPart, Position, Selection
-from kilocam.events.reports.review.unseen_regions import EarlierScan
-from kilocam.events.reports.story.facts import NO_PATH, StoryFacts, load_paths
 
 _EVENT_SQL = load_event_queries()
 _BLINDING_FAULTS = ("offline", "frozen", "black", "covered")

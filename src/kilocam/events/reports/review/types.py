@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 from kilocam.core.types.analysis_results import TEXT
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.types.reported_events import FAULT_LABELS
-from kilocam.events.types import Event
 from kilocam.events.reports.story.facts import StoryFacts
+from kilocam.events.types import Event
 
 LEFT_OUT = (*FAULT_LABELS, TEXT)
 """Faults are about cameras. OCR text may lie behind a mask, and a count would tell of it."""

@@ -7,8 +7,8 @@ event is seen is decided by the fragment `seen_by` alone.
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.database import Row, Transaction
+from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.events.reports.review.ranges import SQL, CameraRange
 from kilocam.events.reports.review.types import Selection
 

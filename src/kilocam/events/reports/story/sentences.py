@@ -18,10 +18,10 @@ from kilocam.core.types.analysis_results import SPEECH
 from kilocam.core.types.event_attributes import DELIVERED, FACE_STRANGER
 from kilocam.core.units import SECOND_US
 from kilocam.events.public_event import describe_plate
+from kilocam.events.reports.story.facts import ObjectPath, StoryFacts
 from kilocam.events.search.query_parser import class_noun
 from kilocam.events.types import Event
 from kilocam.events.weak_classes import is_unsure, is_weak
-from kilocam.events.reports.story.facts import ObjectPath, StoryFacts
 
 _MAX_OTHERS = 3
 _GONE_US = 15 * SECOND_US

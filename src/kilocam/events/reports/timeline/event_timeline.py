@@ -5,10 +5,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from kilocam.core import CameraKey, Span
+from kilocam.core.database import Row, TenantDatabase
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.geometry import Box
 from kilocam.core.units import SECOND_US
-from kilocam.core.database import Row, TenantDatabase
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES

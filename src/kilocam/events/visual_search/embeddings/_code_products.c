@@ -3,7 +3,7 @@
  * `multiply_codes` in coded_vectors.py is the reference. Change both together:
  * tests/property/events/visual_search/test_coded_vectors.py compares them.
  */
-#include "../../core/compiled.h"
+#include "../../../core/compiled.h"
 
 enum { PLANES = 8, LANES = 8 };
 typedef uint16_t Lanes __attribute__((vector_size(2 * LANES), aligned(1), may_alias));

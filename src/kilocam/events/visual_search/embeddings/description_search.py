@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import Protocol
 
 from kilocam.core import Clock
-from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.core.database import TenantDatabase
+from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.events.errors import EventsUnavailable
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.search.hybrid import RankPictures

@@ -10,9 +10,9 @@ from typing import NamedTuple
 
 from kilocam.core import Clock
 from kilocam.core.cache import Cache
+from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.core.units import DAY_US, HOUR_US
-from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.imported_ranges import load_last_imports
 from kilocam.events.search.query_parser import stored_labels

@@ -15,8 +15,8 @@ from typing import Protocol
 
 from kilocam.core import Clock, KilocamError, Window
 from kilocam.core.background import in_background
-from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultRejected
 from kilocam.core.database import TenantDatabase
+from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultRejected
 from kilocam.events.errors import EventsNotFound
 from kilocam.events.search.event_queries import EventQueries
 from kilocam.events.search.similarity import SimilarityIndex

@@ -23,7 +23,11 @@ from kilocam.events.visual_search.embeddings.camera_means import (
     likely_threshold,
 )
 from kilocam.events.visual_search.embeddings.on_demand import OnDemandEmbeddings
-from kilocam.events.visual_search.embeddings.stored_vectors import StoredVector, VectorReader, read_vectors
+from kilocam.events.visual_search.embeddings.stored_vectors import (
+    StoredVector,
+    VectorReader,
+    read_vectors,
+)
 
 CANDIDATES_AROUND = 1_000
 """So many objects before the event, and as many after it, are all compared ..."""

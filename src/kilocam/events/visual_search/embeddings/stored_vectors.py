@@ -8,8 +8,8 @@ from typing import NamedTuple, Self
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.core.database import Row, TenantDatabase, Transaction
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import NoVectorSupport
 from kilocam.events.partitions import earliest_row_us

@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from kilocam.core.settings import LlmSettings
 from kilocam.core.llm.client import LanguageModel
 from kilocam.core.llm.requests import PictureQuestion
 from kilocam.core.llm.yes_no import ANSWER_TOKENS
+from kilocam.core.settings import LlmSettings
 from kilocam.events.visual_search.picture_checks.questions import UNSURE, PictureConditions
 
 TOKENS_PER_PICTURE = 1_200

@@ -4,16 +4,19 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple, Self
 
+from kilocam.core.database import TenantDatabase
 from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.core.types.object_classes import OBJECT_GROUPS, kind_of_label
-from kilocam.core.database import TenantDatabase
 from kilocam.events.errors import EventsUnavailable
 from kilocam.events.types import Event
 from kilocam.events.visual_search.embeddings.description_scores import Description, Floats
 from kilocam.events.visual_search.embeddings.description_search import TextModel
 from kilocam.events.visual_search.embeddings.on_demand import EmbeddingOrder, OnDemandEmbeddings
 from kilocam.events.visual_search.embeddings.stored_vectors import read_vectors
-from kilocam.events.visual_search.picture_checks.interfaces import ObjectClassifier, PermittedPictures
+from kilocam.events.visual_search.picture_checks.interfaces import (
+    ObjectClassifier,
+    PermittedPictures,
+)
 from kilocam.events.visual_search.picture_checks.questions import PictureConditions
 
 MIN_HOPEFUL_LOGITS = 0.5

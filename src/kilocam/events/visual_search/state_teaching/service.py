@@ -12,23 +12,28 @@ from PIL import Image
 
 from kilocam.core import CameraKey, Span, format_time, now_us
 from kilocam.core.cache import Cache
+from kilocam.core.database import TenantDatabase
 from kilocam.core.types.state_boxes import StateBox, StateDoubt, StateExample, StateWords, TaughtBox
 from kilocam.core.units import SECOND_US
-from kilocam.core.database import TenantDatabase
 from kilocam.events import EventFilter, EventQueries, EventsNotFound, EventsUnavailable
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.window_pictures import find_motion
 from kilocam.events.transactions import custom_plan_transaction
-from kilocam.recording.playback import NoFootage, NoPicture, Playback
 from kilocam.events.visual_search.state_teaching.interfaces import BoxModel
 from kilocam.events.visual_search.state_teaching.varied_pictures import (
     GreyBox,
     choose_moments,
     find_varied_pictures,
 )
-from kilocam.events.visual_search.states.appearance import GREY_SIDE, BoxAppearance, Floats, look_vector
+from kilocam.events.visual_search.states.appearance import (
+    GREY_SIDE,
+    BoxAppearance,
+    Floats,
+    look_vector,
+)
 from kilocam.events.visual_search.states.classifier import StateClassifier, StateVerdict
 from kilocam.events.visual_search.states.default_words import default_words
+from kilocam.recording.playback import NoFootage, NoPicture, Playback
 
 _Tested = tuple[StateClassifier, dict[int, StateVerdict]]
 """With the verdicts on left-out examples, by their time."""

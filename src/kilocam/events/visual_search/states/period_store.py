@@ -9,13 +9,13 @@ from dataclasses import replace
 from typing import TypeVar
 
 from kilocam.core import CameraKey, Gap, Span, Window
+from kilocam.core.database import TenantDatabase, Transaction
+from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.event_attributes import STATE
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.state_boxes import CAMERA_FAULT, PresentState, StateBox
 from kilocam.core.units import HOUR_US, SECOND_US
-from kilocam.core.database import TenantDatabase, Transaction
-from kilocam.core.database.named_queries import load_queries
 from kilocam.events.backfill.skipped_windows import load_objects
 from kilocam.events.columns import load_event_queries
 from kilocam.events.state_boxes.store import report_state

@@ -1,6 +1,6 @@
 /* The Python module around slice.h. It checks every size, so no argument can corrupt memory. */
 
-#include "../../core/compiled.h"
+#include "../../../core/compiled.h"
 #include "slice.h"
 
 static bool is_valid(const Slice *slice, Py_ssize_t data_size, Py_ssize_t plane_size,

@@ -7,8 +7,8 @@ from typing import TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.media.bitstream import BitstreamError, H264NalKind, h264_nal_kind, split_avcc, unescape
 from kilocam.core.compiled import load_compiled
+from kilocam.media.bitstream import BitstreamError, H264NalKind, h264_nal_kind, split_avcc, unescape
 from kilocam.media.codecs.luma.headers import LumaFormat, read_luma_format, read_slice_start
 from kilocam.media.codecs.rotation import rotate_plane
 from kilocam.media.codecs.samples import H264Format, PictureFormat, Sample

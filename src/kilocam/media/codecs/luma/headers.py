@@ -1,6 +1,6 @@
 """Reads what the compiled decoder needs from parameter sets and slice headers (H.264 section 7.3).
 
-`kilocam.media.bitstream` stops before the scaling lists of a PPS and before the end of a slice header.
+`media.bitstream` stops before the scaling lists of a PPS and before the end of a slice header.
 """
 
 from collections.abc import Mapping

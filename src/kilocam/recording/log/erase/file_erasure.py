@@ -21,7 +21,11 @@ from kilocam.recording.log.errors import FootageLocked, FormatError
 from kilocam.recording.log.file_names import parse_name
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.index import JITTER_TOLERANCE_US, IndexEntry, entry_of
-from kilocam.recording.log.maintain.camera_thinning import CameraRecords, FrameCutter, from_key_frame
+from kilocam.recording.log.maintain.camera_thinning import (
+    CameraRecords,
+    FrameCutter,
+    from_key_frame,
+)
 from kilocam.recording.log.maintain.rewrite import IsTaken, locked_for_rewrite, replace_file
 from kilocam.recording.log.scan import ScannedRecord, read_at, scan
 

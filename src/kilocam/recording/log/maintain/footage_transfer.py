@@ -19,7 +19,13 @@ from kilocam.core.units import DAY_S, DAY_US
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
 from kilocam.recording.log.errors import FormatError
-from kilocam.recording.log.file_names import IMPORTER, VERSION_FILE, VIDEO_SUFFIX, FileName, importer_of
+from kilocam.recording.log.file_names import (
+    IMPORTER,
+    VERSION_FILE,
+    VIDEO_SUFFIX,
+    FileName,
+    importer_of,
+)
 from kilocam.recording.log.format import (
     CUT_OFF,
     HEADER_MAX,

@@ -33,7 +33,11 @@ from kilocam.recording.log.maintain.path_retention import (
     unlock_path,
 )
 from kilocam.recording.log.maintain.retention_clock import RetentionClock
-from kilocam.recording.log.maintain.retention_policy import FileContents, RetentionPolicy, plan_rewrite
+from kilocam.recording.log.maintain.retention_policy import (
+    FileContents,
+    RetentionPolicy,
+    plan_rewrite,
+)
 from kilocam.recording.log.maintain.rewrite import read_contents
 from kilocam.recording.log.maintain.storage_usage import EarlyDeletions, StorageUsage, write_rate
 from kilocam.recording.log.options import LogOptions

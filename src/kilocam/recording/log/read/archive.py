@@ -14,12 +14,23 @@ from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.gop_tracker import MAX_GOP_US
 from kilocam.recording.log.index import JITTER_TOLERANCE_US, IndexEntry
-from kilocam.recording.log.read.coverage import build_coverage, footage_spans, with_away, with_erased
+from kilocam.recording.log.read.coverage import (
+    build_coverage,
+    footage_spans,
+    with_away,
+    with_erased,
+)
 from kilocam.recording.log.read.entry_finder import CopyFinder, EntryFinder
 from kilocam.recording.log.read.erased import is_erased
 from kilocam.recording.log.read.file_cache import FileCache
 from kilocam.recording.log.read.file_listing import LogFile
-from kilocam.recording.log.read.merge import SEAM_US, PieceRef, may_overlap, merge_epochs, pieces_by_epoch
+from kilocam.recording.log.read.merge import (
+    SEAM_US,
+    PieceRef,
+    may_overlap,
+    merge_epochs,
+    pieces_by_epoch,
+)
 from kilocam.recording.log.read.piece_parts import PiecePart, piece_part, record_part
 from kilocam.recording.log.read.record_reader import RecordReader
 from kilocam.recording.log.read.sources import RecordSource

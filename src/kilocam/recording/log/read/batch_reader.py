@@ -15,7 +15,13 @@ from kilocam.core import CameraKey, CameraSession, Piece
 from kilocam.core.cache import Cache
 from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.recording.log.errors import FormatError
-from kilocam.recording.log.format import RecordHeader, RecordKind, payload_matches, piece_of, session_of
+from kilocam.recording.log.format import (
+    RecordHeader,
+    RecordKind,
+    payload_matches,
+    piece_of,
+    session_of,
+)
 from kilocam.recording.log.index import IndexEntry
 from kilocam.recording.log.read.file_cache import FileCache
 from kilocam.recording.log.scan import read_raw_record

@@ -16,7 +16,12 @@ from kilocam.core.cache import Cache
 from kilocam.recording.log.errors import FormatError
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.index import IndexEntry
-from kilocam.recording.log.read.file_listing import FileIdentity, JoinedListing, LogFile, StorageDirectory
+from kilocam.recording.log.read.file_listing import (
+    FileIdentity,
+    JoinedListing,
+    LogFile,
+    StorageDirectory,
+)
 from kilocam.recording.log.read.sources import CameraEntries
 from kilocam.recording.log.sealed_file import (
     ActiveFileScan,

@@ -7,8 +7,6 @@ from functools import partial
 from pathlib import Path
 
 from kilocam.core import PieceFlag
-from kilocam.recording.object_store.catalogue.format import FileDescription, Identity, StoredFile
-from kilocam.recording.object_store.catalogue.outline import Run, merge_runs
 from kilocam.recording.log import FormatError
 from kilocam.recording.log.file_names import FileName
 from kilocam.recording.log.format import HEADER_MAX, RecordKind, unpack_header
@@ -16,6 +14,8 @@ from kilocam.recording.log.index import ROW_HAS_NO_GAP, CameraRow
 from kilocam.recording.log.maintain.rewrite import origin_of, read_contents
 from kilocam.recording.log.scan import read_at
 from kilocam.recording.log.sealed_file import SealedFile
+from kilocam.recording.object_store.catalogue.format import FileDescription, Identity, StoredFile
+from kilocam.recording.object_store.catalogue.outline import Run, merge_runs
 
 _STILL = int(PieceFlag.STILL)
 

@@ -13,9 +13,9 @@ from typing import Annotated, Literal, TypeVar
 from pydantic import AfterValidator, Field, TypeAdapter
 
 from kilocam.core import CameraKey
+from kilocam.recording.log.file_names import FileName, parse_name
 from kilocam.recording.object_store.catalogue.outline import Run, merge_runs
 from kilocam.recording.object_store.errors import CatalogueDamaged, CatalogueError
-from kilocam.recording.log.file_names import FileName, parse_name
 
 ROOTS, PAGES, FOOTAGE = "catalogue/machines/", "catalogue/pages/", "footage/"
 _MAX_UNPACKED_BYTES = 256 << 20

@@ -6,16 +6,16 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from kilocam.recording.log import FormatError
+from kilocam.recording.log.file_names import parse_name
+from kilocam.recording.log.format import HEADER_MIN, RecordKind, unpack_header
+from kilocam.recording.log.index import FOOTER_LENGTH, footer_of
 from kilocam.recording.object_store.bucket import Bucket, ObjectInfo
 from kilocam.recording.object_store.catalogue.describe import describe
 from kilocam.recording.object_store.catalogue.format import FileDescription
 from kilocam.recording.object_store.errors import ObjectMissing
 from kilocam.recording.object_store.excerpt import memory_file
 from kilocam.recording.object_store.parts import file_key, read_ranges
-from kilocam.recording.log import FormatError
-from kilocam.recording.log.file_names import parse_name
-from kilocam.recording.log.format import HEADER_MIN, RecordKind, unpack_header
-from kilocam.recording.log.index import FOOTER_LENGTH, footer_of
 
 _KEY = re.compile(r".*/(\d{12})-[0-9a-f]{6}(-tail)?_([^/]+\.kcw)(?:\.\d{3})?")
 _log = logging.getLogger(__name__)

@@ -29,7 +29,11 @@ from kilocam.recording.object_store.catalogue.format import (
     unpack_root,
 )
 from kilocam.recording.object_store.catalogue.heads import PageHeads
-from kilocam.recording.object_store.catalogue.rebuild import describe_stored_files, name_in_key, number_in_key
+from kilocam.recording.object_store.catalogue.rebuild import (
+    describe_stored_files,
+    name_in_key,
+    number_in_key,
+)
 from kilocam.recording.object_store.errors import (
     CatalogueDamaged,
     ObjectChanged,

@@ -10,8 +10,8 @@ from kilocam.analysis import (
     PoolOptions,
 )
 from kilocam.core import Clock, Window
-from kilocam.core.metrics import counts_by_label
 from kilocam.core.database import TenantDatabase
+from kilocam.core.metrics import counts_by_label
 from kilocam.events import BackfillQueue
 from kilocam.fleet import load_camera_rules
 from kilocam.run.roles.analyst.corrections import CorrectingWorkers, CorrectionCache

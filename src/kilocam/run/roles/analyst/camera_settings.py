@@ -10,8 +10,8 @@ from collections.abc import Mapping
 
 from kilocam.analysis import AnalysisSummary
 from kilocam.core import CameraKey
-from kilocam.core.failures import task_failure
 from kilocam.core.database import DatabaseError, TenantDatabase
+from kilocam.core.failures import task_failure
 from kilocam.events import OBJECT_LABELS, labels_of_class
 from kilocam.fleet import load_camera_classes, load_camera_weights
 

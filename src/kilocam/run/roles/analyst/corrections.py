@@ -9,11 +9,11 @@ from kilocam.analysis import TaskWorkers
 from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.core import CameraKey, Clock
+from kilocam.core.database import DatabaseError, TenantDatabase, Transaction, UnknownTenant
 from kilocam.core.failures import task_failure
 from kilocam.core.types.camera_rules import Ignore, ParcelArea
 from kilocam.core.types.corrections import IgnoredArea
 from kilocam.core.types.state_boxes import StateBox
-from kilocam.core.database import DatabaseError, TenantDatabase, Transaction, UnknownTenant
 from kilocam.events.corrections.store import load_corrections_version, load_event_corrections
 from kilocam.events.rules.track_rules import rule_labels
 from kilocam.events.state_boxes.store import load_boxes_version, load_state_boxes

@@ -47,8 +47,8 @@ from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.analysis.models.manifest import YOLOX_MODEL
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.analysis.workers.worker_pool import WorkerPool
-from kilocam.core.bus import Bus, BusError
 from kilocam.core import Clock
+from kilocam.core.bus import Bus, BusError
 from kilocam.core.failures import task_failure
 from kilocam.core.metrics import counts_by_label
 from kilocam.core.settings import AnalysisSettings

@@ -3,9 +3,9 @@
 from collections.abc import Iterable
 from functools import partial
 
-from kilocam.core.metrics import counts_by_label
 from kilocam.analysis.enrichments.audio.service import AudioService
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
+from kilocam.core.metrics import counts_by_label
 from kilocam.run.supervisor.role_process import RoleProcess
 
 

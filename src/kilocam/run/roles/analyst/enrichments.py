@@ -21,18 +21,6 @@ from kilocam.analysis import (
 )
 from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.detection.state_store import DetectionStateStore
-from kilocam.analysis.models.manifest import (
-    OCR_MODEL,
-    STRONG_MODEL,
-    is_installed,
-)
-from kilocam.analysis.models.speech_models import SpeechModelChoice
-from kilocam.core import CameraKey, Clock, Gap
-from kilocam.core.settings import Settings
-from kilocam.core.types.camera_rules import ParcelArea
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.core.types.state_boxes import StateBox
-from kilocam.core.database import TenantDatabase
 from kilocam.analysis.enrichments.audio.service import AudioService
 from kilocam.analysis.enrichments.captions.service import CaptionOptions, CaptionService
 from kilocam.analysis.enrichments.declaration import Enrichment, ErasedTimes
@@ -46,11 +34,23 @@ from kilocam.analysis.enrichments.strong_look.service import ObjectStorage, Stro
 from kilocam.analysis.enrichments.tags.service import TagService
 from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.analysis.enrichments.worker_turns import AlternatingPool, WorkerTurns
+from kilocam.analysis.models.manifest import (
+    OCR_MODEL,
+    STRONG_MODEL,
+    is_installed,
+)
+from kilocam.analysis.models.speech_models import SpeechModelChoice
+from kilocam.core import CameraKey, Clock, Gap
+from kilocam.core.database import TenantDatabase
+from kilocam.core.llm import llm_endpoint
+from kilocam.core.llm.client import LanguageModel
+from kilocam.core.settings import Settings
+from kilocam.core.types.camera_rules import ParcelArea
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.core.types.state_boxes import StateBox
 from kilocam.events import EnrichmentStore, SimilarityIndex, WindowWriter
 from kilocam.events.store.past_enrichments import PastAudioStore
 from kilocam.fleet import Keyring, load_camera_rules
-from kilocam.core.llm import llm_endpoint
-from kilocam.core.llm.client import LanguageModel
 from kilocam.run.roles.analyst.enrichment_switches import EnrichmentSwitches
 from kilocam.run.roles.analyst.faces import face_enrichment
 from kilocam.run.roles.analyst.parcels import parcel_enrichment

@@ -7,18 +7,18 @@ from functools import partial
 from pathlib import Path
 
 from kilocam.analysis import PieceSource, WorkerPool, models_directory
-from kilocam.analysis.models.manifest import is_installed
-from kilocam.core import CameraKey, Clock
-from kilocam.core.cache import Cache
-from kilocam.core.failures import TASK_FAILING, LastingFailure
-from kilocam.core.types.analysis_results import Contribution
-from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.faces import FACE_MODEL
-from kilocam.core.database import TenantDatabase
 from kilocam.analysis.enrichments.declaration import Enrichment
 from kilocam.analysis.enrichments.faces.matching import FaceGallery
 from kilocam.analysis.enrichments.faces.service import TITLE, FaceService
 from kilocam.analysis.enrichments.faces.types import FaceOutcome, FaceTask
+from kilocam.analysis.models.manifest import is_installed
+from kilocam.core import CameraKey, Clock
+from kilocam.core.cache import Cache
+from kilocam.core.database import TenantDatabase
+from kilocam.core.failures import TASK_FAILING, LastingFailure
+from kilocam.core.types.analysis_results import Contribution
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.faces import FACE_MODEL
 from kilocam.events.backfill.skipped_windows import load_objects
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import DocumentStore, Keyring

@@ -20,9 +20,11 @@ from kilocam.analysis.imports.types import ImportOutcome, ImportPart, ImportTask
 from kilocam.analysis.workers.worker_pool import WorkerPool
 from kilocam.core import CameraKey, Span, format_time, merge_spans, now_us
 from kilocam.core.background import cancel_tasks
+from kilocam.core.database import TenantDatabase, Transaction
+from kilocam.core.operations import Finished, NextStep, OperationRun, OperationStore
+from kilocam.core.operations.types import Values
 from kilocam.core.spans import uncovered_parts
 from kilocam.core.types.analysis_results import Contribution, ResultDeferred, SkippedWindow
-from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.events import OBJECT_LABELS, DisabledClassLog, enabled_labels
 from kilocam.events.backfill.import_orders import ImportAnalysisOrders
 from kilocam.events.backfill.skipped_windows import (
@@ -32,10 +34,8 @@ from kilocam.events.backfill.skipped_windows import (
     save_late_results,
 )
 from kilocam.events.imported_ranges import ImportedRanges
-from kilocam.fleet import load_camera_classes, load_camera_rules
-from kilocam.core.operations import Finished, NextStep, OperationRun, OperationStore
-from kilocam.core.operations.types import Values
 from kilocam.events.retention.erasures import list_erasures
+from kilocam.fleet import load_camera_classes, load_camera_rules
 from kilocam.run.roles.analyst.corrections import CorrectionCache
 from kilocam.run.roles.analyst.skipped_windows import SETTLED, late_results
 from kilocam.run.roles.analyst.stored_enrichments import StoredEnrichments

@@ -4,9 +4,9 @@ import logging
 from collections.abc import Sequence
 
 from kilocam.analysis.health.service import PictureHealthService
+from kilocam.core.database import TenantDatabase
 from kilocam.core.types.analysis_results import ResultRejected
 from kilocam.core.types.reported_events import FaultVerdict
-from kilocam.core.database import TenantDatabase
 from kilocam.events import CameraFaultStore, EventsNotFound, InvalidEventRequest
 from kilocam.fleet import FleetNotFound
 from kilocam.fleet.watched_cameras import load_watched_cameras

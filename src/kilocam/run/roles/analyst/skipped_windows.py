@@ -15,19 +15,19 @@ from kilocam.analysis.backfill.skipped_windows import LateAnalysis
 from kilocam.analysis.detection.pipeline import WindowFindings
 from kilocam.analysis.detection.tracking.tracked_object import LOST_STILL_US
 from kilocam.analysis.throttled_service import throttle
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
+from kilocam.core.bus import StreamPosition
+from kilocam.core.database import NoPartition, Row, TenantDatabase
+from kilocam.core.operations import Finished, NextStep, OperationRefused, OperationRun
 from kilocam.core.types.analysis_results import ResultDeferred
 from kilocam.core.types.stored_analysis import ChangedWindow, StoredAnalysis, StoredEvent
 from kilocam.core.units import HOUR_US
-from kilocam.core.database import NoPartition, Row, TenantDatabase
 from kilocam.events import OBJECT_LABELS, DisabledClassLog, enabled_labels
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.missing_windows import MAX_WAIT_US
 from kilocam.events.backfill.skipped_windows import load_objects, load_windows, save_late_results
 from kilocam.events.partitions import day_of, request_partitions
 from kilocam.fleet import load_camera_classes, load_camera_rules
-from kilocam.core.operations import Finished, NextStep, OperationRefused, OperationRun
 from kilocam.recording.log import Archive
 from kilocam.recording.log.gop_tracker import WINDOW_US
 from kilocam.run.roles.analyst.unoffered_windows import (

@@ -8,26 +8,36 @@ import asyncio
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager
 
-from kilocam.analysis.throttled_service import throttle
-from kilocam.core import CameraKey, Span
-from kilocam.core.cache import Cache
-from kilocam.core.spans import uncovered_parts
-from kilocam.core.types.camera_rules import touches_mask
-from kilocam.core.types.state_boxes import STALE_US, StateBox
-from kilocam.core.units import HOUR_US
-from kilocam.core.database import NoPartition, TenantDatabase, Transaction
 from kilocam.analysis.enrichments.enrichment_loop import EnrichmentLoop
 from kilocam.analysis.enrichments.replay import Replay
 from kilocam.analysis.enrichments.states.box_reader import BoxReader
 from kilocam.analysis.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.analysis.enrichments.states.footage_scan import FootageScan
 from kilocam.analysis.enrichments.states.service import MISSING_MODEL, StateService, find_problem
+from kilocam.analysis.throttled_service import throttle
+from kilocam.core import CameraKey, Span
+from kilocam.core.cache import Cache
+from kilocam.core.database import NoPartition, TenantDatabase, Transaction
+from kilocam.core.operations import (
+    Finished,
+    NextStep,
+    OperationFailed,
+    OperationRefused,
+    OperationRun,
+)
+from kilocam.core.spans import uncovered_parts
+from kilocam.core.types.camera_rules import touches_mask
+from kilocam.core.types.state_boxes import STALE_US, StateBox
+from kilocam.core.units import HOUR_US
 from kilocam.events.partitions import day_of, request_partitions
 from kilocam.events.state_boxes.store import StateBoxStore
-from kilocam.core.operations import Finished, NextStep, OperationFailed, OperationRefused, OperationRun
-from kilocam.recording.log import Archive
 from kilocam.events.visual_search.states.period_store import rewrite_history
-from kilocam.events.visual_search.states.periods import MAX_UNKNOWN_US, StatePeriod, is_state_history
+from kilocam.events.visual_search.states.periods import (
+    MAX_UNKNOWN_US,
+    StatePeriod,
+    is_state_history,
+)
+from kilocam.recording.log import Archive
 
 _MAX_READERS = 16
 

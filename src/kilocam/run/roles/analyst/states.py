@@ -5,18 +5,18 @@ from functools import partial
 from pathlib import Path
 
 from kilocam.analysis import ModelError, PieceSource, WorkerPool, load_manifest, models_directory
-from kilocam.analysis.models.manifest import is_installed
-from kilocam.core import CameraKey, Clock, Gap
-from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.core.types.state_boxes import StateBox
-from kilocam.core.database import TenantDatabase
 from kilocam.analysis.enrichments.declaration import Enrichment
 from kilocam.analysis.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.analysis.enrichments.states.service import StateService
-from kilocam.fleet import Keyring
+from kilocam.analysis.models.manifest import is_installed
+from kilocam.core import CameraKey, Clock, Gap
+from kilocam.core.database import TenantDatabase
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.core.types.state_boxes import StateBox
 from kilocam.events.visual_search.states.encrypted_examples import EncryptedStateBoxStore
 from kilocam.events.visual_search.states.period_store import StatePeriodStore
+from kilocam.fleet import Keyring
 
 STATES = "states"
 

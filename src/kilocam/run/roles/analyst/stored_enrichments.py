@@ -13,18 +13,18 @@ from functools import partial
 from typing import Any
 
 from kilocam.analysis.detection.tracking.tracked_object import LOST_STILL_US
-from kilocam.analysis.interfaces import AnalysisSummary
-from kilocam.analysis.types import has_supported_audio
-from kilocam.core import CameraKey, Span, merge_spans
-from kilocam.core.background import cancel_tasks
-from kilocam.core.types.stored_analysis import StoredAnalysis
-from kilocam.core.units import MINUTE_US
-from kilocam.core.database import TenantDatabase
 from kilocam.analysis.enrichments.audio.stored_audio import find_loud_parts, replay_audio
 from kilocam.analysis.enrichments.declaration import Feed, PastWindows
 from kilocam.analysis.enrichments.ocr.text_tracker import MAX_AGE_US, MAX_TEXTS
 from kilocam.analysis.enrichments.replay import Replay, ReplayState
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
+from kilocam.analysis.interfaces import AnalysisSummary
+from kilocam.analysis.types import has_supported_audio
+from kilocam.core import CameraKey, Span, merge_spans
+from kilocam.core.background import cancel_tasks
+from kilocam.core.database import TenantDatabase
+from kilocam.core.types.stored_analysis import StoredAnalysis
+from kilocam.core.units import MINUTE_US
 from kilocam.events.backfill.skipped_windows import load_objects
 from kilocam.events.store.past_enrichments import PastEnrichmentStore
 from kilocam.fleet.watched_cameras import load_enrichment_switches

@@ -162,7 +162,7 @@ def _load_importer(
 
 
 def main() -> None:
-    """`python -m kilocam.run.roles.analyst.worker KIND DETECTOR MODELS COUNT SOCKET... DATA_PATH...`.
+    """Its arguments are `KIND DETECTOR MODELS COUNT SOCKET... DATA_PATH...`.
 
     Without a data path, the file of an installation stands in place of the `COUNT` sockets.
     """

@@ -6,9 +6,12 @@ from contextlib import AsyncExitStack
 from dataclasses import dataclass, replace
 from functools import partial
 
-from kilocam.fleet.accounts import Credentials, OidcClient, Passkeys
 from kilocam.alerts.check_queue import CheckQueue
 from kilocam.alerts.checker import AlertChecker
+from kilocam.alerts.notifications import (
+    NotificationService,
+)
+from kilocam.alerts.outputs import OutputStatusReader
 from kilocam.api import ApiServices, Catalogue, HealthSources, make_app
 from kilocam.api.app import PROBLEMS, WebApp
 from kilocam.api.authentication import CallerAuthenticator
@@ -42,36 +45,32 @@ from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.problems import ProblemTranslator
-from kilocam.fleet.access.rate_limit import GuessLimit, RateLimit
-from kilocam.sites.regions.notification_feed import RegionFollower
 from kilocam.api.request_tracing import TracingMiddleware
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_hook import EventHookRoutes
 from kilocam.api.routes.event_stream import EventStreamRoutes
 from kilocam.api.routes.operation_socket import OperationSocket
+from kilocam.api.routes.region_route import mount_region_calls
 from kilocam.api.routes.share_links import ShareLinkRoutes
 from kilocam.api.routes.talk_websocket import TalkWebSocket
-from kilocam.api.routes.user_sign_in import UserSignInRoutes
-from kilocam.sites.calls.region_choice import narrow_to_region
-from kilocam.api.routes.region_route import mount_region_calls
 from kilocam.api.routes.tunnel_route import TunnelRoute
+from kilocam.api.routes.user_sign_in import UserSignInRoutes
+from kilocam.api.web import page_directory
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
+from kilocam.cameras.onvif.controls import CameraControls
 from kilocam.core.metrics import Metrics
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.events import Event
-from kilocam.recording.evidence import CaseExporter, ClipFiles, OperationFiles
 from kilocam.fleet import (
     AddressCipher,
     SiteCameras,
 )
+from kilocam.fleet.access.rate_limit import GuessLimit, RateLimit
+from kilocam.fleet.accounts import Credentials, OidcClient, Passkeys
 from kilocam.fleet.event_addresses import EventAddressStore
-from kilocam.cameras.ingest.tenant_networks import TenantNetworks
+from kilocam.recording.evidence import CaseExporter, ClipFiles, OperationFiles
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.model_manager import ModelManager
-from kilocam.alerts.notifications import (
-    NotificationService,
-)
-from kilocam.cameras.onvif.controls import CameraControls
-from kilocam.alerts.outputs import OutputStatusReader
 from kilocam.run.roles.api.camera_controls import open_camera_controls
 from kilocam.run.roles.api.camera_health import CameraHealthMonitor
 from kilocam.run.roles.api.endpoint_groups import (
@@ -89,7 +88,8 @@ from kilocam.run.roles.api.notifying import build_notifying
 from kilocam.run.roles.api.server import ApiServer, open_clip_files
 from kilocam.run.roles.api.stores import ApiStores, media_url_keys
 from kilocam.run.supervisor.status import read_readiness
-from kilocam.api.web import page_directory
+from kilocam.sites.calls.region_choice import narrow_to_region
+from kilocam.sites.regions.notification_feed import RegionFollower
 
 
 @dataclass(frozen=True, slots=True)

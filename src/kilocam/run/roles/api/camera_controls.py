@@ -2,13 +2,13 @@
 
 from contextlib import AsyncExitStack
 
-from kilocam.fleet.access.peers import ApiPeers
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
+from kilocam.cameras.onvif.controls import CameraControls
 from kilocam.core import CameraKey
 from kilocam.events import CameraFaultStore
+from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.control_leases import ControlLeases
-from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.run.installation.installation import Installation
-from kilocam.cameras.onvif.controls import CameraControls
 from kilocam.run.roles.api.stores import ApiStores
 
 

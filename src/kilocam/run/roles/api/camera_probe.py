@@ -7,18 +7,23 @@ from contextlib import asynccontextmanager
 from dataclasses import asdict
 from pathlib import Path
 
+from kilocam.analysis.sub_stream_finder import NoSubStream, SubStreamFinder
 from kilocam.api.endpoints.camera_setup.camera_setup import (
     FoundStreamsOut,
     ProbeOut,
     SubStreamOut,
     TrackOut,
 )
-from kilocam.cameras.setup.stream_finder import LoginRefused, StreamFinder, StreamPlayer, open_player
-from kilocam.analysis.sub_stream_finder import NoSubStream, SubStreamFinder
-from kilocam.core import GapCause, redact_camera_url
-from kilocam.fleet import Assignment, InvalidField
 from kilocam.cameras.ingest import CertificatePins, ConnectFailed, advise_on_track
 from kilocam.cameras.ingest.probe import CameraSample
+from kilocam.cameras.setup.stream_finder import (
+    LoginRefused,
+    StreamFinder,
+    StreamPlayer,
+    open_player,
+)
+from kilocam.core import GapCause, redact_camera_url
+from kilocam.fleet import Assignment, InvalidField
 from kilocam.recording.playback import first_picture
 
 PLAY_S = 5.0

@@ -2,15 +2,15 @@
 
 from functools import partial
 
+from kilocam.alerts.notifications.digest_mailer import DigestMailer
 from kilocam.api.endpoints.reports.digest import DigestEndpoints
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.core.settings import Settings
+from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.time_zone import load_time_zone
-from kilocam.alerts.notifications.digest_mailer import DigestMailer
-from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.run.roles.api.stores import ApiStores
+from kilocam.sites.calls.region_calls import Regions
 
 
 def regional_digest_mailer(settings: Settings, stores: ApiStores) -> DigestMailer:

@@ -22,15 +22,6 @@ from kilocam.analysis import (
     WorkerPool,
     load_manifest,
 )
-from kilocam.analysis.errors import WorkerStartError
-from kilocam.analysis.models.manifest import is_installed
-from kilocam.analysis.retry import read_footage
-from kilocam.core import CameraKey, Clock
-from kilocam.core.background import cancel_tasks
-from kilocam.core.cache import Cache
-from kilocam.core.failures import task_failure
-from kilocam.core.types.geometry import WHOLE_PICTURE, Box
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.analysis.enrichments.declaration import PICTURE_US, TIMEOUT_S
 from kilocam.analysis.enrichments.embeddings.image_model import is_joint_model
 from kilocam.analysis.enrichments.embeddings.types import (
@@ -40,6 +31,15 @@ from kilocam.analysis.enrichments.embeddings.types import (
 )
 from kilocam.analysis.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.analysis.enrichments.worker import enrichment_command
+from kilocam.analysis.errors import WorkerStartError
+from kilocam.analysis.models.manifest import is_installed
+from kilocam.analysis.retry import read_footage
+from kilocam.core import CameraKey, Clock
+from kilocam.core.background import cancel_tasks
+from kilocam.core.cache import Cache
+from kilocam.core.failures import task_failure
+from kilocam.core.types.geometry import WHOLE_PICTURE, Box
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.events import Event, EventsUnavailable, InvalidEventRequest
 
 _log = logging.getLogger(__name__)

@@ -8,6 +8,10 @@ from pathlib import Path
 from typing import Protocol, TypeVar
 
 from kilocam.alerts.checker import EventJudge
+from kilocam.alerts.notifications import (
+    NotificationService,
+)
+from kilocam.alerts.outputs import OutputStatusReader
 from kilocam.api import ApiServices, Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.endpoints.accounts.sign_in_links import SignInLinkEndpoints
@@ -52,27 +56,12 @@ from kilocam.api.endpoints.system.models import ModelEndpoints
 from kilocam.api.endpoints.system.operation_states import OperationStateEndpoints
 from kilocam.api.endpoints.system.privacy import PrivacyEndpoints
 from kilocam.api.endpoints.system.time_zone import TimeZoneEndpoints
-from kilocam.events.visibility.picture_checks import PictureChecks
 from kilocam.api.problems import ProblemTranslator
-from kilocam.sites.regions.object_paths import PathLookup
-from kilocam.sites.regions.questions.queries import SharedQueries
-from kilocam.sites.regions.sent_conditions import RegionConditions
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.setup.discovery import discover_cameras, own_networks
 from kilocam.core import SystemClock
 from kilocam.events import BackfillRequestStore, ReportedEventStore, RuleHitStore, SiteEventStore
 from kilocam.events.corrections.store import CorrectionStore
-from kilocam.fleet import (
-    AddressCipher,
-    SiteCameras,
-    load_camera_rules,
-)
-from kilocam.fleet.reports import Report, ReportReader
-from kilocam.cameras.ingest.tenant_networks import TenantNetworks
-from kilocam.run.installation.installation import Installation
-from kilocam.alerts.notifications import (
-    NotificationService,
-)
-from kilocam.alerts.outputs import OutputStatusReader
 from kilocam.events.reports.charts.service import ChartService
 from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.events.reports.review.service import ReviewService
@@ -81,6 +70,14 @@ from kilocam.events.reports.timeline.event_timeline import EventTimeline
 from kilocam.events.retention.rule_store import load_default_keep_us
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.events.retention.store_reports import StoreReport
+from kilocam.events.visibility.picture_checks import PictureChecks
+from kilocam.fleet import (
+    AddressCipher,
+    SiteCameras,
+    load_camera_rules,
+)
+from kilocam.fleet.reports import Report, ReportReader
+from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.camera_health import CameraHealthMonitor
 from kilocam.run.roles.api.camera_probe import PlayingProber
 from kilocam.run.roles.api.picture_searches import picture_searches
@@ -88,6 +85,9 @@ from kilocam.run.roles.api.question_answering import question_service
 from kilocam.run.roles.api.server import ApiServer, site_footage_receiver
 from kilocam.run.roles.api.state_boxes import state_box_endpoints
 from kilocam.run.roles.api.stores import ApiStores
+from kilocam.sites.regions.object_paths import PathLookup
+from kilocam.sites.regions.questions.queries import SharedQueries
+from kilocam.sites.regions.sent_conditions import RegionConditions
 
 _R = TypeVar("_R", bound=Report)
 

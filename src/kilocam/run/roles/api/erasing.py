@@ -1,18 +1,18 @@
 """Builds the endpoints that erase footage and all that was derived from it."""
 
+from kilocam.alerts.outputs import OutputStatusReader
 from kilocam.api.endpoints.erasure.erase import ErasureEndpoints
 from kilocam.api.endpoints.erasure.preview import LocalPreview
 from kilocam.api.endpoints.erasure.site_erasures import SiteErasures
 from kilocam.api.endpoints.erasure.steps import ErasureSteps
-from kilocam.sites.regions.event_lookup import EventLookup
 from kilocam.core.bus import Bus
-from kilocam.recording.evidence import ClipFiles
+from kilocam.events.retention.erased_rows.tables import RowEraser
 from kilocam.fleet import SiteCameras
 from kilocam.fleet.people.store import PeopleStore
+from kilocam.recording.evidence import ClipFiles
 from kilocam.run.installation.installation import Installation
-from kilocam.alerts.outputs import OutputStatusReader
-from kilocam.events.retention.erased_rows.tables import RowEraser
 from kilocam.run.roles.api.stores import ApiStores
+from kilocam.sites.regions.event_lookup import EventLookup
 
 
 def erasure_endpoints(

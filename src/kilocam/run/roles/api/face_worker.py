@@ -13,9 +13,20 @@ from kilocam.analysis import (
     WorkerError,
     WorkerPool,
 )
+from kilocam.analysis.enrichments.declaration import TIMEOUT_S
+from kilocam.analysis.enrichments.faces.person_pictures import (
+    FOLLOWING_US,
+    STILL_US,
+    best_boxes,
+    boxes_of_task,
+    with_neighbours,
+)
+from kilocam.analysis.enrichments.faces.types import FaceOutcome, FacePhotoTask, FaceTask
+from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.analysis.models.manifest import is_installed
 from kilocam.analysis.retry import read_footage
 from kilocam.core import CameraKey
+from kilocam.core.database import TenantDatabase
 from kilocam.core.languages import translatable, translate
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.camera_rules import Redactions
@@ -27,17 +38,6 @@ from kilocam.core.types.faces import (
     FaceSample,
 )
 from kilocam.core.units import SECOND_US
-from kilocam.core.database import TenantDatabase
-from kilocam.analysis.enrichments.declaration import TIMEOUT_S
-from kilocam.analysis.enrichments.faces.person_pictures import (
-    FOLLOWING_US,
-    STILL_US,
-    best_boxes,
-    boxes_of_task,
-    with_neighbours,
-)
-from kilocam.analysis.enrichments.faces.types import FaceOutcome, FacePhotoTask, FaceTask
-from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.events import Event, EventsUnavailable
 from kilocam.events.backfill.skipped_windows import load_objects
 

@@ -4,6 +4,12 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial
 
+from kilocam.alerts.notifications.problems.findings import (
+    Audience,
+    HealthFinding,
+)
+from kilocam.alerts.outputs import OutputStatus, OutputStatusReader, cursor_name
+from kilocam.alerts.outputs.stored_outputs import StoredOutput
 from kilocam.api.endpoints.cameras.cameras import CameraStatusSource
 from kilocam.api.endpoints.health.camera_checks import CameraChecks
 from kilocam.api.endpoints.health.camera_effort import list_efforts
@@ -15,20 +21,14 @@ from kilocam.api.endpoints.health.system_checks import SystemChecks
 from kilocam.api.endpoints.health.wall import WallEndpoints
 from kilocam.api.endpoints.system.model_catalogue import ModelSource
 from kilocam.core import Clock, SystemClock
-from kilocam.core.types.analysis_effort import EffortReports
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.shard_health import shard_problem
+from kilocam.core.types.analysis_effort import EffortReports
+from kilocam.events.retention.storage_reports import StorageReport
+from kilocam.events.retention.store_reports import StoreReport
 from kilocam.events.store.active_cameras import load_active_cameras
 from kilocam.fleet.reports import ReportReader
 from kilocam.run.installation.installation import Installation
-from kilocam.alerts.notifications.problems.findings import (
-    Audience,
-    HealthFinding,
-)
-from kilocam.alerts.outputs import OutputStatus, OutputStatusReader, cursor_name
-from kilocam.alerts.outputs.stored_outputs import StoredOutput
-from kilocam.events.retention.storage_reports import StorageReport
-from kilocam.events.retention.store_reports import StoreReport
 from kilocam.run.roles.api.machine_admin import MachineAdmin
 from kilocam.run.roles.api.notifying import Notifying
 from kilocam.run.roles.api.stores import ApiStores

@@ -10,7 +10,6 @@ from kilocam.api.endpoints.people.event_faces import EventFaces
 from kilocam.api.endpoints.people.face_settings import FaceSettingEndpoints
 from kilocam.api.endpoints.people.people import NameCopies, PeopleEndpoints
 from kilocam.api.endpoints.people.site_copies import PeopleStores, SitePeople
-from kilocam.sites.regions.event_lookup import EventLookup
 from kilocam.core import SystemClock
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import Keyring
@@ -18,6 +17,7 @@ from kilocam.fleet.people.store import PeopleStore
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.face_worker import face_worker
 from kilocam.run.roles.api.stores import ApiStores
+from kilocam.sites.regions.event_lookup import EventLookup
 
 
 async def people_endpoints(

@@ -6,9 +6,9 @@ from contextlib import suppress
 
 from kilocam import __version__
 from kilocam.core.bus import Bus, BusError, BusTarget
+from kilocam.events.retention.storage_reports import forget_reports
 from kilocam.fleet import FleetUnavailable
 from kilocam.fleet.documents import DocumentStore
-from kilocam.run.installation.installation import Installation
 from kilocam.fleet.machines import (
     MachineConflict,
     MachineNotFound,
@@ -19,7 +19,7 @@ from kilocam.fleet.machines import (
     OrderName,
     give_order,
 )
-from kilocam.events.retention.storage_reports import forget_reports
+from kilocam.run.installation.installation import Installation
 
 _CONNECT_S = 5.0
 _VISIBLE_S = 2.0

@@ -10,33 +10,32 @@ from dataclasses import replace
 import uvicorn
 from typing_extensions import override
 
-from kilocam.fleet.accounts.token_revocations import TokenRevoker
 from kilocam.api.access_log import log_only_warnings_on_terminal
 from kilocam.api.app import WebApp
 from kilocam.api.https.listener import HttpsListener
-from kilocam.events.visibility.mask_access import IncompleteMasks
-from kilocam.sites.regions.search_copies import drop_copies
 from kilocam.api.routes.tunnel_socket import serve_tunnel_socket
-from kilocam.core.bus import Bus
 from kilocam.core import CameraKey, ConfigError, now_us
+from kilocam.core.bus import Bus
+from kilocam.core.database import TenantDatabase
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.languages import use_language
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.database import TenantDatabase
 from kilocam.events import (
     ChangeNotifications,
     warm_up_search,
 )
-from kilocam.recording.evidence import report_stray_clips
+from kilocam.events.visibility.mask_access import IncompleteMasks
 from kilocam.fleet import (
     Fleet,
 )
+from kilocam.fleet.accounts.token_revocations import TokenRevoker
+from kilocam.media.codecs.hwaccel import DecoderSelector, try_devices
+from kilocam.recording.evidence import report_stray_clips
 from kilocam.run.installation.device_report_exchange import receive_device_reports
 from kilocam.run.installation.effort_exchange import receive_effort_reports
 from kilocam.run.installation.installation import API_NAME, Installation
 from kilocam.run.installation.machine_erasures import catch_up_with_erasures
 from kilocam.run.installation.message_schemas import create_bus
-from kilocam.media.codecs.hwaccel import DecoderSelector, try_devices
 from kilocam.run.roles.api.application import build_application
 from kilocam.run.roles.api.digest_mail import regional_digest_mailer
 from kilocam.run.roles.api.known_people import watch_central_link
@@ -44,6 +43,7 @@ from kilocam.run.roles.api.server import ApiServer, copy_remaining_clips
 from kilocam.run.roles.api.shared_state import SharedApiState
 from kilocam.run.roles.api.stores import ApiStores, open_stores
 from kilocam.run.supervisor.role_process import RoleProcess, freeze_garbage_collector
+from kilocam.sites.regions.search_copies import drop_copies
 
 _FINISH_S, _SHARED_FINISH_S = 5, 25
 """For running requests at a stop; longer if other servers take the new ones meanwhile."""

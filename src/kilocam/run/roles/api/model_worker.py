@@ -17,13 +17,13 @@ from pathlib import Path
 from typing import Generic
 
 from kilocam.analysis import ModelError, PoolOptions, WorkerError, WorkerPool, load_manifest
+from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.analysis.errors import AnalysisError, WorkerStartError
 from kilocam.analysis.models.manifest import is_installed
 from kilocam.analysis.workers.worker_pool import Outcome, Task
 from kilocam.core.background import in_background
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.network.stream_server import StreamServer
-from kilocam.analysis.enrichments.worker import enrichment_command
 
 _log = logging.getLogger(__name__)
 IDLE_S = 300.0

@@ -6,6 +6,16 @@ from functools import partial
 
 from kilocam.alerts.abilities import AbilityReader
 from kilocam.alerts.absence.evidence import CheckPicture, LocalEvidence
+from kilocam.alerts.notifications import (
+    Inbox,
+    NotificationSender,
+    NotificationService,
+    PushSender,
+)
+from kilocam.alerts.notifications.absences import CHECK_S
+from kilocam.alerts.notifications.apprise_services import ServiceSender
+from kilocam.alerts.notifications.problems.notifier import ProblemNotifier
+from kilocam.alerts.notifications.stored_rules import StoredRules
 from kilocam.alerts.past import PastMatcher
 from kilocam.analysis.models.manifest import (
     SOUND_MODEL,
@@ -20,48 +30,38 @@ from kilocam.api.endpoints.alerts.inbox import InboxEndpoints
 from kilocam.api.endpoints.alerts.notification_rules import NotificationRuleEndpoints
 from kilocam.api.endpoints.alerts.rule_actions import RuleActions
 from kilocam.api.problems import ProblemTranslator
-from kilocam.sites.regions.absence_evidence import RegionEvidence
-from kilocam.sites.regions.notification_feed import RegionFollower
-from kilocam.sites.regions.notified_events import NotifiedEvents
-from kilocam.sites.regions.object_paths import PathLookup
-from kilocam.sites.regions.sent_conditions import RegionConditions
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core.background import share_calls
+from kilocam.core.database.exclusive_work import ExclusiveLock
 from kilocam.core.types.analysis_results import SOUND
 from kilocam.core.types.faces import FACE_MODEL
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.known_names import KnownNames
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.core.database.exclusive_work import ExclusiveLock
 from kilocam.events import (
     BackfillRequestStore,
     CameraFaultStore,
     Event,
     RuleHitStore,
 )
+from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, PathStore
 from kilocam.fleet import (
     AddressCipher,
     Principal,
     load_camera_rules,
 )
 from kilocam.fleet.access.caller import Caller
-from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.run.installation.installation import Installation
-from kilocam.alerts.notifications import (
-    Inbox,
-    NotificationSender,
-    NotificationService,
-    PushSender,
-)
-from kilocam.alerts.notifications.absences import CHECK_S
-from kilocam.alerts.notifications.apprise_services import ServiceSender
-from kilocam.alerts.notifications.problems.notifier import ProblemNotifier
-from kilocam.alerts.notifications.stored_rules import StoredRules
-from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, PathStore
 from kilocam.run.roles.api.camera_health import CameraHealthMonitor
 from kilocam.run.roles.api.endpoint_groups import (
     EndpointGroup,
 )
 from kilocam.run.roles.api.stores import ApiStores
+from kilocam.sites.regions.absence_evidence import RegionEvidence
+from kilocam.sites.regions.notification_feed import RegionFollower
+from kilocam.sites.regions.notified_events import NotifiedEvents
+from kilocam.sites.regions.object_paths import PathLookup
+from kilocam.sites.regions.sent_conditions import RegionConditions
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,24 +6,24 @@ from contextlib import AsyncExitStack, asynccontextmanager
 
 from kilocam.alerts.check_queue import MAX_CHECK_S
 from kilocam.analysis import models_directory
-from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
-from kilocam.events.visibility.picture_checks import PictureChecks
-from kilocam.sites.regions.questions.queries import SharedQueries
-from kilocam.core import SystemClock
 from kilocam.analysis.enrichments.strong_look.crop_classifier import CropClassifier
-from kilocam.events import HybridSearch, SimilarityIndex
-from kilocam.run.installation.installation import Installation
+from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
+from kilocam.core import SystemClock
 from kilocam.core.llm import llm_endpoint
-from kilocam.run.roles.api.embedding_workers import EmbeddingWorkers, embedding_workers
-from kilocam.run.roles.api.stores import ApiStores
-from kilocam.run.roles.api.vision_socket import SharedVisionModel, share_vision_model
-from kilocam.run.roles.api.vision_worker import LocalVisionModel
+from kilocam.events import HybridSearch, SimilarityIndex
+from kilocam.events.visibility.picture_checks import PictureChecks
 from kilocam.events.visual_search.embeddings.description_search import DescriptionSearch
 from kilocam.events.visual_search.embeddings.nearest_vectors import NearestVectors
 from kilocam.events.visual_search.embeddings.on_demand import OnDemandEmbeddings
 from kilocam.events.visual_search.embeddings.same_object import SameObjectSearch
 from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
 from kilocam.events.visual_search.picture_checks.service import PictureCheckService
+from kilocam.run.installation.installation import Installation
+from kilocam.run.roles.api.embedding_workers import EmbeddingWorkers, embedding_workers
+from kilocam.run.roles.api.stores import ApiStores
+from kilocam.run.roles.api.vision_socket import SharedVisionModel, share_vision_model
+from kilocam.run.roles.api.vision_worker import LocalVisionModel
+from kilocam.sites.regions.questions.queries import SharedQueries
 
 _log = logging.getLogger(__name__)
 _ANSWER_S = 2.0

@@ -6,17 +6,17 @@ from dataclasses import dataclass, field
 
 from kilocam.api.draining import Drain
 from kilocam.api.endpoints.sites.sites import FootageReceiver
-from kilocam.fleet.access.peers import ApiPeers
-from kilocam.core.bus import Bus, PeerGroup
 from kilocam.core import RetryDelay, SystemClock
+from kilocam.core.bus import Bus, PeerGroup
+from kilocam.core.database import TenantDatabase
 from kilocam.core.types.analysis_effort import EffortReports
 from kilocam.core.types.device_reports import DeviceReports
-from kilocam.core.database import TenantDatabase
+from kilocam.events.retention.rule_file import RetentionRuleFile
+from kilocam.fleet.access.peers import ApiPeers
 from kilocam.recording.evidence import BucketClips, ClipCopies, ClipFiles, ClipStore, DatabaseClips
+from kilocam.recording.log import FootageImporter
 from kilocam.run.installation.archives import watch_machines
 from kilocam.run.installation.installation import Installation
-from kilocam.recording.log import FootageImporter
-from kilocam.events.retention.rule_file import RetentionRuleFile
 
 _STORE_TIMEOUT_S = 20.0
 _COPY_EVERY_S = 3600.0
@@ -47,7 +47,9 @@ def open_clip_files(installation: Installation, database: TenantDatabase) -> Cli
     """Kept clips go to the object store. Several servers use the database in its absence."""
     stores: list[ClipStore] = []
     if installation.settings.storage.cold:
-        from kilocam.recording.object_store import Bucket  # only installations with a store load its client
+        from kilocam.recording.object_store import (
+            Bucket,  # only installations with a store load its client
+        )
 
         storage = installation.settings.storage
         stores.append(BucketClips(Bucket.from_settings(storage, timeout_s=_STORE_TIMEOUT_S)))

@@ -12,11 +12,11 @@ from collections.abc import Callable, Mapping
 from contextlib import aclosing, suppress
 from dataclasses import dataclass
 
-from kilocam.fleet.accounts.revocations import Revocations
-from kilocam.fleet.access.peers import ApiPeers
-from kilocam.core.bus import Bus, BusError, KeyValueChange, KeyValueStore, RevisionConflict
 from kilocam.core import RetryDelay, now_us
+from kilocam.core.bus import Bus, BusError, KeyValueChange, KeyValueStore, RevisionConflict
 from kilocam.core.units import HOUR_US
+from kilocam.fleet.access.peers import ApiPeers
+from kilocam.fleet.accounts.revocations import Revocations
 
 _SHORT_S, _LONG_S = 2 * 3600, 32 * 86_400
 """How long the buckets keep entries: an hour and more beyond their end, for clocks that differ."""

@@ -7,10 +7,10 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from kilocam.fleet.accounts.token_revocations import forget_revoked_token
-from kilocam.fleet.access.peers import ApiPeers
-from kilocam.core.bus import Bus
 from kilocam.core import CameraKey
+from kilocam.core.bus import Bus
+from kilocam.fleet.access.peers import ApiPeers
+from kilocam.fleet.accounts.token_revocations import forget_revoked_token
 from kilocam.recording.evidence import ClipFiles
 from kilocam.run.installation.first_token import copy_first_token
 from kilocam.run.installation.installation import Installation

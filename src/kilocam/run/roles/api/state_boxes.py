@@ -4,9 +4,9 @@ from kilocam.api.catalogue import EndpointSet
 from kilocam.api.endpoints.states.boxes import StateBoxEndpoints
 from kilocam.api.endpoints.states.examples import StateExampleEndpoints
 from kilocam.api.endpoints.states.past import StatePastEndpoints
+from kilocam.events.visual_search.state_teaching.service import StateTeaching
 from kilocam.run.roles.api.embedding_workers import EmbeddingWorkers
 from kilocam.run.roles.api.stores import ApiStores
-from kilocam.events.visual_search.state_teaching.service import StateTeaching
 
 
 def state_box_endpoints(stores: ApiStores, workers: EmbeddingWorkers) -> list[EndpointSet]:

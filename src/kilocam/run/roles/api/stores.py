@@ -6,39 +6,39 @@ from dataclasses import dataclass
 
 from typing_extensions import override
 
-from kilocam.fleet.accounts import UserDirectory
-from kilocam.fleet.accounts.revocations import Revocations
-from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.alerts.matcher import Matcher
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import RedactionDetector, models_directory
 from kilocam.api.app import PROBLEMS
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.api.endpoints.events.event_classes import EventClasses
 from kilocam.api.endpoints.sites.sites import SiteCameraStatuses
 from kilocam.api.long_calls import LongCalls
-from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.api.problems import ProblemTranslator
-from kilocam.sites.regions.imported_times import ImportedTimes
-from kilocam.sites.regions.state_boxes import StateBoxLookup
-from kilocam.sites.calls.links import SiteLinks
-from kilocam.sites.calls.region_calls import Regions
-from kilocam.events.visibility.stream_choice import StreamChooser
 from kilocam.core.database import TenantDatabase
+from kilocam.core.operations import OperationStore, OperationWorker
 from kilocam.events import ChangeFeed, ChangeNotifications, EventQueries
 from kilocam.events.store.stored_classes import StoredClasses
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.mask_access import MaskAccess
+from kilocam.events.visibility.stream_choice import StreamChooser
+from kilocam.events.visual_search.states.encrypted_examples import EncryptedStateBoxStore
 from kilocam.fleet import AuditLog, Fleet, Keyring, KeyUse, load_zone_names
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.fleet.accounts.revocations import Revocations
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.fleet.linked_sites import SiteDirectory
+from kilocam.media.codecs.hwaccel import DecoderSelector
+from kilocam.recording.playback import MediaUrlKeys, Playback
+from kilocam.recording.playback.worker_threads import PlaybackLimits
 from kilocam.run.installation.archive_footage import ArchiveFootage
 from kilocam.run.installation.archives import open_archive, open_live_footage, watch_machines
 from kilocam.run.installation.camera_status_reader import CameraStatusReader
 from kilocam.run.installation.installation import API_NAME, Installation
-from kilocam.media.codecs.hwaccel import DecoderSelector
-from kilocam.core.operations import OperationStore, OperationWorker
-from kilocam.recording.playback import MediaUrlKeys, Playback
-from kilocam.recording.playback.worker_threads import PlaybackLimits
 from kilocam.run.roles.api.stream_reports import StreamReports
-from kilocam.events.visual_search.states.encrypted_examples import EncryptedStateBoxStore
+from kilocam.sites.calls.links import SiteLinks
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.imported_times import ImportedTimes
+from kilocam.sites.regions.state_boxes import StateBoxLookup
 
 
 class _Secrets(Mapping[str, bytes]):

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from kilocam.core.network.stream_server import StreamServer
+from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
 from kilocam.run.roles.api.model_worker import call_worker, share_worker
 from kilocam.run.roles.api.vision_worker import InstalledVisionModel
-from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
 
 
 class SharedVisionModel(InstalledVisionModel):

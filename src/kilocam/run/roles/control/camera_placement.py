@@ -11,13 +11,11 @@ import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 
-from kilocam.core.bus import Bus, BusError
 from kilocam.core import CameraKey, RetryDelay
-from kilocam.core.errors import skip_partial_outage
+from kilocam.core.bus import Bus, BusError
 from kilocam.core.database import has_other_keys
+from kilocam.core.errors import skip_partial_outage
 from kilocam.fleet import AddressCipher, CameraDetails, Fleet
-from kilocam.run.installation.assignment_file import AssignedCamera, camera_item
-from kilocam.run.installation.installation import Installation
 from kilocam.fleet.machines import (
     CAMERA_LISTS,
     LEASE_S,
@@ -31,6 +29,8 @@ from kilocam.fleet.machines import (
     make_plan,
 )
 from kilocam.fleet.machines.declared_cameras import DeclaredCameras, merge_declarations
+from kilocam.run.installation.assignment_file import AssignedCamera, camera_item
+from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.role_process import RoleProcess
 
 _PLAN_EVERY_S = 0.1

@@ -14,10 +14,10 @@ from contextlib import AsyncExitStack, suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from kilocam.core.bus import Bus
+from kilocam.alerts.notifications.digest_mailer import DigestMailer
+from kilocam.alerts.outputs.stored_outputs import load_announced_outputs, load_stored_outputs
 from kilocam.core import CameraKey, KilocamError, RetryDelay
-from kilocam.core.errors import skip_partial_outage
-from kilocam.core.failures import task_failure
+from kilocam.core.bus import Bus
 from kilocam.core.database import (
     ControlDatabase,
     DatabaseConflict,
@@ -25,7 +25,11 @@ from kilocam.core.database import (
     StatementTimeout,
     TenantDatabase,
 )
+from kilocam.core.errors import skip_partial_outage
+from kilocam.core.failures import task_failure
 from kilocam.events import WindowWriter
+from kilocam.events.reports.digest.daily_digest import DigestService
+from kilocam.events.retention.rule_file import RetentionRuleCopy
 from kilocam.events.store.parked_windows import deliver_parked_windows
 from kilocam.fleet import (
     DEFAULT_TENANT,
@@ -43,10 +47,6 @@ from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installati
 from kilocam.run.installation.local_assignments import LocalAssignments
 from kilocam.run.installation.machine_erasures import erasure_copy
 from kilocam.run.installation.message_schemas import create_bus
-from kilocam.alerts.notifications.digest_mailer import DigestMailer
-from kilocam.alerts.outputs.stored_outputs import load_announced_outputs, load_stored_outputs
-from kilocam.events.reports.digest.daily_digest import DigestService
-from kilocam.events.retention.rule_file import RetentionRuleCopy
 from kilocam.run.roles.control.shard_metrics import measure_shards
 from kilocam.run.roles.control.shard_work import ShardWork
 from kilocam.run.roles.control.tenant_operations import run_tenant_operations

@@ -7,10 +7,8 @@ from contextlib import suppress
 from functools import partial
 from itertools import takewhile
 
-from kilocam.core.bus import Bus
 from kilocam.core import RetryDelay, now_us
-from kilocam.core.failures import task_failure
-from kilocam.core.units import DAY_US
+from kilocam.core.bus import Bus
 from kilocam.core.database import (
     HOME,
     ControlDatabase,
@@ -21,6 +19,8 @@ from kilocam.core.database import (
     Shard,
     bootstrap,
 )
+from kilocam.core.failures import task_failure
+from kilocam.core.units import DAY_US
 from kilocam.events import (
     EVENTS_TOPIC,
     EventChange,
@@ -29,12 +29,12 @@ from kilocam.events import (
     create_partitions,
     create_requested_partitions,
 )
-from kilocam.events.store.change_numbers import follow_failovers
-from kilocam.run.installation.installation import Installation
-from kilocam.run.installation.message_schemas import event_subject
 from kilocam.events.retention.event_expiry import EventRetention
 from kilocam.events.retention.rule_file import RetentionRuleCopy
 from kilocam.events.retention.storage_reports import oldest_reported_footage
+from kilocam.events.store.change_numbers import follow_failovers
+from kilocam.run.installation.installation import Installation
+from kilocam.run.installation.message_schemas import event_subject
 
 _log = logging.getLogger(__name__)
 _CHECK_EVERY_S = 5.0

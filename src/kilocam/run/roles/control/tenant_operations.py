@@ -6,10 +6,10 @@ from functools import partial
 
 from kilocam.core import RetryDelay
 from kilocam.core.database import ControlDatabase, TenantDatabase
+from kilocam.core.operations import OperationStore, OperationWorker
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.tenant_moves import TenantMoves
 from kilocam.run.installation.installation import Installation
-from kilocam.core.operations import OperationStore, OperationWorker
 
 _log = logging.getLogger(__name__)
 
@@ -34,7 +34,9 @@ def delete_kept_clips(installation: Installation, tenant: str) -> None:
     for file in installation.data.evidence.glob(f"{tenant}.*"):
         file.unlink(missing_ok=True)
     if installation.settings.storage.cold:
-        from kilocam.recording.object_store import Bucket  # only installations with a store load its client
+        from kilocam.recording.object_store import (
+            Bucket,  # only installations with a store load its client
+        )
 
         bucket = Bucket.from_settings(installation.settings.storage)
         bucket.delete([each.key for each in bucket.list(f"kept/{tenant}/")])

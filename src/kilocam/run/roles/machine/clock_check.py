@@ -5,8 +5,8 @@ import math
 import time
 from collections.abc import Callable
 
-from kilocam.run.installation.corrected_clock import ClockCorrection
 from kilocam.fleet.machines import MAX_OFFSET_US, MachinesView, clock_offsets
+from kilocam.run.installation.corrected_clock import ClockCorrection
 
 _CONFIRM_S = 4.0
 """Offsets are inconsistent for a moment while a machine starts, or the queue changes its leader."""

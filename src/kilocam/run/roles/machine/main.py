@@ -15,18 +15,12 @@ from contextlib import suppress
 import psutil
 
 from kilocam import __version__
-from kilocam.core.bus import Bus, BusError, StreamPosition
 from kilocam.core import RetryDelay
+from kilocam.core.bus import Bus, BusError, StreamPosition
 from kilocam.core.failures import FailureReport
 from kilocam.core.files import read_text_or_empty, write_atomic
 from kilocam.core.machine_list import KnownMachine
 from kilocam.fleet import AddressCipher
-from kilocam.run.installation.corrected_clock import ClockCorrection
-from kilocam.run.installation.installation import Installation
-from kilocam.run.installation.local_machine import announced_address
-from kilocam.run.installation.machine_erasures import follow_erasures
-from kilocam.run.installation.machine_identity import remember_declared
-from kilocam.run.installation.message_schemas import create_bus
 from kilocam.fleet.machines import (
     RENEW_S,
     Declaration,
@@ -39,6 +33,12 @@ from kilocam.fleet.machines import (
 )
 from kilocam.fleet.machines.declared_cameras import key_of, make_declaration
 from kilocam.recording.log import BootTimeClock
+from kilocam.run.installation.corrected_clock import ClockCorrection
+from kilocam.run.installation.installation import Installation
+from kilocam.run.installation.local_machine import announced_address
+from kilocam.run.installation.machine_erasures import follow_erasures
+from kilocam.run.installation.machine_identity import remember_declared
+from kilocam.run.installation.message_schemas import create_bus
 from kilocam.run.roles.machine.clock_check import ClockCheck
 from kilocam.run.roles.machine.overview import MachineOverview
 from kilocam.run.roles.machine.recording import MachineRecording, RecordingState

@@ -7,10 +7,10 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from kilocam.fleet import AddressCipher
+from kilocam.fleet.machines import ListedCamera, PlacementPlan
 from kilocam.run.installation.assignment_file import AssignedCamera, declared_camera, read_camera
 from kilocam.run.installation.installation import RECORDER_NAME, Installation
 from kilocam.run.installation.local_assignments import LocalAssignments, recorded_elsewhere
-from kilocam.fleet.machines import ListedCamera, PlacementPlan
 from kilocam.run.supervisor.status import read_readiness
 
 _NO_PACKETS_S = 6.0

@@ -8,16 +8,8 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any, TypeAlias
 
-from kilocam.core.bus import Bus
-from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay
-from kilocam.core.failures import LastingFailure
-from kilocam.core.types.card_fills import CardReport
-from kilocam.core.types.device_reports import DeviceReport
 from kilocam.cameras.ingest import CertificatePins
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
-from kilocam.run.installation.assignment_file import AssignedCamera, share_places
-from kilocam.run.installation.device_report_exchange import DeviceReportSender
-from kilocam.run.installation.installation import Installation
 from kilocam.cameras.onvif import (
     MediaProfile,
     OnvifAnswerError,
@@ -30,6 +22,14 @@ from kilocam.cameras.onvif.channel_filter import ChannelFilter
 from kilocam.cameras.onvif.detection_joiner import DetectionJoiner
 from kilocam.cameras.onvif.profiles import read_profiles
 from kilocam.cameras.onvif.subscription import PullPoint, SubscriptionBackoff
+from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay
+from kilocam.core.bus import Bus
+from kilocam.core.failures import LastingFailure
+from kilocam.core.types.card_fills import CardReport
+from kilocam.core.types.device_reports import DeviceReport
+from kilocam.run.installation.assignment_file import AssignedCamera, share_places
+from kilocam.run.installation.device_report_exchange import DeviceReportSender
+from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.onvif.event_writer import CameraEventWriter
 from kilocam.run.supervisor.role_process import RoleProcess
 

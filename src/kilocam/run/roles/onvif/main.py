@@ -7,11 +7,11 @@ nor database to start, and no other process waits for it.
 import asyncio
 from contextlib import AsyncExitStack, suppress
 
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import Clock, KilocamError, SystemClock
 from kilocam.core.database import TenantDatabase
 from kilocam.events import CameraFaultStore, ReportedEventStore
 from kilocam.fleet.control_leases import ControlLeases
-from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.run.installation.assignment_file import POLL_S
 from kilocam.run.installation.corrected_clock import ClockCorrection, CorrectedClock
 from kilocam.run.installation.device_report_exchange import DeviceReportSender

@@ -4,10 +4,10 @@ import asyncio
 import logging
 from contextlib import suppress
 
-from kilocam.core import KilocamError
-from kilocam.fleet.control_leases import ControlLeases
 from kilocam.cameras.onvif import MediaProfile, OnvifUnsupportedError
 from kilocam.cameras.onvif.ptz import open_head
+from kilocam.core import KilocamError
+from kilocam.fleet.control_leases import ControlLeases
 from kilocam.run.roles.onvif.cameras import OnvifCamera
 
 GRACE_S = 1.0

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from types import MappingProxyType
 
+from kilocam.cameras.ingest import CameraStatus
 from kilocam.core import CameraKey
 from kilocam.core.status_file import StatusFile
-from kilocam.cameras.ingest import CameraStatus
 from kilocam.run.roles.recorder.recorded_cameras import SubStreamStatus
 
 WRITE_EVERY_S = 2.0

@@ -14,6 +14,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 
+from kilocam.cameras.ingest import CameraStatus
 from kilocam.core import CameraKey, KilocamError, RetryDelay, now_us
 from kilocam.core.background import in_background, start_in_thread
 from kilocam.core.child_process import start_process
@@ -21,15 +22,18 @@ from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.metrics import ReadLabelled
 from kilocam.core.status_file import StatusFile
 from kilocam.core.types.sub_streams import camera_of, is_sub_stream
-from kilocam.cameras.ingest import CameraStatus
-from kilocam.run.installation.assignment_file import AssignedCamera
-from kilocam.run.installation.installation import Installation
+from kilocam.events.retention.report_builder import (
+    StorageReporter,
+    ThinningStatus,
+    read_thinning_status,
+)
+from kilocam.events.retention.rule_file import MachineRules, RetentionRuleFile
+from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.recording.log import LogWriter, StorageUsage
 from kilocam.recording.log.disk_identity import hidden_footage_problem
 from kilocam.recording.log.erase.checked_files import CheckedFiles
-from kilocam.events.retention.report_builder import StorageReporter, ThinningStatus, read_thinning_status
-from kilocam.events.retention.rule_file import MachineRules, RetentionRuleFile
-from kilocam.events.retention.storage_reports import StorageReport
+from kilocam.run.installation.assignment_file import AssignedCamera
+from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.role_process import RoleProcess
 
 _FOLLOW_EVERY_S = 1.0

@@ -18,14 +18,14 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol
 
-from kilocam.core.bus import Bus, BusError, BusUnavailable
 from kilocam.core import GopRef, GopRefs, now_us
+from kilocam.core.bus import Bus, BusError, BusUnavailable
 from kilocam.core.failures import task_failure
 from kilocam.core.ids import PARTITIONS
 from kilocam.core.status_file import StatusFile
 from kilocam.core.units import HOUR_US
-from kilocam.run.installation.message_schemas import gop_subject, gops_message_id
 from kilocam.recording.log import NO_KEYS, LogPosition, LogStatus, RecordCipher, replay
+from kilocam.run.installation.message_schemas import gop_subject, gops_message_id
 from kilocam.run.roles.recorder.published_windows import trace_published
 from kilocam.run.roles.recorder.window_selector import SILENT_US, WindowSelector
 

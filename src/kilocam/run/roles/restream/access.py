@@ -7,8 +7,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Generic, TypeVar
 
-from kilocam.events.visibility.mask_access import MaskAccess
-from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.core import SITE_SCHEME, CameraKey, SystemClock, now_us, url_scheme
 from kilocam.core.background import cancel_tasks
 from kilocam.core.cache import Cache
@@ -16,6 +14,7 @@ from kilocam.core.token_bucket import TokenBucket
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.reported_status import IMPORTED_REASON, ReportedCameraStatus
 from kilocam.core.units import HOUR_US, SECOND_US
+from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet import (
     AuditLog,
     Fleet,
@@ -27,6 +26,7 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.tokens import hash_secret
 from kilocam.run.roles.restream.addresses import StreamAddress
 

@@ -11,6 +11,16 @@ from typing import Protocol
 from kilocam.core import KilocamError
 from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.fleet.access.problem import Problem
+from kilocam.media.rtsp import (
+    NEED_DATA,
+    AccessRequested,
+    Description,
+    MessageLimits,
+    PlayRequested,
+    RemoteProtocolError,
+    RtspServer,
+    ServerTransports,
+)
 from kilocam.run.roles.restream.access import RestreamAccess, StreamGrant
 from kilocam.run.roles.restream.addresses import StreamAddress, parse_stream_address
 from kilocam.run.roles.restream.streams import (
@@ -22,16 +32,6 @@ from kilocam.run.roles.restream.streams import (
     StreamClient,
 )
 from kilocam.run.roles.restream.udp import UdpSender
-from kilocam.media.rtsp import (
-    NEED_DATA,
-    AccessRequested,
-    Description,
-    MessageLimits,
-    PlayRequested,
-    RemoteProtocolError,
-    RtspServer,
-    ServerTransports,
-)
 
 AUTHENTICATE_S = 10.0
 """Time for a new connection to show a valid token."""

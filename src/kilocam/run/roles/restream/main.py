@@ -4,11 +4,11 @@ import asyncio
 from collections.abc import Sequence
 from contextlib import AsyncExitStack
 
-from kilocam.fleet.accounts.token_revocations import follow_revoked_tokens
 from kilocam.api.https.listener import HttpsListener
-from kilocam.core.metrics import counts_by_label
 from kilocam.core.database import PoolLimits, TenantDatabase
+from kilocam.core.metrics import counts_by_label
 from kilocam.fleet import AuditLog, Fleet
+from kilocam.fleet.accounts.token_revocations import follow_revoked_tokens
 from kilocam.run.installation.archives import open_archive, open_live_footage, watch_machines
 from kilocam.run.installation.camera_status_reader import CameraStatusReader
 from kilocam.run.installation.installation import Installation

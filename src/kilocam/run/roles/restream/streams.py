@@ -17,10 +17,10 @@ from kilocam.core import CameraKey, CameraSession, KilocamError, Piece, url_sche
 from kilocam.core.background import cancel_tasks
 from kilocam.core.units import SECOND_US
 from kilocam.fleet.access.problem import Problem
+from kilocam.media.rtsp import ChannelMap, RelayedMedia, map_channels
 from kilocam.recording.footage_server import FollowPieces
 from kilocam.recording.log import Archive
 from kilocam.run.roles.restream.recorded_gop import read_recorded_gop
-from kilocam.media.rtsp import ChannelMap, RelayedMedia, map_channels
 
 MAX_STREAMS = 128
 """Half of a recorder's connections; live view and analysis need the others."""

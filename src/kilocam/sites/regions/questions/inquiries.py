@@ -11,8 +11,6 @@ from typing import Any, Literal, TypeVar
 
 from pydantic_core import to_json
 
-from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.core import KilocamError
 from kilocam.core.background import cancel_tasks
 from kilocam.core.languages import translate
@@ -21,6 +19,8 @@ from kilocam.core.types.zone_name import ZoneName
 from kilocam.fleet import Fleet
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.rules import CameraZone
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import CENTRAL, Regions
 
 _LATE_S = 0.6
 _AUDITED_FIELDS = {"search": "query", "ask": "question", "get_route": "id"}

@@ -17,13 +17,6 @@ from zoneinfo import ZoneInfo
 from pydantic import Field
 from typing_extensions import override
 
-from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
-from kilocam.sites.regions.camera_split import CameraSplit, split_cameras
-from kilocam.sites.regions.event_list import refuse_unread_plates, without_names
-from kilocam.sites.regions.event_lookup import EventLookup, RegionEvent
-from kilocam.sites.regions.pages import PageOrder, SortKey, merge_pages, page_start
-from kilocam.sites.regions.questions.inquiries import Inquiries, Inquiry
-from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.core import KilocamError
 from kilocam.events import EventQueries, Facets, QueryContext
 from kilocam.events.search.event_search import (
@@ -47,8 +40,15 @@ from kilocam.events.types import (
     ResultPage,
     SearchMatch,
 )
+from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
 from kilocam.fleet import Fleet
 from kilocam.fleet.access.caller import Caller
+from kilocam.sites.calls.region_calls import CENTRAL, Regions
+from kilocam.sites.regions.camera_split import CameraSplit, split_cameras
+from kilocam.sites.regions.event_list import refuse_unread_plates, without_names
+from kilocam.sites.regions.event_lookup import EventLookup, RegionEvent
+from kilocam.sites.regions.pages import PageOrder, SortKey, merge_pages, page_start
+from kilocam.sites.regions.questions.inquiries import Inquiries, Inquiry
 
 LONGEST_COMPARISON_S = 90.0
 """For a region to load its model, and to wait for embeddings."""

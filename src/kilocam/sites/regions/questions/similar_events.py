@@ -10,10 +10,6 @@ from typing import Annotated
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.sites.regions.questions.inquiries import Inquiry, join_problems
-from kilocam.sites.regions.questions.queries import LONGEST_COMPARISON_S, SharedQueries
-from kilocam.sites.calls.region_calls import CENTRAL
 from kilocam.core.types.geometry import Box
 from kilocam.events import EncodeImage, Event, EventFilter, SimilarEvent, SimilarityIndex
 from kilocam.events.errors import (
@@ -23,16 +19,20 @@ from kilocam.events.errors import (
     NoVectorSupport,
 )
 from kilocam.events.search.merging import merge_progress, merge_similar
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
-from kilocam.fleet.documents import DocumentStore
-from kilocam.fleet.privacy import load_privacy_switches
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visual_search.embeddings.same_object import (
     Appearance,
     SameObjects,
     SameObjectSearch,
     candidate_filter,
 )
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.documents import DocumentStore
+from kilocam.fleet.privacy import load_privacy_switches
+from kilocam.sites.calls.region_calls import CENTRAL
+from kilocam.sites.regions.questions.inquiries import Inquiry, join_problems
+from kilocam.sites.regions.questions.queries import LONGEST_COMPARISON_S, SharedQueries
 
 _SWITCHED_OFF = (
     "following people and vehicles is switched off; "

@@ -9,15 +9,15 @@ from testlib.encoded_audio import T0, Scene, sounding
 from testlib.made_sounds import RATE, bang, beeps, in_room, shattering, wail
 
 from kilocam.analysis import WorkerPool
+from kilocam.analysis.enrichments.audio.sound_recognition import SoundRecogniser
+from kilocam.analysis.enrichments.audio.types import AudioTask
+from kilocam.analysis.enrichments.worker import enrichment_command
+from kilocam.analysis.model_catalogue.trial import known_speech
 from kilocam.analysis.models.manifest import SOUND_MODEL, load_model, models_directory
 from kilocam.analysis.workers.worker_pool import PoolOptions
 from kilocam.cli.bench.sight.sounds import listen_in_turns, pass_g711
 from kilocam.core import CameraKey
 from kilocam.core.types.sounds import expand_sounds
-from kilocam.analysis.enrichments.audio.sound_recognition import SoundRecogniser
-from kilocam.analysis.enrichments.audio.types import AudioTask
-from kilocam.analysis.enrichments.worker import enrichment_command
-from kilocam.analysis.model_catalogue.trial import known_speech
 
 pytestmark = pytest.mark.needs("yamnet")
 S = 1_000_000

@@ -9,12 +9,17 @@ from typing import Literal
 
 import numpy as np
 import pytest
+from numpy.typing import NDArray
 from testlib.audio_samples import encode_sound, silence
 from testlib.encoded_audio import T0, Scene, sounding
 from testlib.large_models import link_model
-from numpy.typing import NDArray
 
+from kilocam.analysis.enrichments.audio import speech_recognition
+from kilocam.analysis.enrichments.audio.speech_recognition import Transcriber
+from kilocam.analysis.enrichments.audio.types import AudioOutcome, AudioTask, Transcript
+from kilocam.analysis.enrichments.audio.whisper_model import WhisperRecogniser
 from kilocam.analysis.errors import ModelError
+from kilocam.analysis.model_catalogue.trial import known_speech
 from kilocam.analysis.models.manifest import (
     SPEECH_MODEL,
     cache_directory,
@@ -22,12 +27,7 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.core import CameraKey
-from kilocam.analysis.enrichments.audio import speech_recognition
-from kilocam.analysis.enrichments.audio.speech_recognition import Transcriber
-from kilocam.analysis.enrichments.audio.types import AudioOutcome, AudioTask, Transcript
-from kilocam.analysis.enrichments.audio.whisper_model import WhisperRecogniser
 from kilocam.media.codecs import decode_audio_file
-from kilocam.analysis.model_catalogue.trial import known_speech
 
 S = 1_000_000
 YARD = CameraKey("default", "yard")

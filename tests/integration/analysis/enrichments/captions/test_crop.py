@@ -9,10 +9,10 @@ from PIL import Image
 from tests.fakes.encoded_footage import T0, Recording, encode, record
 
 from kilocam.analysis import PoolOptions, WorkerPool, models_directory
-from kilocam.analysis.errors import FootageError
-from kilocam.core.types.geometry import MIN_SHOWN_SHARE, Box, expand_box
 from kilocam.analysis.enrichments.captions.crop import CropTask
 from kilocam.analysis.enrichments.worker import enrichment_command
+from kilocam.analysis.errors import FootageError
+from kilocam.core.types.geometry import MIN_SHOWN_SHARE, Box, expand_box
 
 BLUE, RED, GREY = (0, 0, 255), (255, 0, 0), (127, 127, 127)
 TENTH_US = 100_000

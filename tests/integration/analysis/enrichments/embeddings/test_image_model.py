@@ -12,7 +12,18 @@ from numpy.typing import NDArray
 from onnx import TensorProto, helper, numpy_helper
 from tests.fakes.encoded_footage import RATE, T0, Recording, encode, pictures_of, record
 
+from kilocam.analysis.enrichments.embeddings.image_model import (
+    ObjectEmbedder,
+    check_embedding_model,
+    crop,
+)
+from kilocam.analysis.enrichments.embeddings.types import ObjectEmbeddingTask
 from kilocam.analysis.errors import FootageError, ModelError
+from kilocam.analysis.model_catalogue.conversion.embedding_model import (
+    embedding_network,
+    read_scales,
+)
+from kilocam.analysis.model_catalogue.conversion.tfjs_to_onnx import arrays_digest
 from kilocam.analysis.models.manifest import (
     EMBEDDING_MODEL,
     EMBEDDING_RUNTIME,
@@ -25,10 +36,6 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core.types.geometry import Box
-from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder, check_embedding_model, crop
-from kilocam.analysis.enrichments.embeddings.types import ObjectEmbeddingTask
-from kilocam.analysis.model_catalogue.conversion.embedding_model import embedding_network, read_scales
-from kilocam.analysis.model_catalogue.conversion.tfjs_to_onnx import arrays_digest
 
 S = 1_000_000
 LABELS = Path(__file__).parents[5] / "bench" / "labels" / "campus.json"

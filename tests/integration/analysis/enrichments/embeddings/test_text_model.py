@@ -11,11 +11,11 @@ import pytest
 from tests.fakes.text_image_model import DIMENSIONS, install_joint_model
 
 from kilocam.analysis import ModelError, PoolOptions, WorkerPool
-from kilocam.analysis.models.manifest import Model, ModelManifest, load_model
 from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder
 from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.enrichments.worker import enrichment_command
+from kilocam.analysis.models.manifest import Model, ModelManifest, load_model
 
 RED, BLUE = (220, 20, 30), (10, 30, 200)
 

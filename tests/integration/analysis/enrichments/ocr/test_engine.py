@@ -15,15 +15,15 @@ from tests.fakes.encoded_footage import T0, Recording, encode, pictures_of, reco
 from tests.fakes.enrichments import runner_of
 
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH
+from kilocam.analysis.enrichments.ocr.engine import OcrEngine
+from kilocam.analysis.enrichments.ocr.service import OcrService
+from kilocam.analysis.enrichments.ocr.types import OcrTask
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.models.manifest import OCR_MODEL, load_model, models_directory
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core import SystemClock, Window
 from kilocam.core.types.geometry import WHOLE_PICTURE
-from kilocam.analysis.enrichments.ocr.engine import OcrEngine
-from kilocam.analysis.enrichments.ocr.service import OcrService
-from kilocam.analysis.enrichments.ocr.types import OcrTask
 
 S = 1_000_000
 

@@ -5,13 +5,10 @@ from collections.abc import Callable
 
 import numpy as np
 import pytest
-from testlib.large_models import large_models_directory
 from PIL import Image, ImageDraw, ImageFilter
+from testlib.large_models import large_models_directory
 from tests.fakes.siglip import MemoisedSiglip
 
-from kilocam.analysis.models.manifest import STRONG_MODEL, load_model
-from kilocam.analysis.picture_reader import StoredPicture
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.enrichments.strong_look.class_votes import ClassVotes, detector_opinion
@@ -21,8 +18,11 @@ from kilocam.analysis.enrichments.strong_look.crop_classifier import (
     class_vector,
 )
 from kilocam.analysis.enrichments.strong_look.engine import StrongLookEngine
-from kilocam.media.codecs import decode_image
 from kilocam.analysis.model_catalogue.trial import known_picture
+from kilocam.analysis.models.manifest import STRONG_MODEL, load_model
+from kilocam.analysis.picture_reader import StoredPicture
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.media.codecs import decode_image
 
 WIDTH, HEIGHT = 640, 360
 BOX = (250 / WIDTH, 100 / HEIGHT, 140 / WIDTH, 160 / HEIGHT)

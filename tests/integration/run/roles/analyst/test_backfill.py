@@ -26,9 +26,10 @@ from kilocam.analysis import (
 )
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask, DetectionState
 from kilocam.analysis.models.manifest import DETECTOR_MODEL, load_manifest
-from kilocam.core.bus import StreamPosition
 from kilocam.core import Window
+from kilocam.core.bus import StreamPosition
 from kilocam.core.database import ControlDatabase, TenantDatabase
+from kilocam.core.operations import OperationState
 from kilocam.events import (
     OBJECT_LABELS,
     BackfillQueue,
@@ -39,7 +40,6 @@ from kilocam.events import (
     EventQueries,
 )
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.core.operations import OperationState
 from kilocam.run.roles.analyst.main import LiveResultStorage
 from kilocam.run.roles.analyst.worker import analysis_worker_command
 

@@ -12,9 +12,9 @@ import psutil
 import pytest
 import pytest_asyncio
 from av.video.frame import VideoFrame
+from PIL import Image
 from testlib.clock import FakeClock
 from testlib.postgres import PostgresServer
-from PIL import Image
 from tests.fakes.database_templates import create_footage_days, filled_installation
 from tests.fakes.encoded_footage import T0, Recording, encode, record
 from tests.fakes.enrichments import analyst_enrichments
@@ -28,12 +28,12 @@ from kilocam.analysis import (
     WindowResult,
     event_id,
 )
-from kilocam.analysis.pictures import StoredPieces
-from kilocam.core.bus import StreamPosition
-from kilocam.core import CameraKey, Window
-from kilocam.core.settings import LlmSettings, Settings
-from kilocam.core.database import TenantDatabase
 from kilocam.analysis.enrichments.captions.service import CaptionService
+from kilocam.analysis.pictures import StoredPieces
+from kilocam.core import CameraKey, Window
+from kilocam.core.bus import StreamPosition
+from kilocam.core.database import TenantDatabase
+from kilocam.core.settings import LlmSettings, Settings
 from kilocam.events import (
     Event,
     EventFilter,

@@ -9,8 +9,9 @@ from tests.integration.run.roles.analyst.test_backfill import Dying, S, env
 
 from kilocam.analysis import PIPELINE_VERSION, BackfillService
 from kilocam.analysis.backfill.service import BackfillOptions
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Span, Window
+from kilocam.core.bus import StreamPosition
+from kilocam.core.operations import NewOperation, OperationKind, OperationStore, OperationWorker
 from kilocam.core.types.analysis_results import SkippedWindow, SkipReason
 from kilocam.core.units import DAY_US
 from kilocam.events import (
@@ -20,11 +21,10 @@ from kilocam.events import (
     EventQueries,
     WindowWriter,
 )
+from kilocam.events.reports.timeline.event_timeline import EventTimeline
 from kilocam.events.store import window_pictures
 from kilocam.events.store.partition_maintenance import PartitionMaintenance
-from kilocam.core.operations import NewOperation, OperationKind, OperationStore, OperationWorker
 from kilocam.recording.log import Archive
-from kilocam.events.reports.timeline.event_timeline import EventTimeline
 from kilocam.run.roles.analyst.skipped_windows import SkippedWindowAnalysis
 
 __all__ = ["env"]

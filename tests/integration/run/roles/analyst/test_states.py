@@ -16,34 +16,37 @@ from tests.fakes.enrichments import runner_of
 from tests.fakes.siglip import MemoisedSiglip
 
 from kilocam.analysis import PIPELINE_VERSION, WindowResult, cache_directory
+from kilocam.analysis.enrichments.lasting_changes.stored_pictures import (
+    GreyPictureTask,
+    reduce_key_frame,
+)
+from kilocam.analysis.enrichments.states.engine import BoxViewer, BoxViewTask
+from kilocam.analysis.enrichments.states.service import StateService
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.picture_reader import PictureReader
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, Window
+from kilocam.core.bus import StreamPosition
 from kilocam.core.failures import current_failures, task_failure
 from kilocam.core.ids import make_timed_id
+from kilocam.core.operations import NewOperation, OperationKind, OperationStore, OperationWorker
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.core.types.state_boxes import HISTORY_KIND, BoxState, StateExample, StateWords
-from kilocam.analysis.enrichments.lasting_changes.stored_pictures import GreyPictureTask, reduce_key_frame
-from kilocam.analysis.enrichments.states.engine import BoxViewer, BoxViewTask
-from kilocam.analysis.enrichments.states.service import StateService
 from kilocam.events import (
     CameraFaultStore,
     EventFilter,
     EventQueries,
     WindowWriter,
 )
-from kilocam.fleet import Keyring
-from kilocam.run.installation.archive_footage import ArchiveFootage
-from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.core.operations import NewOperation, OperationKind, OperationStore, OperationWorker
-from kilocam.recording.log import Archive
-from kilocam.run.roles.analyst.corrections import CorrectionCache
-from kilocam.run.roles.analyst.state_history import StateHistory
 from kilocam.events.visual_search.states.encrypted_examples import EncryptedStateBoxStore
 from kilocam.events.visual_search.states.period_store import StatePeriodStore
 from kilocam.events.visual_search.states.periods import is_state_change, is_state_history
+from kilocam.fleet import Keyring
+from kilocam.recording.log import Archive
+from kilocam.run.installation.archive_footage import ArchiveFootage
+from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.run.roles.analyst.corrections import CorrectionCache
+from kilocam.run.roles.analyst.state_history import StateHistory
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.needs("siglip2-base")]
 S, KEY, SIZE = 1_000_000, CameraKey("default", "yard"), (480, 272)

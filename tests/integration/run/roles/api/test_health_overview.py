@@ -9,6 +9,8 @@ import pytest
 from testlib.clock import FakeClock
 from tests.fakes.whole_api import GATE, T0, VAULT, YARD, S, ok
 
+from kilocam.alerts.outputs.cursors import OutputCursorStore
+from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge
 from kilocam.api.endpoints.health import wall
 from kilocam.api.endpoints.health.overview import HealthIn
 from kilocam.core import format_time, now_us, parse_time
@@ -18,13 +20,11 @@ from kilocam.core.types.analysis_effort import Effort, EffortReport, EffortRepor
 from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import CameraFaultStore, CameraWindowCounts
+from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.fleet.access.caller import Caller
-from kilocam.run.installation.tenant_home import TenantHome
 from kilocam.fleet.machines import MachineState, MachineStates
-from kilocam.alerts.outputs.cursors import OutputCursorStore
-from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge
-from kilocam.events.retention.storage_reports import StorageReport
+from kilocam.run.installation.tenant_home import TenantHome
 from kilocam.run.roles.api.health_overview import health_endpoints
 from kilocam.run.roles.api.machine_admin import MachineAdmin
 

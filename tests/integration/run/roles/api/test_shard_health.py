@@ -5,8 +5,8 @@ from testlib.postgres import Installation as Database
 from tests.fakes.whole_api import ok, open_api
 
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import Settings
 from kilocam.core.database import ADMIN, Shard
+from kilocam.core.settings import Settings
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 
 

@@ -8,13 +8,13 @@ from testlib.large_models import link_model
 from tests.integration.api.test_several_servers import until
 
 from kilocam.analysis import ModelError, WorkerError
+from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.core.failures import current_failures
 from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events.visual_search.picture_checks.questions import PictureConditions
 from kilocam.media.codecs import crop_object
-from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.run.roles.api.vision_socket import SharedVisionModel, share_vision_model
 from kilocam.run.roles.api.vision_worker import LocalVisionModel
-from kilocam.events.visual_search.picture_checks.questions import PictureConditions
 
 pytestmark = pytest.mark.asyncio
 FITS = {

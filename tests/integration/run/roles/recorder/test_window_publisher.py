@@ -9,10 +9,10 @@ import pytest
 from testlib.nats import Server
 from tests.fakes.pieces import GATE, piece, session
 
-from kilocam.core.bus import WINDOWS_STREAM, Bus
 from kilocam.core import CameraKey, GopRef, GopRefs, now_us
-from kilocam.run.installation.message_schemas import SCHEMAS, gops_message_id
+from kilocam.core.bus import WINDOWS_STREAM, Bus
 from kilocam.recording.log import Archive, LogPosition, LogStatus, LogWriter, log_files
+from kilocam.run.installation.message_schemas import SCHEMAS, gops_message_id
 from kilocam.run.roles.recorder import window_publisher
 from kilocam.run.roles.recorder.window_publisher import RecorderLog, WindowPublisher
 

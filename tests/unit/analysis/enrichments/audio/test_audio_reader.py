@@ -16,9 +16,9 @@ from testlib.audio_samples import (
 )
 from testlib.encoded_audio import T0, Scene, sounding
 
+from kilocam.analysis.enrichments.audio.audio_reader import AudioReader, AudioSegment
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.analysis.types import has_supported_audio
-from kilocam.analysis.enrichments.audio.audio_reader import AudioReader, AudioSegment
 
 S = 1_000_000
 CODECS: list[tuple[Codec, int]] = [

@@ -1,7 +1,11 @@
+from kilocam.analysis.enrichments.audio.camera_queue import (
+    AudioQueue,
+    AudioQueueOptions,
+    AudioRequest,
+)
+from kilocam.analysis.enrichments.audio.service import SOUND_OPTIONS
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import AudioProgress
-from kilocam.analysis.enrichments.audio.camera_queue import AudioQueue, AudioQueueOptions, AudioRequest
-from kilocam.analysis.enrichments.audio.service import SOUND_OPTIONS
 
 S = 1_000_000
 GATE, YARD = CameraKey("default", "gate"), CameraKey("default", "yard")

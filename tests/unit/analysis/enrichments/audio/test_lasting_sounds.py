@@ -10,9 +10,15 @@ import pytest
 from testlib.audio_samples import silence, tone
 from testlib.clock import FakeClock
 from tests.fakes.enrichments import runner_of
-from tests.unit.analysis.enrichments.audio.test_sound_classifier import HIGH, T0, YARD, S, _hertz, _model
+from tests.unit.analysis.enrichments.audio.test_sound_classifier import (
+    HIGH,
+    T0,
+    YARD,
+    S,
+    _hertz,
+    _model,
+)
 
-from kilocam.core import Span
 from kilocam.analysis.enrichments.audio.audio_reader import AudioSegment
 from kilocam.analysis.enrichments.audio.camera_queue import AudioRange, AudioRequest
 from kilocam.analysis.enrichments.audio.service import AudioService
@@ -21,6 +27,7 @@ from kilocam.analysis.enrichments.audio.sound_recognition import SoundRecogniser
 from kilocam.analysis.enrichments.audio.stored_audio import LoudPart, replay_audio
 from kilocam.analysis.enrichments.audio.types import DetectedSound
 from kilocam.analysis.enrichments.replay import Replay, ReplayState
+from kilocam.core import Span
 
 PCM = np.concatenate([silence(2), tone(28, _hertz(HIGH)), silence(20)])
 WHOLE = Span(start_us=T0, end_us=T0 + 50 * S)

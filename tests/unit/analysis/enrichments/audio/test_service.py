@@ -10,16 +10,21 @@ import pytest
 from tests.fakes import pieces as made
 from tests.fakes.enrichments import runner_of
 
+from kilocam.analysis.enrichments.audio.audio_reader import _audio_track
+from kilocam.analysis.enrichments.audio.camera_queue import AudioQueueOptions
+from kilocam.analysis.enrichments.audio.service import AudioService, AudioServiceOptions
+from kilocam.analysis.enrichments.audio.types import (
+    AudioOutcome,
+    AudioTask,
+    DetectedSound,
+    Transcript,
+)
 from kilocam.analysis.errors import ModelError, WorkerError, WorkerStartError
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.analysis.types import AUDIO_CODECS, has_supported_audio
 from kilocam.core import CameraKey, CameraSession, SystemClock, Window, now_us
 from kilocam.core.types.analysis_results import AudioProgress, Contribution, ResultRejected
-from kilocam.analysis.enrichments.audio.audio_reader import _audio_track
-from kilocam.analysis.enrichments.audio.camera_queue import AudioQueueOptions
-from kilocam.analysis.enrichments.audio.service import AudioService, AudioServiceOptions
-from kilocam.analysis.enrichments.audio.types import AudioOutcome, AudioTask, DetectedSound, Transcript
 
 S = 1_000_000
 GATE = CameraKey("default", "gate")

@@ -5,16 +5,10 @@ from pathlib import Path
 import numpy as np
 import onnx
 import pytest
+from onnx import TensorProto, helper, numpy_helper
 from testlib.audio_samples import silence, tone
 from testlib.made_sounds import beeps, in_room
-from onnx import TensorProto, helper, numpy_helper
 
-from kilocam.analysis.errors import ModelError
-from kilocam.analysis.models.manifest import SOUND_MODEL, Model, ModelManifest
-from kilocam.cli.bench.sight.sounds import listen_in_turns, pass_g711
-from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import SOUND
-from kilocam.core.types.sounds import SOUNDS
 from kilocam.analysis.enrichments.audio.audio_reader import AudioSegment
 from kilocam.analysis.enrichments.audio.sound_events import SoundEvents
 from kilocam.analysis.enrichments.audio.sound_recognition import SoundRecogniser
@@ -28,6 +22,12 @@ from kilocam.analysis.enrichments.audio.spectrogram import (
     log_mel,
 )
 from kilocam.analysis.enrichments.audio.types import AudioTask, DetectedSound
+from kilocam.analysis.errors import ModelError
+from kilocam.analysis.models.manifest import SOUND_MODEL, Model, ModelManifest
+from kilocam.cli.bench.sight.sounds import listen_in_turns, pass_g711
+from kilocam.core import CameraKey
+from kilocam.core.types.analysis_results import SOUND
+from kilocam.core.types.sounds import SOUNDS
 
 T0 = 1_700_000_000_000_000
 S = 1_000_000

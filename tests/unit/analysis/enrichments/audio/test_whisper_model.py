@@ -2,8 +2,8 @@
 
 import pytest
 
-from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.analysis.enrichments.audio.whisper_model import SpeechHypothesis, spoken_language
+from kilocam.analysis.models.speech_models import SpeechModelChoice
 
 
 @pytest.mark.parametrize(

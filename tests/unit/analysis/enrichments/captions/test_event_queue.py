@@ -3,10 +3,10 @@
 from collections import Counter
 from dataclasses import replace
 
+from kilocam.analysis.enrichments.captions.event_queue import CaptionQueue, CaptionQueueOptions
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.analysis_results import Contribution, TimedBox
-from kilocam.analysis.enrichments.captions.event_queue import CaptionQueue, CaptionQueueOptions
 
 S = 1_000_000
 GATE, YARD = CameraKey("default", "gate"), CameraKey("default", "yard")

@@ -13,16 +13,6 @@ from testlib.clock import FakeClock
 from tests.fakes import pieces as made
 from tests.fakes.enrichments import runner_of
 
-from kilocam.analysis.errors import FootageError, WorkerError
-from kilocam.analysis.interfaces import AnalysisSummary
-from kilocam.analysis.pictures import StoredPieces
-from kilocam.core import CameraKey, Window
-from kilocam.core.types.analysis_results import (
-    CaptionReservation,
-    Contribution,
-    ResultRejected,
-    TimedBox,
-)
 from kilocam.analysis.enrichments.captions.crop import CropOutcome, CropTask
 from kilocam.analysis.enrichments.captions.event_queue import CaptionQueueOptions
 from kilocam.analysis.enrichments.captions.service import (
@@ -31,7 +21,17 @@ from kilocam.analysis.enrichments.captions.service import (
     CaptionService,
     clean_caption,
 )
+from kilocam.analysis.errors import FootageError, WorkerError
+from kilocam.analysis.interfaces import AnalysisSummary
+from kilocam.analysis.pictures import StoredPieces
+from kilocam.core import CameraKey, Window
 from kilocam.core.llm import LlmError, LlmFailure, PictureQuestion
+from kilocam.core.types.analysis_results import (
+    CaptionReservation,
+    Contribution,
+    ResultRejected,
+    TimedBox,
+)
 
 S = 1_000_000
 GATE, OTHERS = CameraKey("default", "gate"), CameraKey("other", "gate")

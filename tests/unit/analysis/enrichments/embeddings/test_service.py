@@ -10,6 +10,9 @@ import pytest
 from tests.fakes import pieces as made
 from tests.fakes.enrichments import runner_of
 
+from kilocam.analysis.enrichments.best_pictures import MIN_SCORE_GAIN, BestPicture, BestPictureQueue
+from kilocam.analysis.enrichments.embeddings.service import EmbeddingService
+from kilocam.analysis.enrichments.embeddings.types import ObjectEmbeddingTask
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.analysis.types import event_id
@@ -22,9 +25,6 @@ from kilocam.core.types.analysis_results import (
     ResultRejected,
     TimedBox,
 )
-from kilocam.analysis.enrichments.best_pictures import MIN_SCORE_GAIN, BestPicture, BestPictureQueue
-from kilocam.analysis.enrichments.embeddings.service import EmbeddingService
-from kilocam.analysis.enrichments.embeddings.types import ObjectEmbeddingTask
 
 S = 1_000_000
 GATE = CameraKey("default", "gate")

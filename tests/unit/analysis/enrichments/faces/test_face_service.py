@@ -11,16 +11,16 @@ from testlib.sample_windows import GATE, make_contribution, window_at
 from tests.fakes.enrichments import runner_of
 
 from kilocam.analysis import PoolOptions, WorkerPool
-from kilocam.analysis.errors import FootageError, ModelError
-from kilocam.core.background import in_background
-from kilocam.core.failures import current_failures
-from kilocam.core.types.stored_analysis import StoredAnalysis, StoredEvent
 from kilocam.analysis.enrichments.faces.matching import NOT_SEEN, STRANGER, FaceGallery, FaceVerdict
 from kilocam.analysis.enrichments.faces.person_pictures import with_neighbours
 from kilocam.analysis.enrichments.faces.service import FaceService
 from kilocam.analysis.enrichments.faces.types import FaceOutcome, FaceReading
 from kilocam.analysis.enrichments.faces.vote import FaceVote
 from kilocam.analysis.enrichments.worker import enrichment_command
+from kilocam.analysis.errors import FootageError, ModelError
+from kilocam.core.background import in_background
+from kilocam.core.failures import current_failures
+from kilocam.core.types.stored_analysis import StoredAnalysis, StoredEvent
 
 S = 1_000_000
 ANNA, BEN = FaceVerdict("known", "anna"), FaceVerdict("known", "ben")

@@ -2,9 +2,9 @@
 
 import pytest
 
-from kilocam.core import parse_time
 from kilocam.analysis.enrichments.ocr.camera_clock import remove_clock
 from kilocam.analysis.enrichments.ocr.types import TextLine
+from kilocam.core import parse_time
 
 
 @pytest.mark.parametrize(

@@ -13,6 +13,10 @@ from tests.fakes import pieces as made
 from tests.fakes.enrichments import runner_of
 
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Grey
+from kilocam.analysis.enrichments.ocr.request_queue import OcrOptions, OcrQueue
+from kilocam.analysis.enrichments.ocr.service import OcrService
+from kilocam.analysis.enrichments.ocr.types import OcrOutcome, OcrTask, TextLine
+from kilocam.analysis.enrichments.released import Reading
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.pictures import StoredPieces
@@ -20,10 +24,6 @@ from kilocam.core import CameraKey, SystemClock, Window, now_us
 from kilocam.core.background import in_background
 from kilocam.core.types.analysis_results import Contribution, ResultRejected
 from kilocam.core.types.geometry import WHOLE_PICTURE
-from kilocam.analysis.enrichments.ocr.request_queue import OcrOptions, OcrQueue
-from kilocam.analysis.enrichments.ocr.service import OcrService
-from kilocam.analysis.enrichments.ocr.types import OcrOutcome, OcrTask, TextLine
-from kilocam.analysis.enrichments.released import Reading
 
 S = 1_000_000
 GATE, YARD = CameraKey("default", "gate"), CameraKey("default", "yard")

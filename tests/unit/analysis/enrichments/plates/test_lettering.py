@@ -3,18 +3,18 @@
 import io
 
 import pytest
-from testlib.drawn_car import draw_car, draw_road
 from PIL import ImageDraw, ImageFont
+from testlib.drawn_car import draw_car, draw_road
 
-from kilocam.analysis.models.manifest import OCR_MODEL, load_model, models_directory
-from kilocam.analysis.picture_reader import PictureReader, StoredPicture
-from kilocam.core.types.analysis_results import TimedBox
-from kilocam.core.types.plates import plate_key
 from kilocam.analysis.enrichments.ocr.engine import OcrEngine
 from kilocam.analysis.enrichments.ocr.plate_lines import plausible_plate
 from kilocam.analysis.enrichments.plates.reader import PlateReader
 from kilocam.analysis.enrichments.plates.types import PlateReading
 from kilocam.analysis.enrichments.plates.vote import PlateVote
+from kilocam.analysis.models.manifest import OCR_MODEL, load_model, models_directory
+from kilocam.analysis.picture_reader import PictureReader, StoredPicture
+from kilocam.core.types.analysis_results import TimedBox
+from kilocam.core.types.plates import plate_key
 from kilocam.media.codecs import decode_image
 
 BLUE, WHITE, YELLOW, BLACK = (40, 70, 160), (235, 235, 235), (240, 200, 30), (15, 15, 15)

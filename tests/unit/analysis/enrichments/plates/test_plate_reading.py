@@ -7,15 +7,10 @@ from dataclasses import replace
 from unittest.mock import AsyncMock, call
 
 import pytest
-from testlib.sample_windows import GATE, make_contribution, window_at
 from PIL import Image, ImageDraw, ImageFont
+from testlib.sample_windows import GATE, make_contribution, window_at
 from tests.fakes.enrichments import runner_of
 
-from kilocam.analysis.models.manifest import OCR_MODEL, load_model, models_directory
-from kilocam.analysis.picture_reader import PictureReader, StoredPicture
-from kilocam.core import CameraKey, SystemClock
-from kilocam.core.types.analysis_results import TimedBox
-from kilocam.core.types.plates import plate_key
 from kilocam.analysis.enrichments.ocr.engine import OcrEngine
 from kilocam.analysis.enrichments.ocr.plate_lines import plausible_plate
 from kilocam.analysis.enrichments.plates.queue import SETTLE_US, PlateQueue
@@ -23,6 +18,11 @@ from kilocam.analysis.enrichments.plates.reader import PlateReader
 from kilocam.analysis.enrichments.plates.service import PlateService
 from kilocam.analysis.enrichments.plates.types import PlateOutcome, PlateReading
 from kilocam.analysis.enrichments.plates.vote import MAX_MISSES, PlateVote
+from kilocam.analysis.models.manifest import OCR_MODEL, load_model, models_directory
+from kilocam.analysis.picture_reader import PictureReader, StoredPicture
+from kilocam.core import CameraKey, SystemClock
+from kilocam.core.types.analysis_results import TimedBox
+from kilocam.core.types.plates import plate_key
 from kilocam.media.codecs import decode_image
 
 VEHICLE = (0.1, 0.1, 0.8, 0.8)

@@ -5,8 +5,8 @@ import sys
 import pytest
 
 from kilocam.analysis import PoolOptions, WorkerError, WorkerPool
-from kilocam.core import CameraKey
 from kilocam.analysis.enrichments.plates.types import PlateTask
+from kilocam.core import CameraKey
 
 FAILING_WORKER = """
 from kilocam.analysis.workers.worker import prepare_process, serve_tasks

@@ -14,17 +14,17 @@ from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.detection.motion.motion_detection import cells_under
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.detection.unexplained_motion import find_unexplained_motion
-from kilocam.analysis.types import event_id
-from kilocam.core import CameraKey, Detection, SystemClock, Window
-from kilocam.core.types.analysis_results import Contribution, EmbeddingOutcome, TimedBox
-from kilocam.core.types.corrections import IgnoredArea
-from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.analysis.enrichments.strong_look.class_votes import ClassVotes
 from kilocam.analysis.enrichments.strong_look.crop_classifier import CLASS_TEXTS, CropClassifier
 from kilocam.analysis.enrichments.strong_look.engine import StrongLookOutcome
 from kilocam.analysis.enrichments.strong_look.missed_objects import is_confirmed, track_missed
 from kilocam.analysis.enrichments.strong_look.service import StrongLookService
 from kilocam.analysis.enrichments.strong_look.unknown_queue import PAUSES_US, UnknownQueue
+from kilocam.analysis.types import event_id
+from kilocam.core import CameraKey, Detection, SystemClock, Window
+from kilocam.core.types.analysis_results import Contribution, EmbeddingOutcome, TimedBox
+from kilocam.core.types.corrections import IgnoredArea
+from kilocam.core.types.object_classes import UNKNOWN
 
 S = 1_000_000
 KEY = CameraKey("default", "gate")

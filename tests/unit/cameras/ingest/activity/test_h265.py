@@ -9,11 +9,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.core import Track
 from kilocam.cameras.ingest.activity.frame_complexity import BEGIN, KEY, OTHER, UNDECIDED
 from kilocam.cameras.ingest.activity.h264 import H264ActivityMeter
 from kilocam.cameras.ingest.activity.h265 import H265ActivityMeter, NumberedH265ActivityMeter
 from kilocam.cameras.ingest.packet_scanner import activity_meter_for
+from kilocam.core import Track
 
 VPS, SPS, PPS, SEI = b"\x40\1vps", b"\x42\1sps", b"\x44\1pps", b"\x4e\1sei"
 IDR, CRA, BLA, P = b"\x26\1\x80i", b"\x2a\1\x80c", b"\x20\1\x80b", b"\2\1\x80p"
@@ -134,7 +134,7 @@ def test_parameter_sets_from_the_sdp_are_used(
 
 
 def corpus(name: str) -> bytes:
-    return (Path(__file__).parents[4] / "fuzz" / "bitstream" / "corpus" / name).read_bytes()
+    return (Path(__file__).parents[4] / "fuzz/media/bitstream" / "corpus" / name).read_bytes()
 
 
 def seed(name: str) -> bytes:

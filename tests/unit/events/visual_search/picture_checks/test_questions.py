@@ -5,7 +5,11 @@ import random
 import pytest
 
 from kilocam.events.visual_search.picture_checks.opposites import opposite_question
-from kilocam.events.visual_search.picture_checks.questions import UNSURE, PictureConditions, read_answer
+from kilocam.events.visual_search.picture_checks.questions import (
+    UNSURE,
+    PictureConditions,
+    read_answer,
+)
 
 
 @pytest.mark.parametrize(

@@ -5,9 +5,9 @@ from random import Random
 import pytest
 from tests.fakes.memory_sink import MemoryPieceSink
 
+from kilocam.cameras.ingest import ConnectionManager, TcpDialler
 from kilocam.core import CameraKey, SystemClock
 from kilocam.core.types.camera_options import CameraOptions
-from kilocam.cameras.ingest import ConnectionManager, TcpDialler
 from kilocam.run.installation.assignment_file import AssignedCamera
 from kilocam.run.roles.recorder.recorded_cameras import RecordedCameras
 

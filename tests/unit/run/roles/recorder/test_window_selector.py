@@ -10,8 +10,8 @@ from tests.unit.analysis.scheduling.test_scheduler import T0, S, _ref
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ActivityBaseline
-from kilocam.core.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
+from kilocam.core.bus import StreamPosition
 from kilocam.core.types.sub_streams import sub_stream_key, to_camera_window
 from kilocam.run.roles.recorder.window_selector import WindowSelector
 
