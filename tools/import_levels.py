@@ -47,6 +47,9 @@ class _FaultListContract(Contract):
 class LevelsContract(_FaultListContract):
     """Each module is in a part, and imports only from that part and from lower levels."""
 
+    levels = fields.ListField(subfield=fields.StringField())
+    """From top to bottom; the parts of one level are joined by `|`."""
+
     def find_faults(self, graph: ImportGraph) -> list[str]:
         faults = [f"{part} does not exist" for part in levels() if part not in graph.modules]
         for module in graph.find_descendants("kilocam"):

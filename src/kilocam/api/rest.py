@@ -80,7 +80,7 @@ def mount_endpoints(
         to_region = narrow if endpoint.name in REGION_ENDPOINTS else None
         app.router.add_api_route(
             endpoint.path,
-            EndpointFactory(_endpoint, endpoint, identity, to_region),
+            EndpointFactory(_handler, endpoint, identity, to_region),
             methods=[endpoint.method],
             operation_id=endpoint.name,
             summary=endpoint.summary,
@@ -124,7 +124,7 @@ def _other_body(endpoint: _Op) -> dict[str, Any] | None:
     return {"requestBody": {"required": True, "content": dict.fromkeys(endpoint.accepts, file)}}
 
 
-def _endpoint(
+def _handler(
     endpoint: _Op, identity: CallerAuthenticator, narrow: NarrowToRegion | None
 ) -> Callable[..., Awaitable[Any]]:
     fields = endpoint.takes.model_fields
@@ -135,7 +135,7 @@ def _endpoint(
     has_body = endpoint.method not in {"GET", "DELETE"} and not endpoint.accepts
     queried = ({} if has_body else others) | ({"region": REGION_FIELD} if narrow else {})
 
-    async def endpoint(**given: Any) -> Any:
+    async def handle(**given: Any) -> Any:
         caller: Caller = given.pop("caller")
         request: Request = given.pop("request")
         caller = endpoint.authorise(caller, given)
@@ -170,11 +170,11 @@ def _endpoint(
         default = inspect.Parameter.empty if endpoint.needs_body else None
         parameters.append(_keyword("body", Annotated[body, Body()], default))
     caller_parameter = _keyword("caller", Annotated[Caller, Depends(identity.caller)])
-    endpoint.__signature__ = inspect.Signature(  # type: ignore[attr-defined]  # read by FastAPI
+    handle.__signature__ = inspect.Signature(  # type: ignore[attr-defined]  # read by FastAPI
         [*parameters, caller_parameter, _keyword("request", Request)]
     )
-    endpoint.__name__ = endpoint.name
-    return endpoint
+    handle.__name__ = endpoint.name
+    return handle
 
 
 def _input(endpoint: _Op, request: Request, given: dict[str, Any]) -> BaseModel:

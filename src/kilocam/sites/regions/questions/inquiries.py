@@ -129,9 +129,9 @@ class Inquiries:
             await cancel_tasks(tasks)
 
     async def _begin_here(self, caller: Caller, subject: InquirySubject) -> list[CameraZone]:
-        if name := _AUDITED_FIELDS.get(subject.endpoint):
+        if name := _AUDITED_FIELDS.get(subject.operation):
             detail = f"{name}={to_json(subject.text).decode()}" if subject.text else ""
-            caller.audit(subject.endpoint, detail=detail, repeats=True)
+            caller.audit(subject.operation, detail=detail, repeats=True)
         zones = (await self._fleet.rules.zones(caller.tenant))[1] if self._fleet else ()
         return [e for e in zones if caller.principal.sees(e.camera)]
 
