@@ -29,7 +29,6 @@ from kilocam.api.endpoints.outputs.outputs import OUTPUT_PROBLEMS
 from kilocam.api.endpoints.sites.sites import SITE_PROBLEMS
 from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.lazy_route import LazyRoute
-from kilocam.api.long_calls import OPERATION_PROBLEMS
 from kilocam.api.mcp_endpoint import McpEndpoint
 from kilocam.api.media_links import MediaLinks
 from kilocam.api.middleware import (
@@ -47,6 +46,13 @@ from kilocam.api.routes.whep import mount_whep
 from kilocam.api.text_limits import RequestTextLimits
 from kilocam.core import KilocamError
 from kilocam.core.metrics import Metrics, collect_metrics
+from kilocam.core.operations import (
+    OperationConflict,
+    OperationFailed,
+    OperationNotFound,
+    OperationRefused,
+    OperationsUnavailable,
+)
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import (
@@ -108,7 +114,11 @@ PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     PlaybackError: (503, "no-pictures"),
     ProviderFailed: (503, "unavailable"),
     ClipUnavailable: (507, "storage"),
-    **OPERATION_PROBLEMS,
+    OperationNotFound: (404, "not-found"),
+    OperationRefused: (422, "invalid"),
+    OperationConflict: (409, "conflict"),
+    OperationFailed: (409, "failed"),
+    OperationsUnavailable: (503, "unavailable"),
     **CONTROL_PROBLEMS,
     **EVENT_PROBLEMS,
     **IMPORT_PROBLEMS,

@@ -31,7 +31,6 @@ from kilocam.api.catalogue import (
 from kilocam.api.catalogue import Body as ReadBody
 from kilocam.api.input_checks import REPEATABLE, check_storable_text, read_query
 from kilocam.api.lazy_route import EndpointFactory, LazyRoute
-from kilocam.api.long_calls import OperationStatus
 from kilocam.api.long_requests import (
     LongHeaders,
     StatusResponse,
@@ -49,6 +48,7 @@ from kilocam.api.sse import (
 )
 from kilocam.core import KilocamError
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.long_calls import OperationStatus
 from kilocam.fleet.access.problem import Problem
 
 _Op = Endpoint[BaseModel, object]

@@ -21,7 +21,6 @@ from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
 from kilocam.api.endpoints.events.analyse_windows import SkippedWindowEndpoints
 from kilocam.api.endpoints.footage.fetch_footage import FetchEndpoints
 from kilocam.api.endpoints.sites.sites import SiteCameraStatuses, SiteEndpoints
-from kilocam.api.long_calls import LongCalls
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_endpoints
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
@@ -29,6 +28,7 @@ from kilocam.core import CameraKey, format_time, make_timed_id, now_us
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import Event, EventFilter, EventQueries, SiteEventStore
 from kilocam.fleet import CameraInput, Fleet, Keyring, Role, SiteCameras, load_camera_rules
+from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.accounts.sessions import SessionManager

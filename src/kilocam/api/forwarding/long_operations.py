@@ -12,9 +12,9 @@ from pydantic import BaseModel
 from kilocam.api.catalogue import BinaryAnswer, Catalogue
 from kilocam.api.endpoints.system.operation_states import ListOperations, OperationStatusList
 from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
-from kilocam.api.long_calls import OperationStatus
 from kilocam.api.sse import ListenerLimit
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.long_calls import OperationStatus
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.sites.calls.region_ids import central_id, locate

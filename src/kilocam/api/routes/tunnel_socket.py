@@ -19,7 +19,7 @@ from kilocam.api.authentication import FORWARDED_PRINCIPAL
 from kilocam.api.problems import problem_response
 from kilocam.core import CameraKey
 from kilocam.core.settings import EdgeSettings
-from kilocam.events.visibility.mask_access import adding_masks
+from kilocam.fleet.access.added_masks import adding_masks
 from kilocam.fleet.access.caller import ROLE_RANK
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.privacy import switching_off

@@ -4,9 +4,8 @@ import asyncio
 import json
 import logging
 import time
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager, suppress
-from contextvars import ContextVar
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,6 +15,7 @@ from kilocam.core.files import write_atomic
 from kilocam.core.types.camera_rules import REDACT_ALL, Redactions
 from kilocam.core.types.sub_streams import camera_of
 from kilocam.fleet import FleetNotFound, Role
+from kilocam.fleet.access.added_masks import added_masks
 from kilocam.fleet.access.caller import Caller, role_allows
 from kilocam.fleet.access.problem import Problem
 from kilocam.recording.playback import UNALTERED_VIEW, UNMASKED_VIEW, ViewOptions, masked_view
@@ -29,7 +29,6 @@ _FIRST_TIMEOUT_S = 5.0
 _RETRY_S = 5.0
 _READ_ALL_S = 60.0
 _MAX_CACHED = 20_000
-_added_masks = ContextVar[Mapping[CameraKey, Redactions]]("added_masks")
 _log = logging.getLogger(__name__)
 
 
@@ -41,21 +40,6 @@ class _CachedMasks:
 
 class IncompleteMasks(dict[CameraKey, Redactions]):
     """The masks of all tenants but those whose shard is away."""
-
-
-@contextmanager
-def adding_masks(masks: Mapping[CameraKey, Redactions]) -> Iterator[None]:
-    """At a site: let the masks of the central server count as its own during one request."""
-    token = _added_masks.set(masks)
-    try:
-        yield
-    finally:
-        _added_masks.reset(token)
-
-
-def added_masks() -> Mapping[CameraKey, Redactions]:
-    """The masks of the surrounding `adding_masks`."""
-    return _added_masks.get({})
 
 
 def sees_unmasked(caller: Caller) -> bool:

@@ -106,6 +106,12 @@ class UserDirectory:
             known[user_id] = user.principal(tenant, self.cameras(tenant).values())
         return known[user_id]
 
+    async def load_principal(self, tenant: str, user_id: str) -> Principal | None:
+        """Like `principal`, also for a user whom this process has not read yet."""
+        if self.principal(tenant, user_id) is None:
+            await self.reload(tenant)
+        return self.principal(tenant, user_id)
+
     def admit(self, tenant: str, user_id: str, stamp: str) -> Principal:
         """The permissions for a session with this stamp; raises `Unauthenticated`."""
         principal = self.principal(tenant, user_id)

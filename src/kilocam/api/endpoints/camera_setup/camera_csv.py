@@ -26,7 +26,6 @@ from kilocam.api.endpoints.storage.retention_preview import (
     sum_losses,
 )
 from kilocam.api.input_checks import parse_input
-from kilocam.api.long_calls import LongCalls
 from kilocam.core import ConfigError, check_id, format_duration, redact_camera_url
 from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 from kilocam.core.types.api_model import ApiModel, Nothing
@@ -47,6 +46,7 @@ from kilocam.fleet import (
     write_camera_csv,
 )
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.camera_csv import COLUMNS, NAME_COLUMNS, CsvCameras

@@ -12,12 +12,12 @@ from kilocam.api.endpoints.erasure.schemas import (
 )
 from kilocam.api.endpoints.erasure.site_erasures import SiteErasures
 from kilocam.api.endpoints.footage.footage import RangeIn
-from kilocam.api.long_calls import LongCalls
 from kilocam.core import now_us
 from kilocam.core.operations import NewOperation
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.sites.regions.event_lookup import EventLookup
 
 

@@ -23,7 +23,6 @@ from kilocam.api.endpoints.footage.import_footage import (
     refuse_site_camera,
     refuse_while_open,
 )
-from kilocam.api.long_calls import LongCalls
 from kilocam.cameras.importing.client import ImportClient
 from kilocam.cameras.importing.errors import NoRoomForImport
 from kilocam.cameras.importing.messages import HostRequest, ImportReport
@@ -45,6 +44,8 @@ from kilocam.events.retention.erased_rows.tables import find_holding_cases
 from kilocam.events.retention.rule_store import StoredRetentionRule
 from kilocam.fleet import CameraChange, Fleet, FleetNotFound, InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.long_calls import LongCalls
+from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.rules import RuleTitle, load_rule_titles
 from kilocam.recording.playback import Playback
@@ -98,6 +99,7 @@ class ShiftEndpoints(EndpointSet):
 
     long: LongCalls
     fleet: Fleet
+    users: UserDirectory
     client: ImportClient
     ranges: ImportedRanges
     orders: ImportAnalysisOrders
@@ -211,7 +213,7 @@ class ShiftEndpoints(EndpointSet):
             await fleet.rules.put(tenant, new, rule.name, rule.definition, actor=actor)
         for name, title in (await load_rule_titles(fleet.documents, tenant, rules)).items():
             await fleet.documents.put(tenant, RuleTitle(id=f"{new}/{name}", title=title))
-        await self.long.users.refresh(tenant)
+        await self.users.refresh(tenant)
 
     async def _copy(self, run: OperationRun, order: _Order, progress: _Progress) -> None:
         def show(share: float) -> None:

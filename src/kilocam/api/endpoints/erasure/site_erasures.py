@@ -16,12 +16,12 @@ from kilocam.api.endpoints.erasure.schemas import (
     Reason,
     SiteErasure,
 )
-from kilocam.api.long_calls import LongCalls
 from kilocam.core import KilocamError, RetryDelay, check_id
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.operations import OperationState
 from kilocam.fleet import Principal, Role, SiteCameras
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions

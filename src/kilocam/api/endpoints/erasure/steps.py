@@ -19,7 +19,6 @@ from kilocam.api.endpoints.erasure.schemas import (
     refuse_if_held,
 )
 from kilocam.api.endpoints.erasure.site_erasures import SiteErasures, delayed, locate
-from kilocam.api.long_calls import LongCalls
 from kilocam.core import RetryDelay, format_time, now_us
 from kilocam.core.erasure_list import ErasureList
 from kilocam.core.errors import skip_partial_outage
@@ -47,6 +46,7 @@ from kilocam.events.retention.erased_rows.tables import (
 )
 from kilocam.events.retention.erasures import add_erasure, erasure_progress, list_erasures
 from kilocam.fleet import AuditEntry, DocumentStore
+from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.audit_log import insert_audit_entry
 from kilocam.fleet.documents import put_document
 from kilocam.recording.evidence import ClipFiles

@@ -11,7 +11,6 @@ from kilocam.api.endpoints.footage.stored_files import (
     stored_answer,
     while_masks_hold,
 )
-from kilocam.api.long_calls import LongCalls, OperationStatus, Prepare, may_see
 from kilocam.core import format_time, now_us, parse_time
 from kilocam.core.operations import Finished, NewOperation, OperationKind, OperationRun
 from kilocam.core.operations.store import missing_operation
@@ -20,6 +19,7 @@ from kilocam.core.units import DAY_US
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import DocumentStore, Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.long_calls import LongCalls, OperationStatus, Prepare, may_see
 from kilocam.fleet.access.problem import Problem
 from kilocam.recording.evidence import EXPORT_PREFIX, Case, ExportsFull, OperationFiles, StoredFile
 

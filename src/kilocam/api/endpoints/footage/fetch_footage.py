@@ -7,7 +7,6 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.footage.footage import RangeIn
-from kilocam.api.long_calls import LongCalls
 from kilocam.core import format_time, now_us
 from kilocam.core.operations import (
     Finished,
@@ -20,6 +19,7 @@ from kilocam.core.operations import (
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import FootageRequest, Role, SiteCameras
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.region_calls import Regions
 

@@ -7,7 +7,6 @@ from pydantic import Field
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.endpoints.footage.uploads import MAX_IMPORT_FILES, UploadId
-from kilocam.api.long_calls import LongCalls
 from kilocam.cameras.importing.client import ImportClient
 from kilocam.cameras.importing.errors import ImportingError, NoRoomForImport, VideoRefused
 from kilocam.cameras.importing.messages import ImportReport, UploadedFile
@@ -30,7 +29,9 @@ from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ImportAna
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.fleet import Camera, Fleet, Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.accounts import UserDirectory
 
 STORING_SHARE = 0.2
 """Of the progress."""
@@ -83,12 +84,14 @@ class ImportEndpoints(EndpointSet):
         self,
         long: LongCalls,
         fleet: Fleet,
+        users: UserDirectory,
         client: ImportClient,
         ranges: ImportedRanges,
+        *,
         orders: ImportAnalysisOrders,
     ) -> None:
         self._long, self._fleet, self._client = long, fleet, client
-        self._ranges, self._orders = ranges, orders
+        self._users, self._ranges, self._orders = users, ranges, orders
         long.add(OperationKind(IMPORT_KIND, self._step, self._undo))
 
     @endpoint(
@@ -115,7 +118,7 @@ class ImportEndpoints(EndpointSet):
         refuse_site_camera(
             await self._fleet.ensure_camera(tenant, given.id, actor=caller.actor, name=given.name)
         )
-        await self._long.users.refresh(tenant)
+        await self._users.refresh(tenant)
         await self._orders.request_days(tenant, spans.values())
         times = [[id_, each.start_us, each.end_us] for id_, each in spans.items()]
         ahead_us = max(each.end_us for each in spans.values()) - now_us()

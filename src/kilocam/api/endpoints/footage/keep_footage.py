@@ -6,7 +6,6 @@ from uuid import UUID, uuid5
 from pydantic import BaseModel
 
 from kilocam.api.endpoints.footage.stored_files import check_case
-from kilocam.api.long_calls import LongCalls
 from kilocam.core import Span, now_us
 from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 from kilocam.events.retention.erased_rows.tables import was_erased_since
@@ -19,7 +18,9 @@ from kilocam.fleet import (
     SiteCameras,
 )
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.documents import change_document, put_document
 from kilocam.recording.evidence import Case, KeptClip, OperationFiles
 from kilocam.recording.playback import FootageTimeline, Playback
@@ -56,6 +57,7 @@ class KeepSteps:
     playback: Playback
     cameras: CameraLookup
     sites: SiteCameras
+    users: UserDirectory
 
     def __post_init__(self) -> None:
         self.long.add(OperationKind(_KIND, self._step, self._undo))
@@ -123,7 +125,7 @@ class KeepSteps:
             viewer = replace(caller.principal, role=Role.VIEWER, operated=frozenset())
             caller = replace(caller, principal=viewer)
         key, view = await self.cameras.view(caller, camera)
-        details = self.long.users.cameras(run.tenant).get(camera)
+        details = self.users.cameras(run.tenant).get(camera)
         name = (details.name if details else "") or camera
         missing = [f"footage at the site ({site_problem})"] if site_problem else []
         footage = await self._footage(run.tenant, camera, order)

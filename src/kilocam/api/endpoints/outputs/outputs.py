@@ -14,12 +14,12 @@ from kilocam.alerts.outputs import (
 )
 from kilocam.alerts.outputs.resend import RESEND_KIND
 from kilocam.api.catalogue import Catalogue, Endpoint
-from kilocam.api.long_calls import LongCalls, OperationStatus
 from kilocam.core import KilocamError, format_time
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.long_calls import LongCalls, OperationStatus
 
 OUTPUT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     OutputNotFound: (404, "not-found"),

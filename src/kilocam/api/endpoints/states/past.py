@@ -8,7 +8,6 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.states.schemas import BOX_PATH, OneStateBox, StateBoxRange
-from kilocam.api.long_calls import LongCalls
 from kilocam.core import CameraKey, now_us
 from kilocam.core.operations import NewOperation, OperationConflict, OperationRecord, OperationState
 from kilocam.core.types.api_model import ApiModel
@@ -17,6 +16,7 @@ from kilocam.core.units import DAY_US
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.access.problem import Problem
 
 _DAYS, _MAX_DAYS = 2, 31

@@ -10,7 +10,6 @@ from typing import Annotated, Protocol
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.long_calls import LongCalls, OperationStatus
 from kilocam.core import KilocamError
 from kilocam.core.operations import (
     Finished,
@@ -29,6 +28,7 @@ from kilocam.core.types.model_states import (
 )
 from kilocam.fleet import SYSTEM, Role
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.long_calls import LongCalls, OperationStatus
 from kilocam.fleet.access.problem import Problem
 
 ADD_MODEL = "add_model"

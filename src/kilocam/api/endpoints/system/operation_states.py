@@ -9,7 +9,6 @@ from pydantic import Field
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.backfill import BackfillEndpoints, OperationOut
 from kilocam.api.endpoints.system.model_catalogue import ADD_MODEL
-from kilocam.api.long_calls import KINDS, LongCalls, OperationStatus, may_see, operation_status
 from kilocam.api.sse import KEEPALIVE_S, ListenerLimit
 from kilocam.core.operations import OperationNotFound, OperationRecord, OperationsUnavailable
 from kilocam.core.operations.store import missing_operation
@@ -17,6 +16,13 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.events.backfill.requests import BACKFILL_KIND
 from kilocam.fleet import SYSTEM, Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.long_calls import (
+    KINDS,
+    LongCalls,
+    OperationStatus,
+    may_see,
+    operation_status,
+)
 from kilocam.fleet.access.problem import Problem
 
 _MAX_FOLLOWERS = 50

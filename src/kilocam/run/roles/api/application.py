@@ -137,7 +137,9 @@ async def build_application(
     notifications, health = notifying.service, notifying.health
     clips = open_clip_files(installation, stores.database)
     written, sites = OperationFiles(clips), SiteCameras(stores.database, stores.fleet)
-    keeping = KeepSteps(stores.operations, written, stores.playback, stores.cameras, sites)
+    keeping = KeepSteps(
+        stores.operations, written, stores.playback, stores.cameras, sites, stores.users
+    )
     exports = ExportEndpoints(stores.operations, written, stores.cameras, documents)
     exporter = CaseExporter(clips, installation.keyring, installation.settings.site.language)
     controls = open_camera_controls(installation, stores, peers, networks, stack)

@@ -21,6 +21,6 @@ def import_endpoints(
     ranges, orders = ImportedRanges(stores.database), ImportAnalysisOrders(long.store, bus)
     return (
         UploadEndpoints(client, stores.users.zone),
-        ImportEndpoints(long, stores.fleet, client, ranges, orders),
-        ShiftEndpoints(long, stores.fleet, client, ranges, orders, stores.playback),
+        ImportEndpoints(long, stores.fleet, stores.users, client, ranges, orders=orders),
+        ShiftEndpoints(long, stores.fleet, stores.users, client, ranges, orders, stores.playback),
     )

@@ -12,7 +12,6 @@ from kilocam.analysis import RedactionDetector, models_directory
 from kilocam.api.app import PROBLEMS
 from kilocam.api.endpoints.events.event_classes import EventClasses
 from kilocam.api.endpoints.sites.sites import SiteCameraStatuses
-from kilocam.api.long_calls import LongCalls
 from kilocam.api.problems import ProblemTranslator
 from kilocam.core.database import TenantDatabase
 from kilocam.core.operations import OperationStore, OperationWorker
@@ -23,6 +22,7 @@ from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.events.visibility.stream_choice import StreamChooser
 from kilocam.events.visual_search.states.encrypted_examples import EncryptedStateBoxStore
 from kilocam.fleet import AuditLog, Fleet, Keyring, KeyUse, load_zone_names
+from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.accounts.revocations import Revocations
 from kilocam.fleet.accounts.sessions import SessionManager
@@ -162,7 +162,7 @@ async def open_stores(
         decoders=decoders,
         users=users,
         audit_log=audit_log,
-        operations=LongCalls(operations, worker, users, fleet.tokens, audit_log),
+        operations=LongCalls(operations, worker, users.load_principal, fleet.tokens, audit_log),
         site_links=site_links,
         regions=regions,
         imported=ImportedTimes(events.imported, regions),

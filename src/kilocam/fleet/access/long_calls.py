@@ -2,26 +2,20 @@
 
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, replace
-from typing import Annotated, Any
+from typing import Annotated, Any, TypeVar
 
 from pydantic import BaseModel, Field
 
-from kilocam.api.catalogue import In
-from kilocam.core import CameraKey, KilocamError, format_time
+from kilocam.core import CameraKey, format_time
 from kilocam.core.operations import (
     Finished,
     NewOperation,
     NextStep,
-    OperationConflict,
-    OperationFailed,
     OperationKind,
-    OperationNotFound,
     OperationRecord,
-    OperationRefused,
     OperationRun,
     OperationState,
     OperationStore,
-    OperationsUnavailable,
     OperationWorker,
 )
 from kilocam.core.types.api_model import ApiModel
@@ -29,11 +23,10 @@ from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.erasures import ERASE_KIND
 from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
 from kilocam.core.types.state_boxes import HISTORY_KIND
-from kilocam.events.visibility.mask_access import added_masks, adding_masks
 from kilocam.fleet import AuditLog, Principal, Role, TokenStore
+from kilocam.fleet.access.added_masks import added_masks, adding_masks
 from kilocam.fleet.access.caller import Caller, role_allows
 from kilocam.fleet.access.problem import Problem
-from kilocam.fleet.accounts import UserDirectory
 
 KINDS = (
     "look_again", "keep_footage", "export", "fetch_footage", "apply_rule", "import_cameras",
@@ -47,13 +40,7 @@ _SHOWN_KINDS = {
     "analyse_import": "analyse_windows",
 }
 """Released clients accept only `KINDS`, so a later kind is shown as the nearest of them."""
-OPERATION_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
-    OperationNotFound: (404, "not-found"),
-    OperationRefused: (422, "invalid"),
-    OperationConflict: (409, "conflict"),
-    OperationFailed: (409, "failed"),
-    OperationsUnavailable: (503, "unavailable"),
-}
+In = TypeVar("In", bound=BaseModel)
 Prepare = Callable[[Caller, In], Awaitable[NewOperation]]
 """Checks an input quickly, and makes the order."""
 
@@ -137,7 +124,8 @@ class LongCalls:
 
     store: OperationStore
     worker: OperationWorker
-    users: UserDirectory
+    load_user: Callable[[str, str], Awaitable[Principal | None]]
+    """The present permissions of a tenant's user."""
     tokens: TokenStore
     audit_log: AuditLog | None = None
 
@@ -152,7 +140,7 @@ class LongCalls:
         self.worker.add(replace(kind, step=step))
 
     def starter(self, prepare: Prepare[In]) -> Callable[[Caller, In], Awaitable[OperationStatus]]:
-        """The function for `Operation.begin`, which returns at once."""
+        """The function for `Endpoint.begin`, which returns at once."""
 
         async def begin(caller: Caller, given: In) -> OperationStatus:
             record = await self._order(caller, given, prepare, waits=False)
@@ -197,9 +185,7 @@ class LongCalls:
             return Principal(
                 tenant=tenant, role=role, subject=subject, name=name, operated=operated
             )
-        if self.users.principal(tenant, id_) is None:  # this process may not have read it yet
-            await self.users.reload(tenant)
-        return self.users.principal(tenant, id_)
+        return await self.load_user(tenant, id_)
 
     async def _order(
         self, caller: Caller, given: In, prepare: Prepare[In], *, waits: bool
