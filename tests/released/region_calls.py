@@ -23,8 +23,8 @@ from testlib.postgres import running_postgres
 from tests.fakes.whole_api import WholeApi, whole_api
 from tests.released.surface import Json, format_lines, includes, kinds_of
 
-from kilocam.api.catalogue import BinaryAnswer
 from kilocam.fleet import Role
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.sites.calls.identity import CALLER_HEADER, CentralCaller
 from kilocam.sites.tunnel import PROTOCOL, TUNNEL_PATH
 

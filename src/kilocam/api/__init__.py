@@ -7,7 +7,8 @@ Start reading at: `catalogue.py`, then `rest.py` and `operations/`.
 """
 
 from kilocam.api.app import ApiServices, HealthSources, make_app
-from kilocam.api.catalogue import BinaryAnswer, Catalogue, Endpoint
+from kilocam.api.catalogue import Catalogue, Endpoint
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 
 __all__ = [
     "ApiServices",

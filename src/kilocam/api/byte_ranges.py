@@ -2,29 +2,15 @@
 
 import asyncio
 import re
-from collections.abc import AsyncGenerator, Awaitable, Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
+from kilocam.fleet.access.binary_answer import SizedBody
 from kilocam.fleet.access.problem import Problem
 
 PATIENCE_S = 25.0
 """Proxies and players wait no longer for the first byte. Later requests find the finished file."""
 _ONE_RANGE = re.compile(r"bytes=\s*(\d{0,18})-(\d{0,18})\s*", re.IGNORECASE)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class SizedBody:
-    """A body of known length.
-
-    Attributes:
-        size: Of the whole, in bytes.
-        etag: Strong, with its quotes.
-        read: The bytes of [start, end).
-    """
-
-    size: int
-    etag: str
-    read: Callable[[int, int], AsyncGenerator[bytes, None]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

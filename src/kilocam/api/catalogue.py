@@ -14,29 +14,24 @@ from collections.abc import (
     Mapping,
     Sequence,
 )
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Annotated, Any, Generic, Required, TypedDict, TypeVar, Unpack, get_type_hints
 
 from pydantic import BaseModel, Field
 from pydantic.fields import FieldInfo
 from pydantic_core import to_json
 
-from kilocam.api.byte_ranges import SizedBody
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import (
     Role,
 )
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.sites.forwarding.dispatcher import Runs
 
 MAX_BODY_BYTES = 1 << 20
 """Enough for JSON; endpoints that accept media have their own limit."""
-REGION_ENDPOINTS = frozenset({
-    "list_events", "poll_events", "search", "search_by_picture", "ask",
-    "list_incidents", "count_incidents", "list_incident_days",
-    "get_review_notes", "mark_seen", "count_by_hour", "export_counts", "list_active_cameras",
-})  # fmt: skip
-"""REST narrows these to one site with `?region=`."""
 REGION_FIELD = FieldInfo(
     annotation=str,
     default="",
@@ -69,19 +64,6 @@ class RegionalAnswer(ApiModel):
     ] = ()
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class BinaryAnswer:
-    """An answer that is not JSON, such as a picture or a clip."""
-
-    content_type: str
-    body: bytes | AsyncIterator[bytes]
-    headers: dict[str, str] = field(default_factory=dict)
-    sized: Callable[[], Awaitable[SizedBody | None]] | None = None
-    """The same file with a known length, for byte ranges; None if it is too long."""
-    name: str = ""
-    """Of the object that it belongs to, for the audit log."""
-
-
 async def close_body(body: AsyncIterable[object]) -> None:
     """Release the source of a body, also if the body was not read to its end."""
     close = getattr(body, "aclose", None)
@@ -107,6 +89,8 @@ class Endpoint(Generic[In, Out]):
         method, path: For REST; `{id}` in the path is a field of the input.
         needs: The lowest role that may call it.
         reach: For which cameras the caller needs it.
+        runs: Which server answers if a site is concerned.
+        takes_region: REST narrows it to one site with `?region=`.
         takes, gives: Types of input and output; `BinaryAnswer` if the output is not JSON.
         call: The function.
         status: HTTP status of success.
@@ -127,7 +111,7 @@ class Endpoint(Generic[In, Out]):
         stream: Like `call`, as server-sent events for slow endpoints: pairs of a name and JSON,
             with the answer last. It is cancelled if the client disconnects.
         begin: In place of `call` for `Prefer: respond-async`; see `LongCalls.starter`.
-        gives_status: Another type of output, the state of endpoints, with its own media type.
+        gives_status: Another type of output, the state of operations, with its own media type.
     """
 
     name: str
@@ -136,6 +120,8 @@ class Endpoint(Generic[In, Out]):
     path: str
     needs: Role
     reach: Reach = Reach.TENANT
+    runs: Runs = "here"
+    takes_region: bool = False
     takes: type[In]
     gives: type[Out]
     call: Callable[[Caller, In], Awaitable[Out]]
@@ -237,6 +223,8 @@ class _Declaration(TypedDict, total=False):
     path: Required[str]
     needs: Required[Role]
     reach: Reach
+    runs: Runs
+    takes_region: bool
     takes: type[BaseModel]
     gives: type
     status: int

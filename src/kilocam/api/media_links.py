@@ -17,11 +17,12 @@ from starlette.responses import Response
 
 from kilocam.api.access_log import MEDIA_CHECK_PATH, MEDIA_PATH
 from kilocam.api.authentication import FORWARDED_PRINCIPAL, CallerAuthenticator, client_address
-from kilocam.api.catalogue import BinaryAnswer, Catalogue, Endpoint
+from kilocam.api.catalogue import Catalogue, Endpoint
 from kilocam.core import CameraKey, now_us
 from kilocam.core.types.sub_streams import camera_of
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal, Role, Unauthenticated
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts.sessions import SessionManager

@@ -19,15 +19,7 @@ from typing_extensions import override
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.byte_ranges import choose_part, wait_for_body
-from kilocam.api.catalogue import (
-    REGION_ENDPOINTS,
-    REGION_FIELD,
-    BinaryAnswer,
-    Catalogue,
-    Endpoint,
-    NarrowToRegion,
-    close_body,
-)
+from kilocam.api.catalogue import REGION_FIELD, Catalogue, Endpoint, NarrowToRegion, close_body
 from kilocam.api.catalogue import Body as ReadBody
 from kilocam.api.input_checks import REPEATABLE, check_storable_text, read_query
 from kilocam.api.lazy_route import EndpointFactory, LazyRoute
@@ -47,6 +39,7 @@ from kilocam.api.sse import (
     wants_sse,
 )
 from kilocam.core import KilocamError
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.long_calls import OperationStatus
 from kilocam.fleet.access.problem import Problem
@@ -77,7 +70,7 @@ def mount_endpoints(
     for endpoint in catalogue:
         binary = endpoint.gives is BinaryAnswer
         as_json = StatusResponse if endpoint.gives is OperationStatus else JSONResponse
-        to_region = narrow if endpoint.name in REGION_ENDPOINTS else None
+        to_region = narrow if endpoint.takes_region else None
         app.router.add_api_route(
             endpoint.path,
             EndpointFactory(_handler, endpoint, identity, to_region),

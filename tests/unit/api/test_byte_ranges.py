@@ -6,7 +6,8 @@ from collections.abc import AsyncGenerator
 import pytest
 
 from kilocam.api import byte_ranges
-from kilocam.api.byte_ranges import SizedBody, choose_part, wait_for_body
+from kilocam.api.byte_ranges import choose_part, wait_for_body
+from kilocam.fleet.access.binary_answer import SizedBody
 from kilocam.fleet.access.problem import Problem
 
 

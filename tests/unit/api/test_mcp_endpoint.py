@@ -12,13 +12,14 @@ from fastapi import FastAPI
 from pydantic import Field
 
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.catalogue import BinaryAnswer, Catalogue, Endpoint
+from kilocam.api.catalogue import Catalogue, Endpoint
 from kilocam.api.mcp_endpoint import MAX_EXCHANGE_S, PATH, McpEndpoint
 from kilocam.api.mcp_tools import MAX_FILE_BYTES, MAX_PICTURE_BYTES, MAX_TEXT_BYTES, SCHEME
 from kilocam.api.middleware import BodyLimitMiddleware
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import SYSTEM, Keyring, Principal, Role
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.access.rate_limit import RateLimit

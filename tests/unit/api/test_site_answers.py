@@ -7,12 +7,13 @@ from types import SimpleNamespace
 import httpx2
 import pytest
 
-from kilocam.api.catalogue import BinaryAnswer, Endpoint
+from kilocam.api.catalogue import Endpoint
 from kilocam.api.forwarding.segments import SiteSegments
 from kilocam.api.forwarding.site_calls import MAX_ANSWER_BYTES, SiteCalls
 from kilocam.core import CameraKey
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Role
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.links import LinkedSite
 

@@ -7,8 +7,6 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from kilocam.api.byte_ranges import SizedBody
-from kilocam.api.catalogue import BinaryAnswer
 from kilocam.api.endpoints.footage.footage import FootageOut, GapOut, RangeIn, SpanOut, span_out
 from kilocam.api.endpoints.footage.stored_files import while_masks_hold
 from kilocam.api.endpoints.player.analysis_details import (
@@ -21,6 +19,7 @@ from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
 from kilocam.core import KilocamError, Span, now_us, parse_time
 from kilocam.core.spans import merge_spans
 from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.recording.playback import CONTENT_TYPE

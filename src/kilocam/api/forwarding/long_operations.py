@@ -9,10 +9,11 @@ from typing import Any
 
 from pydantic import BaseModel
 
-from kilocam.api.catalogue import BinaryAnswer, Catalogue
+from kilocam.api.catalogue import Catalogue
 from kilocam.api.endpoints.system.operation_states import ListOperations, OperationStatusList
 from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
 from kilocam.api.sse import ListenerLimit
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.long_calls import OperationStatus
 from kilocam.sites.calls.links import LinkedSite

@@ -12,7 +12,6 @@ from starlette.responses import Response
 
 from kilocam.api.access_log import MEDIA_PATH
 from kilocam.api.authentication import client_address
-from kilocam.api.catalogue import BinaryAnswer
 from kilocam.api.forwarding.site_answers import SAFE_HEADERS, invalid_answer
 from kilocam.api.forwarding.site_calls import SiteCalls, SiteRequest
 from kilocam.api.media_links import MediaLinks
@@ -21,6 +20,7 @@ from kilocam.core import CameraKey, now_us
 from kilocam.core.units import DAY_US
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal, Role
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
 from kilocam.recording.playback import UNMASKED_VIEW, MediaUrlKeys, MediaUrlRefused, NoSuchSegment
 from kilocam.recording.playback.signed_urls import (

@@ -13,8 +13,7 @@ from pydantic_core import to_json
 from websockets.asyncio.client import ClientConnection
 from websockets.exceptions import ConnectionClosed
 
-from kilocam.api.byte_ranges import SizedBody
-from kilocam.api.catalogue import BinaryAnswer, Endpoint
+from kilocam.api.catalogue import Endpoint
 from kilocam.api.forwarding.site_answers import (
     invalid_answer,
     parse_answer,
@@ -23,6 +22,7 @@ from kilocam.api.forwarding.site_answers import (
 )
 from kilocam.core import format_time
 from kilocam.core.types.api_model import Nothing
+from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.camera_ids import site_camera_id, to_site

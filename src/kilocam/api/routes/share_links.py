@@ -15,7 +15,6 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from kilocam.api.authentication import CallerAuthenticator, client_address, set_private_cookie
-from kilocam.api.catalogue import BinaryAnswer
 from kilocam.api.endpoints.accounts.account import Secret
 from kilocam.api.endpoints.alerts.notification_rules import Language
 from kilocam.api.endpoints.cases.case_schemas import KeptClipOut, clip_out
@@ -33,6 +32,7 @@ from kilocam.fleet import (
     Role,
     Unauthenticated,
 )
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.rate_limit import GuessLimit
 from kilocam.fleet.accounts import verify_password
 from kilocam.fleet.accounts.sessions import SessionManager

@@ -5,13 +5,14 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
+from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.https.certificates import PEM, format_fingerprint
 from kilocam.api.https.listener import HttpsListener
 from kilocam.core import ConfigError
 from kilocam.core.settings.http import TlsAddress
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import InvalidField, Role
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 

@@ -279,6 +279,7 @@ class AskEndpoints:
                 method="POST",
                 path="/v1/ask",
                 needs=Role.VIEWER,
+                takes_region=True,
                 tool=True,
                 takes=AskIn,
                 gives=AskOut,

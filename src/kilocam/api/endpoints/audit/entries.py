@@ -10,7 +10,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.alerts.notifications import NotificationRule
-from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
+from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.alerts.notification_rules import Language
 from kilocam.api.endpoints.audit.wording import (
     AuditWording,
@@ -26,6 +26,7 @@ from kilocam.core import format_time
 from kilocam.core.languages import use_language
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import AuditEntry, AuditLog, DocumentStore, Role
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.people.types import KnownPerson

@@ -12,7 +12,7 @@ from typing import Annotated, Literal, get_origin
 
 from pydantic import BaseModel, Field
 
-from kilocam.api.catalogue import BinaryAnswer, Body, Catalogue, EndpointSet, endpoint
+from kilocam.api.catalogue import Body, Catalogue, EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import (
     AddCamera,
     CameraEndpoints,
@@ -45,6 +45,7 @@ from kilocam.fleet import (
     read_camera_csv,
     write_camera_csv,
 )
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.access.problem import Problem

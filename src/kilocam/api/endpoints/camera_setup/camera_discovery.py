@@ -68,6 +68,7 @@ class CameraDiscoveryEndpoints(EndpointSet):
         method="POST",
         path="/v1/cameras/discover",
         needs=Role.OPERATOR,
+        runs="camera_search",
     )
     async def discover(self, caller: Caller, given: DiscoverCameras) -> DiscoveryOut:
         """Search a network. The server's networks belong to its owner, not to other tenants."""

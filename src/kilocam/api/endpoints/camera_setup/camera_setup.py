@@ -195,6 +195,7 @@ class CameraSetupEndpoints(EndpointSet):
         method="POST",
         path="/v1/probe",
         needs=Role.OPERATOR,
+        runs="camera_search",
     )
     async def probe(self, caller: Caller, given: ProbeCamera) -> ProbeOut:
         """Play an address that could be added as a camera."""
@@ -209,6 +210,7 @@ class CameraSetupEndpoints(EndpointSet):
         method="POST",
         path="/v1/cameras/probe",
         needs=Role.OPERATOR,
+        runs="camera_search",
     )
     async def find_streams(self, caller: Caller, given: FindStreams) -> FoundStreamsOut:
         """Search only at the named host, with the checks for the address of a camera."""
@@ -224,6 +226,7 @@ class CameraSetupEndpoints(EndpointSet):
         method="POST",
         path="/v1/cameras/{id}/sub-stream",
         needs=Role.OPERATOR,
+        runs="at_site",
     )
     async def find_sub_stream(self, caller: Caller, given: FindSubStream) -> SubStreamOut:
         """Search at the stored address. The server stores the result, as it may have a secret."""

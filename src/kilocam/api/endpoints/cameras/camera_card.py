@@ -74,6 +74,7 @@ class CameraCardEndpoints(EndpointSet):
         path="/v1/cameras/{id}/card",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
     )
     async def describe(self, caller: Caller, given: OneCamera) -> CardOut:
         """The last report about the camera's card."""

@@ -101,6 +101,7 @@ class CameraControlEndpoints(EndpointSet):
         path="/v1/cameras/{id}/controls",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
     )
     async def describe(self, caller: Caller, given: ControlledCamera) -> ControlsOut:
         """Ask the camera; this also prepares the connection for the first move."""
@@ -114,6 +115,7 @@ class CameraControlEndpoints(EndpointSet):
         path="/v1/cameras/{id}/ptz/move",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
         status=204,
         repeats=True,
     )
@@ -130,6 +132,7 @@ class CameraControlEndpoints(EndpointSet):
         path="/v1/cameras/{id}/ptz/stop",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
         status=204,
         repeats=True,
     )
@@ -145,6 +148,7 @@ class CameraControlEndpoints(EndpointSet):
         path="/v1/cameras/{id}/ptz/home",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
         status=204,
     )
     async def go_home(self, caller: Caller, given: ControlledCamera) -> Nothing:
@@ -159,6 +163,7 @@ class CameraControlEndpoints(EndpointSet):
         path="/v1/cameras/{id}/presets",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
     )
     async def list_presets(self, caller: Caller, given: ControlledCamera) -> PresetList:
         """The presets, in the camera's order."""
@@ -172,6 +177,7 @@ class CameraControlEndpoints(EndpointSet):
         path="/v1/cameras/{id}/presets",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
     )
     async def save_preset(self, caller: Caller, given: SavePreset) -> PresetOut:
         """Save the position."""
@@ -184,6 +190,7 @@ class CameraControlEndpoints(EndpointSet):
         path="/v1/cameras/{id}/ptz/preset",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
     )
     async def go_to_preset(self, caller: Caller, given: OnePreset) -> PresetOut:
         """Start the way to a preset."""
@@ -197,6 +204,7 @@ class CameraControlEndpoints(EndpointSet):
         path="/v1/cameras/{id}/presets/{preset:text}",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
     )
     async def remove_preset(self, caller: Caller, given: OnePreset) -> PresetOut:
         """Remove a preset; the answer names it."""

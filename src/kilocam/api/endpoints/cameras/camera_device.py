@@ -63,6 +63,7 @@ class CameraDeviceEndpoints(EndpointSet):
         path="/v1/cameras/{id}/device",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
     )
     async def describe(self, caller: Caller, given: OneCamera) -> DeviceOut:
         """The last report about the camera."""

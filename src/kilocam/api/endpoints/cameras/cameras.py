@@ -308,6 +308,7 @@ class CameraEndpoints(EndpointSet):
         path="/v1/cameras",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        runs="camera_list",
         tool=True,
     )
     async def list(self, caller: Caller, given: ListCameras) -> CameraList:
@@ -324,6 +325,7 @@ class CameraEndpoints(EndpointSet):
         method="POST",
         path="/v1/cameras",
         needs=Role.OPERATOR,
+        runs="camera_addition",
         status=201,
     )
     async def add(self, caller: Caller, given: AddCamera) -> CameraOut:
@@ -394,6 +396,7 @@ class CameraEndpoints(EndpointSet):
         path="/v1/cameras/{id}",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="camera",
         tool=True,
     )
     async def get(self, caller: Caller, given: OneCamera) -> CameraOut:
@@ -407,6 +410,7 @@ class CameraEndpoints(EndpointSet):
         path="/v1/cameras/{id}/pipeline",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
     )
     async def pipeline(self, caller: Caller, given: OneCamera) -> PipelineOut:
         """The pipeline of a recorded camera; works without the database."""
@@ -426,6 +430,7 @@ class CameraEndpoints(EndpointSet):
         method="PATCH",
         path="/v1/cameras/{id}",
         needs=Role.OPERATOR,
+        runs="camera_change",
     )
     async def change(self, caller: Caller, given: ChangeCamera) -> CameraOut:
         """Change a camera; return its new settings."""
@@ -467,6 +472,7 @@ class CameraEndpoints(EndpointSet):
         method="DELETE",
         path="/v1/cameras/{id}",
         needs=Role.OPERATOR,
+        runs="camera_removal",
         status=204,
     )
     async def remove(self, caller: Caller, given: OneCamera) -> Nothing:
@@ -481,6 +487,7 @@ class CameraEndpoints(EndpointSet):
         method="POST",
         path="/v1/cameras/{id}/restore",
         needs=Role.OPERATOR,
+        runs="camera_restoration",
     )
     async def restore(self, caller: Caller, given: RestoreCamera) -> CameraOut:
         """Return to an earlier version, with its password."""

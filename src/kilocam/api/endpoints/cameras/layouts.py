@@ -5,9 +5,10 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import BinaryAnswer, Body, EndpointSet, endpoint
+from kilocam.api.catalogue import Body, EndpointSet, endpoint
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import DisplayName, Document, DocumentStore, InvalidField, Role, missing_document
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller, Reach
 
 _MAX_PLAN_BYTES = 2 << 20

@@ -78,6 +78,7 @@ class StreamEndpoints(EndpointSet):
         path="/v1/cameras/{id}/streams",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="streams",
     )
     async def streams(self, caller: Caller, given: OneCamera) -> CameraStreamsOut:
         """The streams, with the figures of their newest footage."""

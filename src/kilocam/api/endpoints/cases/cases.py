@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 
-from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
+from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cases.case_schemas import (
     AddNote,
     CaseList,
@@ -44,6 +44,7 @@ from kilocam.fleet import (
     hash_secret,
     random_id,
 )
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.accounts import UserDirectory, hash_password
 from kilocam.recording.evidence import (
@@ -84,6 +85,7 @@ class CaseEndpoints(EndpointSet):
         path="/v1/cases",
         needs=Role.OPERATOR,
         reach=Reach.PERMITTED,
+        runs="case",
         status=201,
         begin=lambda self: self.keeping.long.starter(self._prepare_keep),
     )
@@ -136,6 +138,7 @@ class CaseEndpoints(EndpointSet):
         path="/v1/cases",
         needs=Role.OPERATOR,
         reach=Reach.PERMITTED,
+        runs="case_list",
         tool=True,
     )
     async def list(self, caller: Caller, _given: Nothing) -> CaseList:
@@ -154,6 +157,7 @@ class CaseEndpoints(EndpointSet):
         path="/v1/cases/{id}",
         needs=Role.OPERATOR,
         reach=Reach.PERMITTED,
+        runs="case",
         status=204,
     )
     async def remove(self, caller: Caller, given: OneCase) -> CaseOut:
@@ -173,6 +177,7 @@ class CaseEndpoints(EndpointSet):
         path="/v1/cases/{id}/notes",
         needs=Role.OPERATOR,
         reach=Reach.PERMITTED,
+        runs="case",
         status=201,
     )
     async def add_note(self, caller: Caller, given: AddNote) -> CaseOut:
@@ -189,6 +194,7 @@ class CaseEndpoints(EndpointSet):
         path="/v1/cases/{id}/clips/{clip}",
         needs=Role.OPERATOR,
         reach=Reach.PERMITTED,
+        runs="case",
         media_type="video/mp4",
     )
     async def clip(self, caller: Caller, given: OneKeptClip) -> BinaryAnswer:
@@ -202,6 +208,7 @@ class CaseEndpoints(EndpointSet):
         path="/v1/cases/{id}/clips/{clip}/picture.jpg",
         needs=Role.OPERATOR,
         reach=Reach.PERMITTED,
+        runs="case",
         media_type="image/jpeg",
     )
     async def picture(self, caller: Caller, given: OneKeptClip) -> BinaryAnswer:
@@ -225,6 +232,7 @@ class CaseEndpoints(EndpointSet):
         path="/v1/cases/{id}/export",
         needs=Role.OPERATOR,
         reach=Reach.PERMITTED,
+        runs="case",
         gives=BinaryAnswer,
         media_type="application/zip",
         begin=lambda self: self.exports.starter(
@@ -252,6 +260,7 @@ class CaseEndpoints(EndpointSet):
         path="/v1/cases/{id}/links",
         needs=Role.OPERATOR,
         reach=Reach.PERMITTED,
+        runs="case",
         status=201,
         subject=lambda link: link.case_name,
     )
@@ -288,6 +297,7 @@ class CaseEndpoints(EndpointSet):
         path="/v1/cases/{id}/links/{link}",
         needs=Role.OPERATOR,
         reach=Reach.PERMITTED,
+        runs="case",
     )
     async def revoke_link(self, caller: Caller, given: OneShareLink) -> CaseOut:
         """Remove a link."""

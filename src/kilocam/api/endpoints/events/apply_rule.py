@@ -52,6 +52,7 @@ class RuleEvaluation(EndpointSet):
         path="/v1/cameras/{id}/rules/{name}/evaluate",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_region",
         begin=lambda self: self._long.starter(self._prepare),
     )
     async def evaluate(self, caller: Caller, given: EvaluateRule) -> EvaluatedOut:

@@ -204,6 +204,7 @@ class EventEndpoints(EndpointSet):
         path="/v1/events",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        takes_region=True,
         tool=True,
     )
     async def list(self, caller: Caller, given: ListEvents) -> EventList:
@@ -265,6 +266,7 @@ class EventEndpoints(EndpointSet):
         path="/v1/events/poll",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        takes_region=True,
     )
     async def poll(self, caller: Caller, given: PollEvents) -> Changes:
         """Changes after a cursor; empty if there are none within the time to wait."""

@@ -238,6 +238,7 @@ class RuleEndpoints(EndpointSet):
         path="/v1/cameras/{id}/rules",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="rule_list",
         tool=True,
     )
     async def list(self, caller: Caller, given: RulesOfCamera) -> RuleList:
@@ -253,6 +254,7 @@ class RuleEndpoints(EndpointSet):
         path="/v1/cameras/{id}/rules/{name}",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="rule",
     )
     async def get(self, caller: Caller, given: OneRule) -> RuleOut:
         """One rule."""
@@ -268,6 +270,7 @@ class RuleEndpoints(EndpointSet):
         path="/v1/cameras/{id}/rules/{name}",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="rule",
     )
     async def put(self, caller: Caller, given: PutRule) -> RuleOut:
         """Create or change a rule."""
@@ -295,6 +298,7 @@ class RuleEndpoints(EndpointSet):
         path="/v1/cameras/{id}/rules/{name}",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="rule",
         status=204,
         subject=lambda rule: rule.title,
     )
@@ -313,6 +317,7 @@ class RuleEndpoints(EndpointSet):
         path="/v1/cameras/{id}/hits",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="at_region",
         tool=True,
     )
     async def hits(self, caller: Caller, given: ListHits) -> HitList:
@@ -339,6 +344,7 @@ class RuleEndpoints(EndpointSet):
         path="/v1/cameras/{id}/counts",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="at_region",
         tool=True,
     )
     async def counts(self, caller: Caller, given: CountHits) -> CountList:

@@ -4,7 +4,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable
 from dataclasses import dataclass, replace
 from typing import Any
 
-from kilocam.api.catalogue import BinaryAnswer, Endpoint, EndpointSet, In, endpoint
+from kilocam.api.catalogue import Endpoint, EndpointSet, In, endpoint
 from kilocam.api.endpoints.footage.stored_files import (
     check_case,
     download_headers,
@@ -18,6 +18,7 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import DocumentStore, Role
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.long_calls import LongCalls, OperationStatus, Prepare, may_see
 from kilocam.fleet.access.problem import Problem
@@ -122,6 +123,7 @@ class ExportEndpoints(EndpointSet):
         path="/v1/operations/{id}/file",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        runs="operation",
         media_type="application/octet-stream",
     )
     async def download(self, caller: Caller, given: OneExport) -> BinaryAnswer:

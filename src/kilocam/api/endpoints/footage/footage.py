@@ -9,8 +9,7 @@ from typing import Annotated, TypeVar
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
 from kilocam.api.access_log import MEDIA_PATH
-from kilocam.api.byte_ranges import SizedBody
-from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
+from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.footage.exports import EXPORT, ExportAnswer, ExportEndpoints
 from kilocam.api.endpoints.footage.stored_files import while_masks_hold
@@ -24,6 +23,7 @@ from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.events.visibility.stream_choice import StreamParams, StreamRequest
 from kilocam.fleet import Role
+from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.long_calls import OperationStatus
 from kilocam.fleet.access.problem import Problem
@@ -195,6 +195,7 @@ class FootageEndpoints(EndpointSet):
         path="/v1/cameras/{id}/footage",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="footage_ranges",
         tool=True,
     )
     async def footage(self, caller: Caller, given: RangeIn) -> FootageOut:
@@ -220,6 +221,7 @@ class FootageEndpoints(EndpointSet):
         path="/v1/cameras/{id}/hls/index.m3u8",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="media",
         media_type=CONTENT_TYPE,
     )
     async def playlist(self, caller: Caller, given: PlaylistIn) -> BinaryAnswer:
@@ -250,6 +252,7 @@ class FootageEndpoints(EndpointSet):
         path="/v1/cameras/{id}/snapshot.jpg",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="media",
         tool=True,
         media_type="image/jpeg",
     )
@@ -302,6 +305,7 @@ class FootageEndpoints(EndpointSet):
         path="/v1/cameras/{id}/clip.mp4",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="media",
         tool=True,
         gives=BinaryAnswer,
         media_type="video/mp4",
@@ -341,6 +345,7 @@ class FootageEndpoints(EndpointSet):
         path="/v1/cameras/{id}/timelapse.mp4",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="media",
         gives=BinaryAnswer,
         media_type="video/mp4",
         begin=lambda self: self._starter("timelapse", TimelapseIn, self.timelapse),

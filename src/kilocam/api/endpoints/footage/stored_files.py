@@ -5,11 +5,11 @@ from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing
 from urllib.parse import quote
 
-from kilocam.api.byte_ranges import SizedBody, choose_part
-from kilocam.api.catalogue import BinaryAnswer
+from kilocam.api.byte_ranges import choose_part
 from kilocam.core import CameraKey
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import missing_document
+from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
 from kilocam.fleet.access.caller import Caller
 from kilocam.recording.evidence import Case, StoredFile
 from kilocam.recording.playback import ViewOptions

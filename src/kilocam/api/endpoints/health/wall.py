@@ -8,7 +8,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import BinaryAnswer, EndpointSet, RegionalAnswer, endpoint
+from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraStatusSource, OneCamera
 from kilocam.api.endpoints.health.shared_results import SharedResults
 from kilocam.core import CameraKey, format_time, now_us
@@ -20,6 +20,7 @@ from kilocam.events.store.active_cameras import ActiveCamera
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.stream_choice import StreamRequest
 from kilocam.fleet import Role
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.recording.playback import Jpeg, NoFootage, Playback
@@ -89,6 +90,7 @@ class WallEndpoints(EndpointSet):
         path="/v1/cameras/{id}/still.jpg",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="media",
         media_type="image/jpeg",
     )
     async def still(self, caller: Caller, given: StillIn) -> BinaryAnswer:
@@ -136,6 +138,7 @@ class WallEndpoints(EndpointSet):
         path="/v1/active-cameras",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        takes_region=True,
     )
     async def active(self, caller: Caller, _given: Nothing) -> ActiveCameraList:
         """Those of the caller's cameras."""

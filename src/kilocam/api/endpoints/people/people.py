@@ -11,7 +11,7 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.catalogue import BinaryAnswer, Body, EndpointSet, RegionalAnswer, endpoint
+from kilocam.api.catalogue import Body, EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import OneEvent
 from kilocam.api.endpoints.people.event_faces import EventFaces, FaceSampler
 from kilocam.api.endpoints.people.face_settings import InLanguage
@@ -21,6 +21,7 @@ from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.faces import MAX_PHOTO_BYTES, FaceSample
 from kilocam.core.types.known_names import name_key
 from kilocam.fleet import DecryptionFailed, DisplayName, InvalidField, Role
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.documents import missing_document

@@ -99,6 +99,7 @@ class AnalysisDetailEndpoints(EndpointSet):
         path="/v1/cameras/{id}/analysis",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="analysis_details",
     )
     async def details(self, caller: Caller, given: AnalysisDetailsIn) -> AnalysisDetailsOut:
         """Stored results; no footage is read."""

@@ -183,6 +183,7 @@ class TimelineEndpoints(EndpointSet):
         path="/v1/cameras/{id}/passages",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="at_region",
     )
     async def search_area(self, caller: Caller, given: AreaSearchIn) -> AreaSearchOut:
         """Passages by the stored tracks; no footage is read."""

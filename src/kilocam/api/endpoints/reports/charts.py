@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, tzinfo
 
-from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
+from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import check_labels, permitted_cameras, split_names
 from kilocam.api.endpoints.reports.chart_schemas import (
     ChartFilter,
@@ -28,6 +28,7 @@ from kilocam.events.reports.charts.service import ChartScope, ChartService
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Fleet, FleetNotFound, InvalidField, Role
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.region_calls import CENTRAL, Regions
@@ -83,6 +84,7 @@ class ChartEndpoints(EndpointSet):
         path="/v1/charts/hours",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        takes_region=True,
     )
     async def count(self, caller: Caller, given: CountByHour) -> HourlyCountsOut:
         """The hours of a day."""
@@ -97,6 +99,7 @@ class ChartEndpoints(EndpointSet):
         path="/v1/charts/hours.csv",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        takes_region=True,
         media_type="text/csv",
     )
     async def export(self, caller: Caller, given: CountByHour) -> BinaryAnswer:
@@ -118,6 +121,7 @@ class ChartEndpoints(EndpointSet):
         path="/v1/cameras/{id}/heat-map",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="at_region",
     )
     async def heat_map(self, caller: Caller, given: HeatMapOf) -> HeatMapOut:
         """The heat map, without the areas that are masked for the caller."""

@@ -6,7 +6,7 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
+from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.events.events import Limit
 from kilocam.api.endpoints.review.seen_events import name_actor
@@ -25,6 +25,7 @@ from kilocam.events.corrections.store import (
 from kilocam.events.public_event import Box, box_out
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.recording.playback import Playback, PlaybackError
@@ -108,6 +109,7 @@ class CorrectionEndpoints(EndpointSet):
         path=_PATH + "/{event_id}",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_analysis",
     )
     async def correct(self, caller: Caller, given: CorrectEvent) -> CorrectionOut:
         """Correct an event; a further request replaces the correction."""
@@ -125,6 +127,7 @@ class CorrectionEndpoints(EndpointSet):
         path=_PATH + "/{event_id}",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_analysis",
         status=204,
     )
     async def undo(self, caller: Caller, given: OneCorrection) -> Nothing:
@@ -139,6 +142,7 @@ class CorrectionEndpoints(EndpointSet):
         path=_PATH,
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_analysis",
     )
     async def list(self, caller: Caller, given: ListCorrections) -> CorrectionList:
         """A page of corrections."""
@@ -154,6 +158,7 @@ class CorrectionEndpoints(EndpointSet):
         path=_PATH + "/{event_id}/picture.jpg",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_analysis",
         media_type="image/jpeg",
     )
     async def picture(self, caller: Caller, given: OneCorrection) -> BinaryAnswer:

@@ -5,7 +5,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
+from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.footage.footage import Moment, parse_picture_part
 from kilocam.core import now_us
@@ -14,6 +14,7 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.stream_choice import STORED_AFTER_US
 from kilocam.fleet import InvalidField, Role
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.recording.playback import Playback
 
@@ -49,6 +50,7 @@ class CropEndpoints(EndpointSet):
         path="/v1/cameras/{id}/crop.jpg",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="media",
         media_type="image/jpeg",
     )
     async def crop(self, caller: Caller, given: CropIn) -> BinaryAnswer:

@@ -71,6 +71,7 @@ class IgnoredAreaEndpoints(EndpointSet):
         path=_PATH,
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="at_site",
     )
     async def list(self, caller: Caller, given: RulesOfCamera) -> IgnoredAreaList:
         """All ignored areas of a camera."""
@@ -84,6 +85,7 @@ class IgnoredAreaEndpoints(EndpointSet):
         path=_PATH + "/{name}",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
     )
     async def put(self, caller: Caller, given: PutIgnoredArea) -> IgnoredAreaOut:
         """Create or change an area."""
@@ -112,6 +114,7 @@ class IgnoredAreaEndpoints(EndpointSet):
         path=_PATH + "/{name}",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
         status=204,
     )
     async def remove(self, caller: Caller, given: OneRule) -> Nothing:

@@ -138,6 +138,7 @@ class IncidentEndpoints(EndpointSet):
         path="/v1/incidents",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        takes_region=True,
     )
     async def page(self, caller: Caller, given: ListIncidents) -> IncidentList:
         """A page of incidents."""
@@ -171,6 +172,7 @@ class IncidentEndpoints(EndpointSet):
         path="/v1/incidents/count",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        takes_region=True,
     )
     async def count(self, caller: Caller, given: CountIncidents) -> IncidentCount:
         """The number of incidents. All of a region are new if it was silent at `since`."""
@@ -191,6 +193,7 @@ class IncidentEndpoints(EndpointSet):
         path="/v1/incidents/days",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        takes_region=True,
     )
     async def days(self, caller: Caller, given: IncidentView) -> IncidentDays:
         """The days with incidents."""
@@ -228,6 +231,7 @@ class IncidentEndpoints(EndpointSet):
         path="/v1/incidents/notes",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        takes_region=True,
     )
     async def notes(self, caller: Caller, given: IncidentStories) -> ReviewNotes:
         """Unusual incidents, and times without analysis."""
@@ -261,6 +265,7 @@ class IncidentEndpoints(EndpointSet):
         path="/v1/incidents/marks",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        takes_region=True,
         repeats=True,
     )
     async def mark(self, caller: Caller, given: MarkSeen) -> SeenMark:

@@ -110,6 +110,7 @@ class SearchEndpoints(EndpointSet):
         path="/v1/search",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        takes_region=True,
         tool=True,
     )
     async def search(self, caller: Caller, given: Search) -> ResultList:

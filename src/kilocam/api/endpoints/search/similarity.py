@@ -306,6 +306,7 @@ class SimilarityEndpoints(EndpointSet):
         path="/v1/search/picture",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        takes_region=True,
         accepts=("image/jpeg", "image/png", "image/webp"),
         body_bytes=MAX_UPLOAD_BYTES,
     )

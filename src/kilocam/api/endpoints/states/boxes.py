@@ -166,6 +166,7 @@ class StateBoxEndpoints(EndpointSet):
         path=BOXES_PATH,
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
         status=201,
     )
     async def add(self, caller: Caller, given: AddStateBox) -> StateBoxOut:
@@ -191,6 +192,7 @@ class StateBoxEndpoints(EndpointSet):
         path=BOX_PATH,
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
     )
     async def remove(self, caller: Caller, given: OneStateBox) -> StateBoxOut:
         """Remove a box, also of a removed camera."""
@@ -205,6 +207,7 @@ class StateBoxEndpoints(EndpointSet):
         path=BOX_PATH + "/history",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
+        runs="at_site",
         tool=True,
     )
     async def history(self, caller: Caller, given: StateBoxRange) -> StateHistoryOut:

@@ -4,7 +4,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import BinaryAnswer, EndpointSet, endpoint
+from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.endpoints.states.past import StatePastEndpoints, StatePastOut
 from kilocam.api.endpoints.states.schemas import BOX_PATH, OneStateBox, StateBoxRange
@@ -14,6 +14,7 @@ from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.state_boxes import UNKNOWN_STATE
 from kilocam.events.visual_search.state_teaching.service import StateTeaching
 from kilocam.fleet import DisplayName, InvalidField, Role
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller, Reach
 
 _HEADERS = {"Cache-Control": "private, max-age=300", "Vary": "Cookie, Authorization"}
@@ -94,6 +95,7 @@ class StateExampleEndpoints(EndpointSet):
         path=BOX_PATH + "/pictures",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
     )
     async def offer(self, caller: Caller, given: OfferStatePictures) -> StatePictureList:
         """Pictures that are unlike each other and unlike the examples."""
@@ -108,6 +110,7 @@ class StateExampleEndpoints(EndpointSet):
         path=BOX_PATH + "/picture.jpg",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
         media_type="image/jpeg",
     )
     async def picture(self, caller: Caller, given: OneStatePicture) -> BinaryAnswer:
@@ -123,6 +126,7 @@ class StateExampleEndpoints(EndpointSet):
         path=BOX_PATH + "/examples",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
     )
     async def assess(self, caller: Caller, given: OneStateBox) -> StateExamplesOut:
         """An unknown verdict counts as a miss."""
@@ -153,6 +157,7 @@ class StateExampleEndpoints(EndpointSet):
         path=BOX_PATH + "/examples",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
     )
     async def put(self, caller: Caller, given: SortStatePicture) -> StatePictureOut:
         """Add an example, or change its state."""
@@ -172,6 +177,7 @@ class StateExampleEndpoints(EndpointSet):
         path=BOX_PATH + "/examples",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
         status=204,
     )
     async def remove(self, caller: Caller, given: OneStatePicture) -> Nothing:

@@ -46,6 +46,7 @@ class StatePastEndpoints(EndpointSet):
         path=BOX_PATH + "/evaluate",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
+        runs="at_site",
         status=202,
     )
     async def evaluate(self, caller: Caller, given: StateBoxRange) -> StatePastOut:

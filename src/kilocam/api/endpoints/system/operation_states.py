@@ -74,6 +74,7 @@ class OperationStateEndpoints(EndpointSet):
         path="/v1/operations",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        runs="operation_list",
         gives=OperationList,
         gives_status=OperationStatusList,
     )
@@ -103,6 +104,7 @@ class OperationStateEndpoints(EndpointSet):
         path="/v1/operations/{id}",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        runs="operation",
         gives=OperationOut,
         gives_status=OperationStatus,
     )
@@ -113,6 +115,7 @@ class OperationStateEndpoints(EndpointSet):
         path="/v1/operations/{id}/stream",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        runs="operation",
         gives=OperationOut,
         gives_status=OperationStatus,
         stream=lambda self: self.follow,
@@ -128,6 +131,7 @@ class OperationStateEndpoints(EndpointSet):
         path="/v1/operations/{id}",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
+        runs="operation",
         gives=OperationOut,
         gives_status=OperationStatus,
     )
