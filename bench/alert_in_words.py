@@ -45,7 +45,7 @@ from kilocam.cameras.simulate import CameraGroup
 from kilocam.cli.bench.sight.picture_sets import PictureSet, SetPicture, read_set
 from kilocam.core import now_us
 from kilocam.core.database import Row
-from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.media.codecs import VideoEncoding, draw_still, encode_media
 
 _LIMIT_S = 10

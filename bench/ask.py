@@ -31,7 +31,7 @@ from testlib.running_kilocam import RunningKilocam
 
 from kilocam.cameras.simulate import Ledger
 from kilocam.core import parse_time
-from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL, VISION_MODEL
 
 SHED = '[[camera]]\nid = "shed"\nurl = "rtsp://127.0.0.1:9/nobody"\n'
 MIN_CORRECT, MIN_CORRECT_PLAIN = 0.9, 0.7

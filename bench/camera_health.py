@@ -38,7 +38,7 @@ from kilocam.analysis.health.picture_check import PictureCheck
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.cli.bench.looped_windows import LoopedWindows
 from kilocam.core import CameraKey, Detection
-from kilocam.core.types.reported_events import FaultVerdict
+from kilocam.events.kinds.reported_events import FaultVerdict
 from kilocam.media.codecs import PictureArray, VideoEncoding, encode_media
 
 S = 1_000_000

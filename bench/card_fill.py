@@ -38,10 +38,10 @@ from kilocam.cameras.simulate.onvif.recording_services import add_cards, card_of
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
-from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.media.codecs import PatternSpec
 from kilocam.media.rtsp import Credentials
 from kilocam.recording.log import Archive
+from kilocam.recording.types.late_footage import LATE_EPOCH
 from kilocam.run.installation.installation import Installation
 
 S = 1_000_000

@@ -34,10 +34,10 @@ from kilocam.cli.bench.search.database import BenchDatabase, open_bench_database
 from kilocam.cli.bench.search.load import load_events, read_state
 from kilocam.cli.bench.search.synthetic_events import NOW_US, SyntheticFleet, SyntheticTenant
 from kilocam.core import SystemClock
-from kilocam.core.types.analysis_results import ObjectEmbedding
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.events import EventFilter, EventQueries, HybridSearch, warm_up_search
+from kilocam.events.kinds.analysis_results import ObjectEmbedding
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.events.search.similarity import MAX_RANGE_US
 from kilocam.events.visual_search.embeddings.description_scores import NEUTRAL_TEXTS, Description
 from kilocam.events.visual_search.embeddings.description_search import (

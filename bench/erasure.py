@@ -33,13 +33,13 @@ from kilocam.cli.api_client import ApiClient, call_patiently
 from kilocam.core import CameraKey, GapCause, format_time, now_us
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import StorageSettings, load_settings
-from kilocam.core.types.erasures import Erasure
-from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.events import WindowWriter
 from kilocam.events.retention.erasure_copy import ErasureStatusFile
 from kilocam.events.store.enrichments import EnrichmentStore
 from kilocam.recording.log import Archive, Damage, log_files, verify_files
 from kilocam.recording.object_store import Bucket, StoredFootage, StoreVerifier
+from kilocam.recording.types.erasures import Erasure
+from kilocam.recording.types.sub_streams import sub_stream_key
 from kilocam.run.installation.archives import open_local_archive
 from kilocam.run.installation.installation import Installation
 

@@ -27,7 +27,7 @@ from kilocam.analysis.models.manifest import STRONG_MODEL
 from kilocam.cameras.simulate import CameraGroup
 from kilocam.cli.bench.visits.labels import read_film_set
 from kilocam.cli.bench.visits.programme import Pace, cut_film, plan_takes
-from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL, VISION_MODEL
 
 QUESTIONS = Path(__file__).parent / "labels" / "film_questions.toml"
 MODELS = DESCRIPTION_MODEL, STRONG_MODEL, VISION_MODEL

@@ -35,7 +35,7 @@ from kilocam.analysis.enrichments.faces.detector import FaceDetector
 from kilocam.analysis.models.manifest import load_model
 from kilocam.cameras.simulate import CameraGroup
 from kilocam.cli.bench.sight.picture_sets import SetPicture, read_set
-from kilocam.core.types.faces import FACE_MODEL
+from kilocam.events.kinds.faces import FACE_MODEL
 from kilocam.media.codecs import VideoEncoding, decode_pictures, encode_media
 
 _LABELS = Path(__file__).parent / "labels" / "campus.json"

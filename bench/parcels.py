@@ -31,9 +31,10 @@ from kilocam.cli.bench.visits.programme import CutFilm, Pace, cut_clip
 from kilocam.cli.bench.visits.run import RunSteps, play_films
 from kilocam.client.schemas import EventOut
 from kilocam.core import parse_time
-from kilocam.core.types.event_attributes import DELIVERED, PACKAGE, TAKEN
 from kilocam.core.types.geometry import Box, iou
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.core.types.object_classes import PACKAGE
+from kilocam.events.kinds.event_attributes import DELIVERED, TAKEN
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.media.codecs import VideoEncoding, encode_media
 
 PACE = Pace(lead_s=30, tail_s=30, at_once=5)

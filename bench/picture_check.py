@@ -31,7 +31,7 @@ from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.cli.bench.sight.picture_sets import SetPicture, read_set
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.events.visual_search.embeddings.description_scores import Description
 from kilocam.events.visual_search.picture_checks.questions import PictureConditions
 from kilocam.events.visual_search.picture_checks.ranking import PictureScore

@@ -22,8 +22,8 @@ from testlib.report import at_most, parse_options, percentile, print_result
 from kilocam.analysis import SchedulerOptions, models_directory
 from kilocam.analysis.detection.default_detector import make_default_detector
 from kilocam.analysis.detection.plugins import Detector
+from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.cli.bench.looped_windows import LoopedWindows
-from kilocam.core.types.analysis_effort import Effort
 from kilocam.media.codecs import VideoEncoding
 
 CAMERAS = {

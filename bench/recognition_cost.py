@@ -34,9 +34,10 @@ from kilocam.cli.bench.visits.programme import Pace, cut_film
 from kilocam.cli.bench.visits.run import FilmRun, RunSteps, play_films
 from kilocam.client import AsyncClient
 from kilocam.core import format_time, parse_time
-from kilocam.core.types.event_attributes import PACKAGE, STATE
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.core.types.object_classes import PACKAGE
+from kilocam.events.kinds.event_attributes import STATE
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.media.codecs import MediaFile, PictureArray, VideoEncoding, encode_media
 
 USUAL, OTHER = "open", "closed"

@@ -38,9 +38,9 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.database.dump_export import export_dump
 from kilocam.core.ids import make_timed_id
 from kilocam.core.settings import load_settings
-from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.units import HOUR_US, MINUTE_US, SECOND_US
 from kilocam.events import SiteEvent, SiteEventStore
+from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.partitions import create_partitions
 from kilocam.media.codecs import PatternSpec
 from kilocam.run.installation.installation import Installation

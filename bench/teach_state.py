@@ -25,7 +25,7 @@ from testlib.state_scenes import FPS, Bay, drawn_bay, film_of, photographed_bay
 
 from kilocam.cameras.simulate import CameraGroup
 from kilocam.core import CameraKey, format_time, now_us
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 
 CAMERA = CameraKey("default", "car-park")
 _SCENE_S = 20

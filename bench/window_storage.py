@@ -23,10 +23,10 @@ from testlib.sample_windows import NOW_US, VERSION
 from kilocam.analysis import WindowResult, event_id
 from kilocam.core import CameraKey
 from kilocam.core.database import ControlDatabase
-from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.core.types.geometry import Box
 from kilocam.core.units import DAY_US
 from kilocam.events import PartitionMaintenance, WindowWriter
+from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 _LIMIT_BYTES = 1_000_000

@@ -24,8 +24,8 @@ from kilocam.cameras.simulate.onvif.card import SimulatedCard
 from kilocam.cameras.simulate.onvif.recording_services import add_cards, card_of
 from kilocam.cameras.simulate.packet_loop import PacketLoop, stamp
 from kilocam.cameras.simulate.packetiser import build_packet_loop
+from kilocam.cameras.types.card_fills import CardFill, CardLedger
 from kilocam.core import CameraKey, CameraSession, Gap, GapCause, Piece, Track, now_us
-from kilocam.core.types.card_fills import CardFill, CardLedger
 from kilocam.media.codecs import PatternSpec, pattern_media
 from kilocam.media.rtsp import Credentials, frame, parse_rtp
 from kilocam.recording.log import NO_KEYS, Archive, LogOptions, LogWriter, RecordCipher

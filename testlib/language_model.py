@@ -15,7 +15,7 @@ from testlib.requirements import require
 from kilocam.core.llm import TextPrompt
 from kilocam.core.llm.rewording import KNOWN_QUESTION, REWORDING
 from kilocam.core.machine.resources import machine_memory
-from kilocam.core.types.model_states import LANGUAGE_MODEL
+from kilocam.events.kinds.model_states import LANGUAGE_MODEL
 from kilocam.run.roles.api.question_answering import LocalLanguageModel
 
 MAX_CPU_S, MAX_GB = 5.0, 2.5

@@ -19,7 +19,7 @@ from kilocam.analysis.model_catalogue.conversion.safetensors_file import Safeten
 from kilocam.analysis.model_catalogue.download.http_download import PATIENCE_S
 from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.model_catalogue.sources import download_sources
-from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events.kinds.model_states import VISION_MODEL
 
 
 @contextmanager

@@ -10,11 +10,11 @@ from pathlib import Path
 
 from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag, Track
 from kilocam.core.settings import StorageSettings
-from kilocam.core.types.erasures import Erasure
 from kilocam.recording.log import NO_KEYS, FormatError, LogOptions, LogWriter, RecordCipher
 from kilocam.recording.log.format import HEADER_MAX, MAGIC, unpack_header
 from kilocam.recording.object_store import Bucket
 from kilocam.recording.object_store.errors import ObjectMissing
+from kilocam.recording.types.erasures import Erasure
 
 FRAME_US = 100_000
 _PACKET = re.compile(rb"\$[\0\2].{14}<planted [^>]+>", re.DOTALL)

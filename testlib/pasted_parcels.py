@@ -13,8 +13,8 @@ from PIL import Image
 from kilocam.cli.bench.sight.picture_sets import read_set
 from kilocam.cli.bench.visits.labels import LabelledFilm
 from kilocam.client import AsyncClient
-from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.object_classes import PACKAGE
 from kilocam.media.codecs import PictureArray
 
 LOWER_HALF = [(0.0, 0.5), (1.0, 0.5), (1.0, 1.0), (0.0, 1.0)]

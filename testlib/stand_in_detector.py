@@ -27,7 +27,7 @@ from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask, W
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.workers import ipc, worker
 from kilocam.core import Detection
-from kilocam.core.types.analysis_results import StageCount
+from kilocam.events.kinds.analysis_results import StageCount
 
 NAME = "stand-in"
 RELEASE_SETTINGS = f'[analysis]\ndetector = "{NAME}"\nlikeness = ""\n'

@@ -21,8 +21,8 @@ from kilocam.analysis.enrichments.strong_look.crop_classifier import (
     class_vector,
 )
 from kilocam.analysis.models.manifest import ModelManifest, load_model
-from kilocam.core.types.analysis_results import Vector
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.analysis_results import Vector
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 
 
 def write_vectors(manifest: ModelManifest, embed: Callable[[str], Vector]) -> None:

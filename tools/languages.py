@@ -14,9 +14,9 @@ from kilocam.cameras.ingest.camera_status import CameraState
 from kilocam.core.errors import ConfigError
 from kilocam.core.languages.dictionary import load_dictionary
 from kilocam.core.languages.language_file import language_paths, load_language, report_broken_file
-from kilocam.core.types.analysis_results import SkipReason
 from kilocam.core.types.footage import GapCause
-from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
+from kilocam.events.kinds.analysis_results import SkipReason
+from kilocam.events.kinds.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST
 from kilocam.events.search.vocabulary import COLOURS
 

@@ -13,7 +13,7 @@ from testlib.running_kilocam import running_kilocam
 from tests.fakes.whole_api import ok
 
 from kilocam.cameras.simulate import CameraGroup
-from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.events.kinds.reported_events import FAULT_LABELS
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 AWAY, NOTIFICATIONS = "switch.kilocam_away", "switch.gate_notifications"

@@ -5,11 +5,11 @@ from pathlib import Path
 from testlib.marked_footage import MarkedFootage
 from tests.fakes.pieces import GATE, START_US, YARD
 
-from kilocam.core.types.erasures import Erasure
-from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.recording.log import FileOk, log_files, verify_files
 from kilocam.recording.log.erase.disk_eraser import DiskEraser
+from kilocam.recording.types.erasures import Erasure
+from kilocam.recording.types.sub_streams import sub_stream_key
 
 FOOTAGE = MarkedFootage(keys=(GATE, sub_stream_key(GATE), YARD), start_us=START_US)
 

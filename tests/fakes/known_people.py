@@ -5,7 +5,7 @@ from unittest.mock import AsyncMock
 
 from tests.fakes.whole_api import GATE, ok
 
-from kilocam.core.types.faces import FaceSample
+from kilocam.events.kinds.faces import FaceSample
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import DocumentStore
 from kilocam.fleet.people.types import FaceSettings, KnownPerson

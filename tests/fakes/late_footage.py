@@ -7,8 +7,8 @@ from testlib.clock import FakeClock
 from tests.fakes.pieces import GATE, START_US, piece, session
 
 from kilocam.core import CameraSession, Gap, GapCause, Piece, PieceFlag
-from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.recording.log import Archive, LateFootageWriter, LogOptions, LogWriter
+from kilocam.recording.types.late_footage import LATE_EPOCH
 
 PICTURE_US = 100_000
 GOP = 10

@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.core import SystemClock
 from kilocam.core.database import TenantDatabase
-from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.events import (
     EncodeImage,
     Event,
@@ -16,6 +15,7 @@ from kilocam.events import (
     HybridSearch,
     SimilarityIndex,
 )
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visual_search.embeddings.description_search import DescriptionSearch
 from kilocam.events.visual_search.embeddings.nearest_vectors import NearestVectors

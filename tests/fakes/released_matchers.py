@@ -5,9 +5,9 @@ from dataclasses import replace
 from datetime import UTC
 
 from kilocam.core.types.object_classes import CAMERA_GROUPS
-from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS, EventSource
 from kilocam.core.units import MINUTE_US, SECOND_US, find_timezone
 from kilocam.events import EventFilter, matches_filter
+from kilocam.events.kinds.reported_events import FAULT_LABELS, SIGNAL_LABELS, EventSource
 from kilocam.events.plates.disclosure import disclose_plate
 from kilocam.events.search.cyclists import find_ridden
 

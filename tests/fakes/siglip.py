@@ -7,7 +7,7 @@ from typing_extensions import override
 from kilocam.analysis.enrichments.embeddings.image_model import Floats, ObjectEmbedder, Pixels
 from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 
 _OUTPUTS: dict[tuple[object, ...], Floats] = {}
 

@@ -15,8 +15,8 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.database import ControlDatabase, TenantDatabase
 from kilocam.core.ids import make_timed_id
 from kilocam.core.settings import load_settings
-from kilocam.core.types.analysis_results import TimedBox
 from kilocam.events import SiteEvent, SiteEventStore
+from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.partitions import create_partitions
 from kilocam.fleet import load_camera_rules
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation

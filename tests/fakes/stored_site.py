@@ -10,7 +10,6 @@ from testlib.event_times import FakeEventTimes
 from tests.fakes.pieces import GATE, START_US, YARD, piece, session
 
 from kilocam.core import CameraKey
-from kilocam.core.erasure_list import ErasureList
 from kilocam.core.settings import StorageSettings
 from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.recording.log import Archive, Damage, LogOptions, LogWriter, RetentionPolicy
@@ -24,6 +23,7 @@ from kilocam.recording.object_store import (
     Thinning,
 )
 from kilocam.recording.object_store.local_files import MARK_DELAY_US
+from kilocam.recording.types.erasures import ErasureList
 
 S = 1_000_000
 DAY = 86_400 * S

@@ -10,8 +10,8 @@ from dataclasses import dataclass, replace
 from kilocam.alerts.condition import Condition
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.analysis_results import SOUND
-from kilocam.core.types.event_attributes import PACKAGE, STATE
+from kilocam.core.types.object_classes import PACKAGE, SOUND
+from kilocam.events.kinds.event_attributes import STATE
 from kilocam.events.state_boxes.store import load_state_boxes
 from kilocam.events.transactions import event_transaction
 from kilocam.fleet.documents import list_documents

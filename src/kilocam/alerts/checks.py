@@ -7,8 +7,8 @@ from kilocam.alerts.condition import ALL_HOURS, ANY_PLATE, Condition
 from kilocam.alerts.match import Check, Match, MatchScope, Watch
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.plates import match_plate
-from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS, EventSource
 from kilocam.events import Event
+from kilocam.events.kinds.reported_events import FAULT_LABELS, SIGNAL_LABELS, EventSource
 from kilocam.events.phrases import phrase_of
 from kilocam.events.plates.disclosure import disclose_plate, load_for_events
 from kilocam.events.rules.stays import StayCondition, load_zone_visits

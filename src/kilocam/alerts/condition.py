@@ -9,18 +9,7 @@ from pydantic import BaseModel, ConfigDict, Field, StringConstraints
 from kilocam.core import ConfigError
 from kilocam.core.schedules.weekly import ActiveTimes, WeeklySchedule
 from kilocam.core.types.active_hours import ActiveHours, ClockTime
-from kilocam.core.types.analysis_results import SOUND, TEXT
-from kilocam.core.types.event_attributes import (
-    DELIVERED,
-    FACE_KNOWN,
-    FACE_NOT_SEEN,
-    FACE_STRANGER,
-    PACKAGE,
-    STATE,
-    TAKEN,
-)
-from kilocam.core.types.known_names import KnownNames, name_key
-from kilocam.core.types.object_classes import SEEN_LABELS, VEHICLE
+from kilocam.core.types.object_classes import PACKAGE, SEEN_LABELS, SOUND, TEXT, VEHICLE
 from kilocam.core.types.plates import (
     MAX_KEY_LENGTH,
     MIN_KEY_LENGTH,
@@ -28,14 +17,23 @@ from kilocam.core.types.plates import (
     KnownPlates,
     plate_key,
 )
-from kilocam.core.types.sounds import SOUNDS, expand_sounds
 from kilocam.core.units import find_timezone
 from kilocam.events import Event, stored_labels
+from kilocam.events.kinds.event_attributes import (
+    DELIVERED,
+    FACE_KNOWN,
+    FACE_NOT_SEEN,
+    FACE_STRANGER,
+    STATE,
+    TAKEN,
+)
+from kilocam.events.kinds.sounds import SOUNDS, expand_sounds
 from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.vocabulary import COLOURS
 from kilocam.events.types import AttributeFilter
 from kilocam.events.visual_search.picture_checks.questions import MAX_DESCRIPTION_LENGTH
 from kilocam.fleet import DisplayName, InvalidField, OptionalName, Tags
+from kilocam.fleet.names.known_names import KnownNames, name_key
 
 CONDITION_VERSION = 1
 """Of stored conditions. Raise it if a field changes its meaning, but not for a new field."""

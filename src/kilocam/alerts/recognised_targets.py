@@ -6,12 +6,12 @@ from dataclasses import dataclass
 from kilocam.alerts.abilities import CameraAbility
 from kilocam.alerts.condition import PARCEL_STATES, Condition, is_same_name
 from kilocam.core.languages import translatable, translate
-from kilocam.core.types.analysis_results import SOUND
-from kilocam.core.types.event_attributes import PACKAGE, STATE
-from kilocam.core.types.known_names import KnownNames
+from kilocam.core.types.object_classes import PACKAGE, SOUND
 from kilocam.core.types.plates import PLATE_LABELS
 from kilocam.events import stored_labels
+from kilocam.events.kinds.event_attributes import STATE
 from kilocam.fleet import InvalidField
+from kilocam.fleet.names.known_names import KnownNames
 
 _NOT_SET_UP = {
     SOUND: translatable(

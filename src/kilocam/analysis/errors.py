@@ -10,7 +10,7 @@ KilocamError
     └── WorkerError           a worker process crashed, hung or sent an invalid answer
         └── WorkerStartError  no worker process could be started; the task is not the cause
 
-Storage raises `ResultDeferred` and `ResultRejected` of `kilocam.core.types.analysis_results`.
+Storage raises `ResultDeferred` and `ResultRejected` of `kilocam.events.kinds.analysis_results`.
 """
 
 from kilocam.core import KilocamError

@@ -34,7 +34,8 @@ from kilocam.analysis.workers.worker_pool import (
     WorkerPool,
     worker_command,
 )
-from kilocam.core.types.analysis_results import (
+from kilocam.core.types.object_classes import KINDS
+from kilocam.events.kinds.analysis_results import (
     Contribution,
     EmbeddingOutcome,
     ObjectEmbedding,
@@ -47,7 +48,6 @@ from kilocam.core.types.analysis_results import (
     TimedBox,
     WindowResult,
 )
-from kilocam.core.types.object_classes import KINDS
 
 __all__ = [
     "DETECTOR_MODEL",

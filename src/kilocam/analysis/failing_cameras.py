@@ -9,10 +9,10 @@ from dataclasses import dataclass, replace
 from itertools import islice
 
 from kilocam.analysis.errors import MAX_ERROR_LENGTH
+from kilocam.cameras.types.analysis_effort import FailingCamera
 from kilocam.core import CameraKey, Clock
-from kilocam.core.types.analysis_effort import FailingCamera
-from kilocam.core.types.analysis_results import SkipReason
 from kilocam.core.units import MINUTE_US, SECOND_US
+from kilocam.events.kinds.analysis_results import SkipReason
 
 MIN_FAILURES, WITHIN_US = 5, 5 * MINUTE_US
 MIN_DURATION_US = 20 * SECOND_US

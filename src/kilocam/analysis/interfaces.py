@@ -9,14 +9,14 @@ from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.core import CameraKey, GopRef, Window
 from kilocam.core.bus import LeaseChange, StreamBacklog, StreamPosition
 from kilocam.core.light_values import light_value
-from kilocam.core.types.analysis_results import (
+from kilocam.core.types.geometry import Box
+from kilocam.events.kinds.analysis_results import (
     Contribution,
     ResumePoint,
     SkippedWindow,
     UnwrittenResults,
     WindowResult,
 )
-from kilocam.core.types.geometry import Box
 
 TaskT_contra = TypeVar("TaskT_contra", contravariant=True)
 OutcomeT_co = TypeVar("OutcomeT_co", covariant=True)

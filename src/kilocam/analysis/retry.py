@@ -13,7 +13,7 @@ from kilocam.analysis.errors import FootageAwayError, FootageError
 from kilocam.analysis.pictures import PieceSource, StoredPieces
 from kilocam.core import CameraKey, KilocamError, RetryDelay
 from kilocam.core.errors import is_partial_outage
-from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
+from kilocam.events.kinds.analysis_results import ResultDeferred, ResultRejected
 
 _log = logging.getLogger(__name__)
 

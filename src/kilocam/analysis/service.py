@@ -40,6 +40,7 @@ from kilocam.analysis.streams.measurement import StreamMeasurement
 from kilocam.analysis.window_spans import trace_received, traced_analysis
 from kilocam.analysis.window_tasks import plan_task
 from kilocam.analysis.workers.task_batcher import batches_per_worker
+from kilocam.cameras.types.analysis_effort import Effort, EffortReport
 from kilocam.core import CameraKey, Clock, GopRef
 from kilocam.core.bus import (
     LeaseGranted,
@@ -49,9 +50,8 @@ from kilocam.core.bus import (
     StreamPosition,
 )
 from kilocam.core.token_bucket import TokenBucket
-from kilocam.core.types.analysis_effort import Effort, EffortReport
-from kilocam.core.types.analysis_results import Contribution, ResumePoint, SkipReason, StageCount
-from kilocam.core.types.sub_streams import MAX_KEY_FRAME_DISTANCE_US
+from kilocam.events.kinds.analysis_results import Contribution, ResumePoint, SkipReason, StageCount
+from kilocam.recording.types.sub_streams import MAX_KEY_FRAME_DISTANCE_US
 
 _log = logging.getLogger(__name__)
 

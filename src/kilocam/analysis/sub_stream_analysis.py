@@ -9,10 +9,10 @@ from kilocam.analysis.pictures import PictureSource
 from kilocam.analysis.streams.alignment import MAX_OFFSET_US
 from kilocam.analysis.streams.comparison import FootageLookup, compare_streams
 from kilocam.analysis.streams.measurement import StreamMeasurement
+from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_effort import Effort
-from kilocam.core.types.analysis_results import StageCount
-from kilocam.core.types.sub_streams import sub_stream_key
+from kilocam.events.kinds.analysis_results import StageCount
+from kilocam.recording.types.sub_streams import sub_stream_key
 
 
 def footage_to_read(task: AnalysisTask) -> tuple[CameraKey, int, int]:

@@ -27,9 +27,9 @@ from kilocam.cameras.setup.stream_finder import SEARCH_S, StreamPlayer
 from kilocam.cameras.setup.sub_stream_addresses import addresses_by_brand, addresses_by_onvif
 from kilocam.core import GapCause, KilocamError, redact_camera_url, url_scheme
 from kilocam.core.types.camera_url import REMOTE_SCHEMES
-from kilocam.core.types.sub_streams import ANALYSED_CODECS, StreamFit
 from kilocam.fleet.camera_logins import mark_login, split_login, url_host, with_login
 from kilocam.recording.playback import first_picture
+from kilocam.recording.types.sub_streams import ANALYSED_CODECS, StreamFit
 
 PLAY_S = (1.0, 8.0)
 """Most cameras begin with a key frame. The others are played again, for longer."""

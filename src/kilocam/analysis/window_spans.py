@@ -8,7 +8,7 @@ from kilocam.analysis.scheduling.types import ScheduledWindow
 from kilocam.core import GopRef
 from kilocam.core.bus import StreamPosition
 from kilocam.core.tracing import describe_span, is_tracing, window_span
-from kilocam.core.types.analysis_results import SkippedWindow, WindowResult
+from kilocam.events.kinds.analysis_results import SkippedWindow, WindowResult
 
 
 def trace_received(refs: Iterable[GopRef], partition: int, position: StreamPosition) -> None:

@@ -10,8 +10,8 @@ from kilocam.analysis.detection.pipeline import (
 )
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.scheduling.types import ScheduledWindow, WindowQueue, to_window
-from kilocam.core.types.analysis_effort import Effort
-from kilocam.core.types.analysis_results import Contribution
+from kilocam.cameras.types.analysis_effort import Effort
+from kilocam.events.kinds.analysis_results import Contribution
 
 LIVE_READ_US = 600_000
 """Footage read after the start of a live window that is not followed."""

@@ -19,7 +19,6 @@ from kilocam.api.access_log import MEDIA_CHECK_PATH, MEDIA_PATH
 from kilocam.api.authentication import FORWARDED_PRINCIPAL, CallerAuthenticator, client_address
 from kilocam.api.catalogue import Catalogue, Endpoint
 from kilocam.core import CameraKey, now_us
-from kilocam.core.types.sub_streams import camera_of
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal, Role, Unauthenticated
 from kilocam.fleet.access.binary_answer import BinaryAnswer
@@ -32,6 +31,7 @@ from kilocam.recording.playback.signed_urls import (
     encode_base64url,
     media_url_end_us,
 )
+from kilocam.recording.types.sub_streams import camera_of
 
 _LINK = re.compile(rf'{MEDIA_PATH}(?P<token>[^/]+)/[^"\n]+')
 _QUERY = "?viewer="

@@ -22,11 +22,11 @@ from kilocam.ask.wording.question_words import (
 )
 from kilocam.core.languages import translate
 from kilocam.core.schedules.weekly import split_times
-from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.core.types.plates import looks_like_plate, name_words
-from kilocam.core.types.reported_events import SIGNAL_LABELS
 from kilocam.core.units import find_timezone
+from kilocam.events.kinds.model_states import VISION_MODEL
+from kilocam.events.kinds.reported_events import SIGNAL_LABELS
 from kilocam.events.search import lexicon
 from kilocam.events.search.back_translation import translate_back
 from kilocam.events.search.lexicon import CYCLIST

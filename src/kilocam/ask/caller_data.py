@@ -16,9 +16,9 @@ from kilocam.core import Gap, Span
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.plates import KnownPlates
 from kilocam.core.types.reported_status import IMPORTED_STATE
-from kilocam.core.types.state_boxes import StateBox
 from kilocam.events.backfill.requests import DisabledClassSpan
 from kilocam.events.errors import EventsError
+from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.reports.digest.daily_digest import Digest, EventCounts
 from kilocam.events.reports.story.facts import ObjectPath
 from kilocam.events.rules.hits import HitCount

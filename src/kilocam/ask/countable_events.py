@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from itertools import accumulate
 
 from kilocam.core.types.object_classes import CAMERA_GROUPS
-from kilocam.core.types.reported_events import EventSource
+from kilocam.events.kinds.reported_events import EventSource
 from kilocam.events.types import Event
 
 _MARGIN_US = 5_000_000

@@ -31,9 +31,7 @@ from kilocam.core.languages import (
     translate_noun,
 )
 from kilocam.core.spans import merge_spans
-from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT
-from kilocam.core.types.event_attributes import PACKAGE
-from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.core.types.object_classes import PACKAGE, SOUND, SPEECH, TEXT, UNKNOWN
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.backfill.requests import DisabledClassSpan
 

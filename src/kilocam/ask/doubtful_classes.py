@@ -5,7 +5,6 @@ from dataclasses import replace
 
 from kilocam.ask.plan import QuestionPlan
 from kilocam.core.ids import EventSource
-from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_STRANGER
 from kilocam.core.types.object_classes import (
     ANIMAL,
     CAMERA_GROUPS,
@@ -13,6 +12,7 @@ from kilocam.core.types.object_classes import (
     UNKNOWN,
     kind_of_label,
 )
+from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event

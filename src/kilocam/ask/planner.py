@@ -51,9 +51,8 @@ from kilocam.ask.wording.match_text import describe_scope
 from kilocam.ask.wording.question_words import quote_words
 from kilocam.core.ids import EventSource
 from kilocam.core.languages import translate, translate_count
-from kilocam.core.types.analysis_results import SPEECH
-from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
-from kilocam.core.types.object_classes import DETECTOR_LABELS
+from kilocam.core.types.object_classes import DETECTOR_LABELS, SPEECH
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL, VISION_MODEL
 from kilocam.events.search.lexicon import class_of
 from kilocam.events.types import Event, EventFilter
 

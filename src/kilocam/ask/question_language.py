@@ -27,9 +27,9 @@ from kilocam.core.languages.rewrite_rules import (
     join_english,
 )
 from kilocam.core.names import NamedCamera, fold_name, name_spellings
-from kilocam.core.types.zone_name import spell_zone
 from kilocam.events.search.query_parser import normalise_characters
 from kilocam.events.search.vocabulary import COMMON_WORDS, word_set
+from kilocam.fleet.names.zone_name import spell_zone
 
 _MAX_LENGTH = 500
 """The parser refuses longer questions."""

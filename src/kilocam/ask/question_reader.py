@@ -37,9 +37,9 @@ from kilocam.ask.types import Question, Step, Suggestion
 from kilocam.ask.wording.event_text import quote
 from kilocam.core.languages import ENGLISH, language_codes, translatable, translate
 from kilocam.core.llm import LlmError
-from kilocam.core.types.model_states import LANGUAGE_MODEL
 from kilocam.core.units import DAY_US
 from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.kinds.model_states import LANGUAGE_MODEL
 from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.query_parser import (
     SearchQuery,

@@ -4,9 +4,9 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
 from kilocam.alerts.abilities import CameraAbility
-from kilocam.core.types.event_attributes import PACKAGE
-from kilocam.core.types.known_names import KnownNames
-from kilocam.core.types.state_boxes import StateBox
+from kilocam.core.types.object_classes import PACKAGE
+from kilocam.events.kinds.state_boxes import StateBox
+from kilocam.fleet.names.known_names import KnownNames
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

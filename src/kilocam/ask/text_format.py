@@ -11,8 +11,8 @@ from kilocam.core.languages import NounPhrase, join_all, translatable, translate
 from kilocam.core.languages.formats import format_length as format_length  # noqa: PLC0414
 from kilocam.core.names import NamedCamera
 from kilocam.core.schedules.weekly import SUNRISE, SUNSET, ActiveTimes, WeeklyRange, ranges_of
-from kilocam.core.types.zone_name import ZoneName
 from kilocam.core.units import DAY_US, SECOND_US
+from kilocam.fleet.names.zone_name import ZoneName
 
 _WITHOUT_SECONDS = timedelta(minutes=2)
 """Longer times are shown without seconds."""

@@ -30,11 +30,10 @@ from kilocam.cli.database_backup import DatabaseRestore, plan_database_restore
 from kilocam.cli.shard_backup import MOVE_WAIT_S, back_up_databases, dump_folder
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.database import HOME, DatabaseError
-from kilocam.core.erasure_list import ErasureList
 from kilocam.core.files import write_atomic
-from kilocam.core.types.erasures import Erasure
 from kilocam.recording.evidence import copy_clips
 from kilocam.recording.log import list_names, prepare_paths
+from kilocam.recording.types.erasures import Erasure, ErasureList
 from kilocam.run.engines.postgres import EmbeddedPostgres
 from kilocam.run.engines.postgres_backup import restore_database, running_database
 from kilocam.run.installation.installation import Installation

@@ -15,7 +15,7 @@ from kilocam.core.llm import LlmError, LlmFailure, llm_endpoint
 from kilocam.core.llm.client import LanguageModel
 from kilocam.core.machine.resources import machine_memory
 from kilocam.core.settings import LlmSettings
-from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointVisionModel
 from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
 from kilocam.events.visual_search.picture_checks.questions import PictureConditions

@@ -33,8 +33,8 @@ def check_settings(settings: Settings) -> None:
 
 
 def _check_classes(settings: Settings) -> None:
-    from kilocam.core.types.reported_events import EXTERNAL_LABEL
     from kilocam.events import TEXT_AND_AUDIO_CLASSES, enabled_labels, explain_unknown_class
+    from kilocam.events.kinds.reported_events import EXTERNAL_LABEL
     from kilocam.events.search.lexicon import class_of
 
     enabled_labels(settings.analysis.classes)

@@ -10,7 +10,7 @@ from typing import Any
 
 from kilocam.core.database import Row
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES, EventAttributes
+from kilocam.events.kinds.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES, EventAttributes
 
 _PLACEHOLDER = re.compile("@name|@parameter")
 _FIRST_PARAMETER = 17

@@ -10,7 +10,7 @@ KilocamError
         └── NoVectorSupport      the database has no pgvector
 
 The writers of analysis results raise `ResultDeferred` and `ResultRejected`
-(`kilocam.core.types.analysis_results`).
+(`kilocam.events.kinds.analysis_results`).
 """
 
 from collections.abc import Iterator
@@ -18,7 +18,7 @@ from contextlib import contextmanager
 
 from kilocam.core import ConfigError, KilocamError, database
 from kilocam.core.database import NoPartition, RowRejected, UnknownTenant
-from kilocam.core.types.analysis_results import ResultRejected
+from kilocam.events.kinds.analysis_results import ResultRejected
 
 
 class EventsError(KilocamError):

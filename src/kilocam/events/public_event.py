@@ -10,16 +10,16 @@ from pydantic import Field
 
 from kilocam.core import format_time
 from kilocam.core.languages import add_colours, translate, translate_noun, translate_term
-from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
-from kilocam.core.types.event_attributes import (
+from kilocam.core.types.plates import PLATE_PATTERN, plate_key
+from kilocam.events.kinds.analysis_results import TimedBox
+from kilocam.events.kinds.event_attributes import (
     BOX_PATTERN,
     DELIVERED,
     MAX_EVENT_TAGS,
     TAKEN,
     attributes_of,
 )
-from kilocam.core.types.plates import PLATE_PATTERN, plate_key
 from kilocam.events.types import Event
 
 CLIP_MARGIN_US = 2_000_000

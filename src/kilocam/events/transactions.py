@@ -5,9 +5,9 @@ from contextlib import asynccontextmanager
 
 from kilocam.core import CameraKey
 from kilocam.core.database import NoPartition, TenantDatabase, Transaction
-from kilocam.core.types.analysis_results import ResultRejected
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import map_event_errors, map_storage_errors
+from kilocam.events.kinds.analysis_results import ResultRejected
 from kilocam.events.partitions import request_partitions, valid_day
 
 _SQL = load_event_queries()

@@ -9,13 +9,13 @@ from uuid import UUID
 
 from kilocam.core.database import Row
 from kilocam.core.ids import EventSource, source_of_event
-from kilocam.core.types.analysis_results import SOUND, SPEECH, EmbeddingOutcome, StageCount
-from kilocam.core.types.event_attributes import EventAttributes
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF, UNKNOWN
+from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF, SOUND, SPEECH, UNKNOWN
 from kilocam.core.types.plates import KnownPlate, PlateFilter, PlateMatch
 from kilocam.events.columns import decode_attributes
 from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome, StageCount
+from kilocam.events.kinds.event_attributes import EventAttributes
 from kilocam.events.phrases import Phrase
 
 Item = TypeVar("Item")

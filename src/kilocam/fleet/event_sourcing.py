@@ -10,8 +10,8 @@ from typing import Any
 
 from kilocam.core.database import DatabaseConflict, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.known_names import FACE_SETTINGS_KIND
 from kilocam.fleet.errors import FleetConflict, map_fleet_errors
+from kilocam.fleet.names.known_names import FACE_SETTINGS_KIND
 from kilocam.fleet.types import FleetEvent
 
 _SQL = load_queries("kilocam.fleet")

@@ -30,8 +30,7 @@ from kilocam.core.types.camera_rules import (
     parse_rule,
     rules_using_zone,
 )
-from kilocam.core.types.event_attributes import PACKAGE
-from kilocam.core.types.zone_name import ZoneName
+from kilocam.core.types.object_classes import PACKAGE
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import (
@@ -40,6 +39,7 @@ from kilocam.fleet.event_sourcing import (
     append_event,
     tenant_transaction,
 )
+from kilocam.fleet.names.zone_name import ZoneName
 from kilocam.fleet.types import StoredRule
 
 _SQL = load_queries("kilocam.fleet")

@@ -2,7 +2,7 @@
 
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.analysis_results import SPEECH, TEXT
+from kilocam.core.types.object_classes import SPEECH, TEXT
 from kilocam.fleet.event_sourcing import tenant_transaction
 
 _SQL = load_queries("kilocam.fleet", "watched_cameras.sql")

@@ -11,11 +11,11 @@ from uuid import UUID, uuid5
 
 from kilocam.core import CameraKey
 from kilocam.core.database import TenantDatabase
-from kilocam.core.types.late_footage import IMPORT_EPOCH
 from kilocam.core.units import DAY_US
 from kilocam.events.imported_ranges import ImportedRange, ImportedRanges
 from kilocam.events.store.site_events import imported_window_counts
 from kilocam.recording.log import Archive, coverage_records
+from kilocam.recording.types.late_footage import IMPORT_EPOCH
 from kilocam.sites.central_client import CentralClient
 from kilocam.sites.uplink import FootageUpload, post_imports
 

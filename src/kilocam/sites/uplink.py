@@ -19,8 +19,8 @@ from kilocam.core import KilocamError, RetryDelay, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.failures import LastingFailure
 from kilocam.core.settings import EdgeSettings
-from kilocam.core.types.event_attributes import ATTRIBUTES
 from kilocam.events.imported_ranges import ImportedRange
+from kilocam.events.kinds.event_attributes import ATTRIBUTES
 from kilocam.recording.log import MAX_CLOCK_AHEAD_US, FootageLocked
 from kilocam.recording.log.scratch_key import ScratchKey
 from kilocam.sites.central_client import CentralClient, UnknownCall

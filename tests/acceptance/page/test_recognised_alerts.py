@@ -11,7 +11,7 @@ from tests.fakes.known_people import know_people
 
 from kilocam.analysis import Contribution, TimedBox, event_id
 from kilocam.core import CameraKey, now_us
-from kilocam.core.types.state_boxes import BoxState
+from kilocam.events.kinds.state_boxes import BoxState
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.lasting_events import put_lasting_contributions
 from kilocam.fleet import CameraInput, DocumentStore

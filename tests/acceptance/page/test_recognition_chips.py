@@ -5,7 +5,7 @@ from tests.acceptance.page.shared_system import RunningSystem
 from tests.acceptance.page.test_answers import ask, button, press
 
 from kilocam.core import CameraKey
-from kilocam.core.types.state_boxes import BoxState
+from kilocam.events.kinds.state_boxes import BoxState
 from kilocam.events.state_boxes.store import StateBoxStore
 
 

@@ -18,8 +18,8 @@ from tests.acceptance.page.campus_site import VIEWS, Visit, campus_site, store_e
 from tests.acceptance.page.screen import PHONE
 
 from kilocam.core import CameraKey, now_us, parse_time
-from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.events import CameraFaultStore
+from kilocam.events.kinds.reported_events import FaultVerdict
 
 pytestmark = pytest.mark.timeout(600)
 MINUTE_US = 60_000_000

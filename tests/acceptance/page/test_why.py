@@ -20,8 +20,8 @@ from kilocam.analysis import (
 )
 from kilocam.core import Window
 from kilocam.core.bus import StreamPosition
-from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.events import WindowWriter
+from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 
 S = 1_000_000
 AT_S = 2540

@@ -13,13 +13,13 @@ from kilocam.alerts.outputs.sources import AlertSource
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core import CameraKey
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.reported_events import EventSource, ReportedEvent
 from kilocam.events import (
     EventsNotFound,
     InvalidEventRequest,
     ReportedEventStore,
     create_partitions,
 )
+from kilocam.events.kinds.reported_events import EventSource, ReportedEvent
 
 pytestmark = pytest.mark.asyncio
 FOREIGN = CameraKey("other", "gate")

@@ -22,10 +22,10 @@ from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ActivityBaseline, ScheduledWindow
 from kilocam.analysis.window_tasks import plan_task
+from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import Detection, GopRef
 from kilocam.core.bus import StreamPosition
 from kilocam.core.ids import parse_timed_id
-from kilocam.core.types.analysis_effort import Effort
 from kilocam.media.codecs.video_decoder import StreamDecoder
 
 S = 1_000_000

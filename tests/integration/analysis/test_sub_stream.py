@@ -16,8 +16,8 @@ from kilocam.analysis.streams.comparison import FootageLookup, StreamComparison,
 from kilocam.analysis.streams.measurement import MEASURE_EVERY_US, StreamMeasurement
 from kilocam.analysis.sub_stream_analysis import analyse_sub_stream
 from kilocam.analysis.workers.worker import load_analyser
+from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import CameraKey, Window
-from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.geometry import iou
 
 S = 1_000_000

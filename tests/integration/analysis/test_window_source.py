@@ -27,7 +27,7 @@ from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.result_writer import ResultWriterOptions
 from kilocam.core import CameraKey, GopRef
 from kilocam.core.bus import Bus, Schema, StreamPosition
-from kilocam.core.types.analysis_results import ResumePoint, UnwrittenResults
+from kilocam.events.kinds.analysis_results import ResumePoint, UnwrittenResults
 
 pytestmark = pytest.mark.asyncio
 SCHEMAS = [Schema("gop", 1, GopRef)]

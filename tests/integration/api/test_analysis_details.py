@@ -13,8 +13,8 @@ from tests.fakes.whole_api import YARD, ok
 from tests.integration.api.test_timeline_operations import at, get
 
 from kilocam.analysis import SkipReason
-from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.events import WindowWriter
+from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 
 pytestmark = pytest.mark.asyncio
 PATH = "cameras/gate/analysis"

@@ -9,7 +9,7 @@ from tests.integration.alerts.notifications.test_region_recognised import ida, l
 from tests.integration.alerts.notifications.test_regions import linked
 
 from kilocam.core import format_time
-from kilocam.core.types.state_boxes import StateExample
+from kilocam.events.kinds.state_boxes import StateExample
 from kilocam.sites.calls.camera_ids import to_site
 
 __all__ = ["ida", "linked", "missing_models"]

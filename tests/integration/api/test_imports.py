@@ -16,13 +16,13 @@ from kilocam.core import CameraKey, Span, format_time, now_us, parse_time
 from kilocam.core.background import cancel_tasks
 from kilocam.core.files import write_atomic
 from kilocam.core.operations import Finished, NewOperation, OperationKind
-from kilocam.core.types.erasures import ERASE_KIND, Erasure
-from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
+from kilocam.core.types.operation_kinds import ERASE_KIND, IMPORT_KIND, SHIFT_KIND
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.retention.rule_file import rules_file
 from kilocam.events.retention.rule_store import RetentionRuleSet
 from kilocam.fleet import SiteCameras
+from kilocam.recording.types.erasures import Erasure
 from kilocam.run.installation import import_worker, imports
 from kilocam.run.installation.archives import open_archive
 

@@ -20,7 +20,7 @@ from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed, models_
 from kilocam.core.background import in_background
 from kilocam.core.bus import Bus
 from kilocam.core.operations import NewOperation
-from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.fleet import SYSTEM
 from kilocam.fleet.accounts import user_id
 from kilocam.run.installation.model_manager import ModelManager, model_group

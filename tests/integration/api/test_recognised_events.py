@@ -19,8 +19,8 @@ from kilocam.alerts.outputs.parquet import ParquetOutput
 from kilocam.alerts.outputs.sources import EventChangeSource
 from kilocam.core import format_time, now_us
 from kilocam.core.settings import StreamSettings
-from kilocam.core.types.state_boxes import BoxState, PresentState, StateExample
 from kilocam.events import EnrichmentStore, EventFilter
+from kilocam.events.kinds.state_boxes import BoxState, PresentState, StateExample
 from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.enrichments import SoundStore

@@ -15,9 +15,9 @@ from websockets.asyncio.client import connect
 
 from kilocam.core import format_time, now_us
 from kilocam.core.ids import make_timed_id
-from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
+from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.fleet import Role
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")

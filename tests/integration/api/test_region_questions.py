@@ -19,7 +19,7 @@ from tests.integration.alerts.notifications import test_digest_mailer as mail
 
 from kilocam.alerts.notifications.digest_mailer import DigestMailer
 from kilocam.core import format_time
-from kilocam.core.types.analysis_results import EmbeddingOutcome
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome
 from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller

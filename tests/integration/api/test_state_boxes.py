@@ -16,9 +16,10 @@ from tests.fakes.whole_api import YARD, ok, refused_field, whole_api
 from kilocam.analysis import models_directory
 from kilocam.api.endpoints.people.site_copies import _server
 from kilocam.core import format_time, now_us, parse_time
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.core.types.state_boxes import HISTORY_KIND, STALE_US, PresentState, StateDoubt
+from kilocam.core.types.operation_kinds import HISTORY_KIND
 from kilocam.events import WindowWriter
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.state_boxes import STALE_US, PresentState, StateDoubt
 from kilocam.events.visual_search.states.appearance import BoxAppearance
 from kilocam.fleet import load_camera_rules
 from kilocam.sites.regions.state_boxes import StateBoxLookup

@@ -10,7 +10,7 @@ from tests.fakes.llm_server import Act, answers, model_server, refuses, says
 from kilocam.cli.check_result import CheckResult
 from kilocam.cli.doctor_llm import try_model
 from kilocam.core.settings import LlmSettings
-from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events.kinds.model_states import VISION_MODEL
 
 pytestmark = pytest.mark.asyncio
 PLAN = says('{"sentence": "how many cars at the gate?"}')

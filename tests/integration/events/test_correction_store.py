@@ -4,14 +4,14 @@ import pytest
 from testlib.sample_windows import GATE, NOW_US, T0, S, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.core.types.analysis_results import TimedBox
-from kilocam.core.types.corrections import PatternGrid, PlacePattern
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.core.units import DAY_US
 from kilocam.events import EnrichmentStore, EventFilter, InvalidEventRequest
 from kilocam.events.corrections import store
+from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.partitions import drop_partitions
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
+from kilocam.recording.types.place_pattern import PatternGrid, PlacePattern
 
 BOX, ASIDE = (0.4, 0.2, 0.2, 0.6), (0.1, 0.2, 0.2, 0.6)
 

@@ -7,10 +7,10 @@ from tests.integration.events.conftest import EventsFixture
 from kilocam.analysis.enrichments.audio.service import _speech_contribution
 from kilocam.analysis.enrichments.audio.types import Transcript
 from kilocam.core import Span
-from kilocam.core.types.state_boxes import PresentState, StateBox
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import EventFilter, drop_partitions
 from kilocam.events.imported_ranges import ImportedRanges
+from kilocam.events.kinds.state_boxes import PresentState, StateBox
 from kilocam.events.store.past_enrichments import PastAudioStore
 from kilocam.events.visual_search.states.period_store import StatePeriodStore
 from kilocam.events.visual_search.states.periods import StateSpan, is_state_change

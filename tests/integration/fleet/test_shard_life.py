@@ -29,10 +29,10 @@ from kilocam.core.database.dump_import import import_dump
 from kilocam.core.database.migration_runner import migrate
 from kilocam.core.operations import OperationStore
 from kilocam.core.settings import Settings
-from kilocam.core.types.analysis_results import SkipReason
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.core.units import DAY_US
 from kilocam.events import PartitionMaintenance, WindowWriter
+from kilocam.events.kinds.analysis_results import SkipReason
 from kilocam.events.retention.rule_store import RetentionRuleReader
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.events.store.parked_windows import deliver_parked_windows

@@ -6,8 +6,8 @@ from testlib.postgres import Installation
 from tests.fakes.moving_tenant import moving_tenant
 
 from kilocam.core import CameraKey, now_us
-from kilocam.core.types.state_boxes import BoxState, StateDoubt, StateExample
 from kilocam.core.units import DAY_US
+from kilocam.events.kinds.state_boxes import BoxState, StateDoubt, StateExample
 from kilocam.events.retention.event_expiry import EventRetention
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.visual_search.states.encrypted_examples import EncryptedStateBoxStore

@@ -3,9 +3,9 @@
 from testlib.clock import FakeClock
 
 from kilocam.analysis.failing_cameras import FailingCameras
+from kilocam.cameras.types.analysis_effort import Effort, EffortReport, FailingCamera
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_effort import Effort, EffortReport, FailingCamera
-from kilocam.core.types.analysis_results import SkipReason
+from kilocam.events.kinds.analysis_results import SkipReason
 from kilocam.run.installation.effort_exchange import _codec
 
 S = 1_000_000

@@ -13,7 +13,7 @@ from kilocam.analysis.imports.glimpses import relabel_glimpses
 from kilocam.analysis.imports.joined_parts import join_events
 from kilocam.analysis.imports.types import ImportOutcome, plan_parts
 from kilocam.core import CameraKey, Span, Window
-from kilocam.core.types.analysis_results import Contribution, TimedBox
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 
 S = 1_000_000
 

@@ -7,9 +7,9 @@ import pytest
 
 from kilocam.analysis.detection.pipeline import AnalysisTask, DetectionState
 from kilocam.analysis.workers.ipc import TaskDone, WorkerReady, encode, read_tasks
+from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import Window
-from kilocam.core.types.analysed_pictures import AnalysedPicture
-from kilocam.core.types.analysis_effort import Effort
+from kilocam.events.kinds.analysed_pictures import AnalysedPicture
 
 WINDOW = Window(tenant="default", camera="gate", start_us=1, end_us=2)
 TASK = AnalysisTask(

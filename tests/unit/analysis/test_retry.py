@@ -3,7 +3,7 @@ import asyncio
 import pytest
 
 from kilocam.analysis.retry import FAILED, Retry
-from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
+from kilocam.events.kinds.analysis_results import ResultDeferred, ResultRejected
 
 pytestmark = pytest.mark.asyncio
 

@@ -21,6 +21,7 @@ from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.result_writer import ResultWriterOptions
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.service import EXTRA_TASKS, AnalysisOptions, AnalysisService
+from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import CameraKey, GopRef, SystemClock, Window, now_us
 from kilocam.core.bus import (
     BusUnavailable,
@@ -32,8 +33,7 @@ from kilocam.core.bus import (
     StreamPosition,
 )
 from kilocam.core.types.accelerators import DecoderDevices
-from kilocam.core.types.analysis_effort import Effort
-from kilocam.core.types.analysis_results import (
+from kilocam.events.kinds.analysis_results import (
     Contribution,
     ResultDeferred,
     ResultRejected,

@@ -8,8 +8,8 @@ from tests.unit.ask.test_service import NOW
 from kilocam.alerts.abilities import CameraAbility
 from kilocam.ask.countable_events import countable_events
 from kilocam.ask.recognition_setup import RecognitionSetup
-from kilocam.core.types.known_names import KnownNames, KnownPeople
-from kilocam.core.types.state_boxes import BoxState, PresentState, StateBox
+from kilocam.events.kinds.state_boxes import BoxState, PresentState, StateBox
+from kilocam.fleet.names.known_names import KnownNames, KnownPeople
 
 DOOR, DRIVE = "front-door", "driveway"
 FAMILY = {"a": "Anna Berg", "e": "Emma", "m": "Mum", "w": "Will", "j": "Jürgen", "l": "Lucía"}

@@ -8,8 +8,8 @@ from tests.unit.ask.test_answer_kinds import at, gap
 from tests.unit.ask.test_service import NOW, ask
 
 from kilocam.ask import Plan
-from kilocam.core.types.known_names import KnownNames
-from kilocam.core.types.state_boxes import COVERED, PresentState
+from kilocam.events.kinds.state_boxes import COVERED, PresentState
+from kilocam.fleet.names.known_names import KnownNames
 
 OPEN = {"state_box": "Gate", "states": ["open"]}
 LATE = {"hours": {"start": "22:00", "end": "06:00"}}

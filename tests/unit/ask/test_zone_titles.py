@@ -3,7 +3,7 @@
 from tests.unit.ask.test_service import FakeData, ask, person
 
 from kilocam.ask import CameraRule
-from kilocam.core.types.zone_name import ZoneName
+from kilocam.fleet.names.zone_name import ZoneName
 
 
 class Garden(FakeData):

@@ -5,8 +5,8 @@ from types import SimpleNamespace
 import pytest
 
 from kilocam.ask.countable_events import countable_events
-from kilocam.core.types.reported_events import EventSource
 from kilocam.events import stored_labels
+from kilocam.events.kinds.reported_events import EventSource
 
 
 def event(source: EventSource, label: str, start_s: int) -> SimpleNamespace:

@@ -8,7 +8,7 @@ from testlib.sample_windows import make_result
 
 from kilocam.core import CameraKey
 from kilocam.core.database import DatabaseUnavailable
-from kilocam.core.types.analysis_results import WindowResult
+from kilocam.events.kinds.analysis_results import WindowResult
 from kilocam.events.store.write_groups import BURST, WriteGroups
 
 pytestmark = pytest.mark.asyncio

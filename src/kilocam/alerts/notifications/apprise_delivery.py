@@ -12,7 +12,7 @@ import signal
 import sys
 from typing import Any
 
-from kilocam.core.network.answer_limits import limited_answers
+from kilocam.alerts.notifications.answer_limits import limited_answers
 from kilocam.core.network.network_rule import NetworkRule
 
 TIMEOUT_S = 60

@@ -4,15 +4,15 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta, tzinfo
 
 from kilocam.core.languages import translatable, translate, translate_term
-from kilocam.core.types.event_attributes import (
+from kilocam.core.units import MINUTE_US
+from kilocam.events import Event
+from kilocam.events.kinds.event_attributes import (
     DELIVERED,
     FACE_KNOWN,
     FACE_NOT_SEEN,
     FACE_STRANGER,
     TAKEN,
 )
-from kilocam.core.units import MINUTE_US
-from kilocam.events import Event
 
 _HITS = {
     "zone": translatable("In the zone {rule}"),

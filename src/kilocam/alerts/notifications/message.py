@@ -11,8 +11,8 @@ from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.languages import capitalise, translatable, translate, translate_noun, use_language
 from kilocam.core.problem_kinds import PROBLEM_KINDS, describe_problem
 from kilocam.core.types.object_classes import UNKNOWN
-from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.events import Event
+from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.events.public_event import describe_plate
 from kilocam.events.reports.story.public_story import link_to_moment
 

@@ -8,8 +8,7 @@ from kilocam.alerts.abilities import CameraAbility
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.notifications.rules import RuleConditions
 from kilocam.alerts.types import SavedSearch
-from kilocam.core.types.event_attributes import PACKAGE
-from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.core.types.object_classes import PACKAGE, UNKNOWN
 from kilocam.events import stored_labels
 from kilocam.fleet import Principal
 from kilocam.fleet.rules import CameraZone

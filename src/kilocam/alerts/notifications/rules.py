@@ -12,14 +12,13 @@ from kilocam.alerts.types import Alert
 from kilocam.core import now_us
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.problem_kinds import PROBLEM_KINDS
-from kilocam.core.types.analysis_results import SPEECH, TEXT
 from kilocam.core.types.api_model import ApiModel, Ids
-from kilocam.core.types.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.object_classes import KINDS, UNKNOWN, kind_of_label
-from kilocam.core.types.reported_events import FAULT_LABELS, FaultLabel
+from kilocam.core.types.object_classes import KINDS, SPEECH, TEXT, UNKNOWN, kind_of_label
 from kilocam.core.units import MINUTE_US
 from kilocam.events import Event
+from kilocam.events.kinds.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES
+from kilocam.events.kinds.reported_events import FAULT_LABELS, FaultLabel
 from kilocam.fleet import DisplayName, Document, InvalidField, OptionalName, hash_secret
 
 FaultKind = Literal["offline", "disk", "no_analysis"]

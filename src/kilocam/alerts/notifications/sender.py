@@ -23,15 +23,14 @@ from kilocam.core.failures import TASK_FAILING
 from kilocam.core.languages import use_language
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.retry import backoff
-from kilocam.core.types.analysis_results import SOUND
-from kilocam.core.types.event_attributes import PACKAGE, STATE
-from kilocam.core.types.known_names import KnownNames
-from kilocam.core.types.object_classes import SEEN_LABELS
+from kilocam.core.types.object_classes import PACKAGE, SEEN_LABELS, SOUND
 from kilocam.events import Event, stored_labels
+from kilocam.events.kinds.event_attributes import STATE
 from kilocam.events.reports.story.facts import NO_PATH, ObjectPath
 from kilocam.events.reports.story.sentences import join_clauses, tell_in_message
 from kilocam.fleet import AddressCipher, DecryptionFailed, DocumentStore, Principal, hash_secret
 from kilocam.fleet.accounts import UserDirectory
+from kilocam.fleet.names.known_names import KnownNames
 
 _MAX_ATTEMPTS = 12
 """They take about an hour."""

@@ -32,7 +32,6 @@ from kilocam.core.database.exclusive_work import ExclusiveLock
 from kilocam.core.languages import ENGLISH
 from kilocam.core.retry import RetryDelay
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.known_names import KnownNames
 from kilocam.core.units import HOUR_US
 from kilocam.events import ChangeCursor, ChangeFeed, Event, EventQueries
 from kilocam.fleet import (
@@ -41,6 +40,7 @@ from kilocam.fleet import (
     Principal,
 )
 from kilocam.fleet.accounts import UserDirectory
+from kilocam.fleet.names.known_names import KnownNames
 
 _BATCH = 500
 MAX_AGE_US = 6 * HOUR_US

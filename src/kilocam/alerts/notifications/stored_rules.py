@@ -17,7 +17,6 @@ from kilocam.alerts.watch_cache import Json, WatchCache, known_fields
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.known_names import KnownNames
 from kilocam.events import EventQueries, EventsNotFound
 from kilocam.fleet import (
     Document,
@@ -27,6 +26,7 @@ from kilocam.fleet import (
     hash_secret,
     tenant_transaction,
 )
+from kilocam.fleet.names.known_names import KnownNames
 from kilocam.fleet.plates.lists import PlateDirectory
 
 _SQL = load_queries("kilocam.alerts.notifications")

@@ -23,7 +23,7 @@ from kilocam.alerts.outputs.errors import OutputUnavailable
 from kilocam.alerts.outputs.interfaces import OutgoingEvent
 from kilocam.core.files import sync_directory
 from kilocam.core.settings import StreamSettings
-from kilocam.core.types.event_attributes import SHOWN_ATTRIBUTES
+from kilocam.events.kinds.event_attributes import SHOWN_ATTRIBUTES
 
 EVERY_S = 60.0
 _MOMENT = pa.timestamp("us", tz="UTC")

@@ -6,7 +6,6 @@ from dataclasses import replace
 from kilocam.alerts.outputs.interfaces import BEGINNING, OutgoingBatch, OutgoingEvent
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core import format_time
-from kilocam.core.types.known_names import NO_PEOPLE, KnownPeople
 from kilocam.core.types.object_classes import SEEN_LABELS, UNKNOWN
 from kilocam.events import ChangeCursor, Event, EventQueries, WithdrawnEvent, stored_labels
 from kilocam.events.imported_ranges import ImportedRange
@@ -20,6 +19,7 @@ from kilocam.events.plates.disclosure import (
 )
 from kilocam.events.public_event import event_out
 from kilocam.events.types import is_unknown_thing
+from kilocam.fleet.names.known_names import NO_PEOPLE, KnownPeople
 
 _PAGE = 500
 _MAX_WITHDRAWN = 2000

@@ -4,9 +4,9 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from kilocam.analysis.detection.pipeline import WindowFindings
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import iou
 from kilocam.core.types.object_classes import kind_of_label
+from kilocam.events.kinds.analysis_results import Contribution
 
 _SAME_PICTURE_US, _SAME_OVERLAP = 250_000, 0.5
 

@@ -19,7 +19,7 @@ from kilocam.analysis.retry import FAILED, Retry
 from kilocam.analysis.throttled_service import ThrottledService, throttle
 from kilocam.core import CameraKey, Clock, SystemClock, Window
 from kilocam.core.ids import PARTITIONS, SUBPARTITIONS, whole_partition
-from kilocam.core.types.analysis_results import (
+from kilocam.events.kinds.analysis_results import (
     BackfillRange,
     BackfillResult,
     Contribution,

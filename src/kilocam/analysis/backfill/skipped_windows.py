@@ -22,7 +22,7 @@ from kilocam.analysis.detection.tracking.tracked_object import LOST_STILL_US, RE
 from kilocam.analysis.errors import FootageAwayError, FootageError, WorkerError, WorkerStartError
 from kilocam.analysis.scheduling.scheduler import WINDOW_US
 from kilocam.core import Window
-from kilocam.core.types.analysis_results import Contribution
+from kilocam.events.kinds.analysis_results import Contribution
 
 
 @dataclass(slots=True)

@@ -11,8 +11,8 @@ import numpy as np
 from kilocam.analysis.detection.colours import Pixels
 from kilocam.analysis.pictures import box_slices
 from kilocam.core import Detection
-from kilocam.core.types.appearances import STRIPS
 from kilocam.core.types.geometry import Box, intersection
+from kilocam.events.kinds.appearances import STRIPS
 
 EDGE_MARGIN = 0.01
 """An object closer to the picture's edge is cut off."""

@@ -17,10 +17,11 @@ from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.detection.tracking.places import neighbour_steps
 from kilocam.analysis.pictures import Picture, box_slices
 from kilocam.core import Detection
-from kilocam.core.types.analysed_pictures import Verdict
-from kilocam.core.types.analysis_results import Contribution, TimedBox
-from kilocam.core.types.corrections import EventCorrection, IgnoredArea, PlacePattern
 from kilocam.core.types.geometry import Box, contains, intersection, iou
+from kilocam.events.kinds.analysed_pictures import Verdict
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
+from kilocam.events.kinds.corrections import EventCorrection, IgnoredArea
+from kilocam.recording.types.place_pattern import PlacePattern
 
 SAME_EDGES = 0.8
 """From this agreement of their edges on, two pictures show the same thing; 1 is the most."""

@@ -40,9 +40,9 @@ from kilocam.analysis.detection.unexplained_motion import (
 )
 from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
-from kilocam.core.types.analysed_pictures import JudgedBox, Verdict
 from kilocam.core.types.geometry import Box, covered_share, iou
 from kilocam.core.types.object_classes import ANIMAL, KIND_OF, UNKNOWN
+from kilocam.events.kinds.analysed_pictures import JudgedBox, Verdict
 
 SAME_OBJECT = 0.3
 """Overlap of a detection with a track or a trail that shows the same."""

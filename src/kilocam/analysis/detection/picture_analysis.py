@@ -28,8 +28,8 @@ from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.detection.tracking.places import Scene
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.pictures import Picture
-from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox
 from kilocam.core.types.geometry import Box
+from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox
 
 UNCLEAR_EVERY_US, FOLLOW_EVERY_US = 150_000, 450_000
 """Least time between two runs of the detector: for motion without an event, for objects that have

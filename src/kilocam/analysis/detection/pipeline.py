@@ -35,13 +35,13 @@ from kilocam.analysis.pictures import (
 )
 from kilocam.analysis.streams.measurement import StreamMeasurement
 from kilocam.analysis.types import has_supported_audio
+from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.accelerators import DecoderDevices
-from kilocam.core.types.analysed_pictures import AnalysedPicture
-from kilocam.core.types.analysis_effort import Effort
-from kilocam.core.types.analysis_results import Contribution, StageCount
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.events.kinds.analysed_pictures import AnalysedPicture
+from kilocam.events.kinds.analysis_results import Contribution, StageCount
 
 SAMPLE_INTERVAL_US = 500_000
 """Interval between pictures in the rest of a window ..."""

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping
 
-from kilocam.core.types.analysis_results import StageCount
+from kilocam.events.kinds.analysis_results import StageCount
 
 StageCounts = dict[str, StageCount]
 

@@ -20,9 +20,9 @@ from kilocam.analysis.detection.pipeline import (
 )
 from kilocam.analysis.detection.tracking.tracked_object import LOST_STILL_US, REJOIN_US
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import SEEN_LABELS, label_precision
+from kilocam.events.kinds.analysis_results import Contribution
 
 MAX_STATES = 16
 """Half a minute of analyses; an older window does not join the events of its neighbours."""

@@ -14,9 +14,9 @@ from kilocam.analysis.enrichments.declaration import EnrichmentService
 from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.core import CameraKey, Window
 from kilocam.core.cache import Cache
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.object_classes import label_precision
-from kilocam.core.types.stored_analysis import StoredAnalysis, StoredEvent
+from kilocam.events.kinds.analysis_results import Contribution
+from kilocam.events.kinds.stored_analysis import StoredAnalysis, StoredEvent
 
 MAX_WAITING = 1_000
 MAX_KNOWN_EVENTS = 50_000

@@ -16,8 +16,8 @@ from kilocam.analysis.retry import AttemptOutcome, Retry, read_footage
 from kilocam.analysis.workers.worker_pool import WorkerPool
 from kilocam.core import CameraKey, Clock, Span, Window
 from kilocam.core.machine.limits import CoreShares
-from kilocam.core.types.analysis_results import Contribution
-from kilocam.core.types.stored_analysis import StoredAnalysis
+from kilocam.events.kinds.analysis_results import Contribution
+from kilocam.events.kinds.stored_analysis import StoredAnalysis
 
 PICTURE_US = 600_000
 """Length of the footage that is read for one picture."""

@@ -24,8 +24,8 @@ from kilocam.core import CameraKey, Clock
 from kilocam.core.failures import TASK_FAILING, LastingFailure, task_failure
 from kilocam.core.ids import whole_partition
 from kilocam.core.machine.limits import CoreShares
-from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
-from kilocam.core.types.stored_analysis import MAX_AGE_US, StoredAnalysis
+from kilocam.events.kinds.analysis_results import ResultDeferred, ResultRejected
+from kilocam.events.kinds.stored_analysis import MAX_AGE_US, StoredAnalysis
 
 _log = logging.getLogger(__name__)
 RETRY_S = 15.0

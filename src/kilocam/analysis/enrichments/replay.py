@@ -18,8 +18,8 @@ from kilocam.analysis.enrichments.enrichment_loop import EnrichmentLoop, failure
 from kilocam.analysis.enrichments.work_queue import CameraRequest
 from kilocam.analysis.errors import FootageAwayError, FootageError, format_error
 from kilocam.core import Clock, KilocamError
-from kilocam.core.types.stored_analysis import StoredAnalysis, StoredEvent
 from kilocam.core.units import SECOND_US
+from kilocam.events.kinds.stored_analysis import StoredAnalysis, StoredEvent
 
 _log = logging.getLogger(__name__)
 _T = TypeVar("_T")

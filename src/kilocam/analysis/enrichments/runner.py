@@ -17,9 +17,9 @@ from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.retry import Retry
 from kilocam.core import CameraKey, Clock, Window
 from kilocam.core.machine.limits import CoreShares
-from kilocam.core.types.analysis_results import Contribution
-from kilocam.core.types.stored_analysis import MAX_AGE_US, StoredAnalysis
 from kilocam.core.units import SECOND_US
+from kilocam.events.kinds.analysis_results import Contribution
+from kilocam.events.kinds.stored_analysis import MAX_AGE_US, StoredAnalysis
 
 SAVE_S = 10.0
 """Between two writes of the checkpoints; one statement has all partitions."""

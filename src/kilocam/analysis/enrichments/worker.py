@@ -14,8 +14,8 @@ from kilocam.analysis.models.manifest import (
 from kilocam.analysis.workers.worker import NICENESS, prepare_process, serve_tasks
 from kilocam.core.machine.heap import returning_memory
 from kilocam.core.machine.resources import die_first_without_memory
-from kilocam.core.types.faces import FACE_MODEL
-from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events.kinds.faces import FACE_MODEL
+from kilocam.events.kinds.model_states import VISION_MODEL
 
 _KEEP_BUFFERS_S = 1.0
 AWAITED_NICENESS = 2

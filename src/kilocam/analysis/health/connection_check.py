@@ -5,8 +5,8 @@ from typing import Any, Protocol
 
 from kilocam.analysis.health.usual_rate import RateLimits, UsualRate
 from kilocam.core import CameraKey
-from kilocam.core.types.reported_events import FaultLabel, FaultVerdict
 from kilocam.core.types.reported_status import OFFLINE_AFTER_US, offline_reason
+from kilocam.events.kinds.reported_events import FaultLabel, FaultVerdict
 
 S = 1_000_000
 _CLOCK_US = 60 * S

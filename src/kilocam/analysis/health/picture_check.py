@@ -17,7 +17,7 @@ from kilocam.analysis.health.features import (
 from kilocam.analysis.health.frozen_picture import FrozenPictureCheck
 from kilocam.analysis.health.scene_view import ALIKE, SETTLED_US, SceneView, pack_view, unpack_view
 from kilocam.core import CameraKey
-from kilocam.core.types.reported_events import FaultLabel, FaultVerdict
+from kilocam.events.kinds.reported_events import FaultLabel, FaultVerdict
 
 S = 1_000_000
 MIN_INTERVAL_US = 3_500_000

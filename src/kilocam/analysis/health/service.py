@@ -10,7 +10,7 @@ from typing import Protocol
 from kilocam.analysis.health.picture_check import PictureCheck
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey, KilocamError, RetryDelay
-from kilocam.core.types.reported_events import FaultVerdict
+from kilocam.events.kinds.reported_events import FaultVerdict
 
 SaveVerdicts = Callable[[str, Sequence[FaultVerdict]], Awaitable[Sequence[FaultVerdict]]]
 """Stores the verdicts of a tenant; returns those that a turn of the camera explains."""

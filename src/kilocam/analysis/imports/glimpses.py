@@ -11,9 +11,9 @@ from kilocam.analysis.detection.pipeline import WindowFindings
 from kilocam.analysis.detection.tracking.tracked_object import LOST_US
 from kilocam.analysis.imports.joined_parts import group_by_event
 from kilocam.analysis.imports.types import ImportOutcome
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import iou
 from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.events.kinds.analysis_results import Contribution
 
 _MOMENT_US, _SURE_SCORE = 1_500_000, 0.6
 

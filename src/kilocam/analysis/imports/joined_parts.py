@@ -13,9 +13,9 @@ from kilocam.analysis.scheduling.scheduler import WINDOW_US
 from kilocam.analysis.types import event_id
 from kilocam.core import parse_timed_id
 from kilocam.core.ids import MAX_BEFORE_ID_US
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import iou
 from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
+from kilocam.events.kinds.analysis_results import Contribution
 
 REACH_US = 300_000_000
 """An object that stands still may be missed for so long."""

@@ -23,8 +23,8 @@ from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.retry import TEMPORARY_ERRORS
 from kilocam.core import CameraKey, Span, Window
-from kilocam.core.types.analysis_results import Contribution, SkipReason
 from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.events.kinds.analysis_results import Contribution, SkipReason
 
 _STILL_EVERY_US, _EMPTY_EVERY_US = 45_000_000, 120_000_000
 """Object detection in a quiet scene: one with objects, whose events must go on, and others."""

@@ -10,7 +10,7 @@ from kilocam.analysis.detection.pipeline import WindowFindings
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey, Span, Window
 from kilocam.core.spans import merge_spans
-from kilocam.core.types.analysis_results import Contribution, SkipReason
+from kilocam.events.kinds.analysis_results import Contribution, SkipReason
 
 OVERLAP_US = 10_000_000
 """So much of a neighbour's footage is analysed too, to recognise its objects."""

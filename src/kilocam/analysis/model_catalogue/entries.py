@@ -22,8 +22,8 @@ from kilocam.analysis.models.manifest import (
     TINY_SPEECH_MODEL,
     YOLOX_MODEL,
 )
-from kilocam.core.types.faces import FACE_MODEL
-from kilocam.core.types.model_states import DESCRIPTION_MODEL, LANGUAGE_MODEL, VISION_MODEL
+from kilocam.events.kinds.faces import FACE_MODEL
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL, LANGUAGE_MODEL, VISION_MODEL
 
 HUGGING_FACE = "https://huggingface.co"
 NPM, PYPI = "npm", "PyPI"

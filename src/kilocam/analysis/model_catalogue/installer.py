@@ -40,7 +40,7 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.core.files import sync_directory, write_atomic
 from kilocam.core.machine.process_progress import ProgressDeadline
-from kilocam.core.types.model_states import INTERRUPTED
+from kilocam.events.kinds.model_states import INTERRUPTED
 
 MAX_PREPARATION_S = 180.0
 """Without progress of a conversion or a trial, which get only the CPU time that others leave."""

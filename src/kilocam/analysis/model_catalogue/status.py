@@ -9,7 +9,7 @@ from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry
 from kilocam.analysis.model_catalogue.progress import SetupProgress
 from kilocam.analysis.models.install_state import InstallFiles, install_problem
 from kilocam.analysis.models.manifest import is_installed, load_manifest, repair_hint
-from kilocam.core.types.model_states import CatalogueStatus, InstallState
+from kilocam.events.kinds.model_states import CatalogueStatus, InstallState
 
 
 def catalogue_status(directory: Path) -> list[CatalogueStatus]:

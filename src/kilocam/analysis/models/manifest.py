@@ -15,8 +15,8 @@ from typing import TypeVar
 
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.json_fields import parse_fields
-from kilocam.core.types.faces import FACE_MODEL
-from kilocam.core.types.model_states import DESCRIPTION_MODEL, LANGUAGE_MODEL, VISION_MODEL
+from kilocam.events.kinds.faces import FACE_MODEL
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL, LANGUAGE_MODEL, VISION_MODEL
 
 DETECTOR_MODEL = "ssdlite-mobilenet-v2-int8"
 FLOAT_DETECTOR_MODEL = "ssdlite-mobilenet-v2"

@@ -16,7 +16,7 @@ from kilocam.analysis.scheduling.unchecked_windows import UncheckedWindows
 from kilocam.analysis.scheduling.window_counters import WindowCounters
 from kilocam.core import CameraKey
 from kilocam.core.bus import StreamPosition
-from kilocam.core.types.analysis_results import SkipReason
+from kilocam.events.kinds.analysis_results import SkipReason
 
 BACKLOG_GROUP_US = 10_000_000
 """Length of the backlog groups. Each is analysed from its start, so that tracks continue."""

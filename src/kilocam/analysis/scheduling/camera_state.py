@@ -13,7 +13,7 @@ from kilocam.analysis.scheduling.types import (
     WindowCounts,
 )
 from kilocam.core import CameraKey
-from kilocam.core.types.sub_streams import sub_stream_key
+from kilocam.recording.types.sub_streams import sub_stream_key
 
 MAX_SETTLED = 64
 """Settled windows that a camera remembers, to recognise repeated offers."""

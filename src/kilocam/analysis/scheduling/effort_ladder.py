@@ -7,7 +7,7 @@ other programs take the cores. The ladder steps down within seconds, and climbs 
 
 import math
 
-from kilocam.core.types.analysis_effort import Effort
+from kilocam.cameras.types.analysis_effort import Effort
 
 MAX_CAMERAS_PER_WORKER = {Effort.FULL: 16, Effort.HIGH: 50, Effort.MEDIUM: 150}
 """More cameras do not fit, however small their pictures are. So a large fleet never tries."""

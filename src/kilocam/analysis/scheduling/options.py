@@ -3,11 +3,11 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from kilocam.cameras.types.analysis_effort import Effort
+from kilocam.cameras.types.device_reports import DetectionDuty
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_effort import Effort
-from kilocam.core.types.device_reports import DetectionDuty
-from kilocam.core.types.sub_streams import ANALYSED_CODECS
 from kilocam.core.units import HOUR_US
+from kilocam.recording.types.sub_streams import ANALYSED_CODECS
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

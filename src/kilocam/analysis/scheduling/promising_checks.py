@@ -16,7 +16,7 @@ from kilocam.analysis.scheduling.camera_state import CameraQueueState
 from kilocam.analysis.scheduling.load_control import LoadControl
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.types import PendingWindow
-from kilocam.core.types.analysis_effort import Effort
+from kilocam.cameras.types.analysis_effort import Effort
 
 CHECK_SHARE = 0.5
 """Of the workers' time. A camera is checked before its turn if that fits into its part of it."""

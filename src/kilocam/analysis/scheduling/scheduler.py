@@ -42,13 +42,13 @@ from kilocam.analysis.scheduling.types import (
 )
 from kilocam.analysis.scheduling.unchecked_windows import UNCHECKED_AFTER_US
 from kilocam.analysis.scheduling.window_counters import WindowCounters
+from kilocam.cameras.types.analysis_effort import Effort
+from kilocam.cameras.types.device_reports import DetectionDuty
 from kilocam.core import CameraKey, GopRef
 from kilocam.core.bus import StreamPosition
-from kilocam.core.types.analysis_effort import Effort
-from kilocam.core.types.analysis_results import SkippedWindow, SkipReason
-from kilocam.core.types.device_reports import DetectionDuty
-from kilocam.core.types.late_footage import available_since_us
-from kilocam.core.types.sub_streams import window_stream
+from kilocam.events.kinds.analysis_results import SkippedWindow, SkipReason
+from kilocam.recording.types.late_footage import available_since_us
+from kilocam.recording.types.sub_streams import window_stream
 
 WINDOW_US = 2_000_000
 CLOCK_STEP_US = 10_000_000

@@ -3,10 +3,10 @@
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
+from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import CameraKey, Window
 from kilocam.core.bus import StreamPosition
-from kilocam.core.types.analysis_effort import Effort
-from kilocam.core.types.analysis_results import SkipReason
+from kilocam.events.kinds.analysis_results import SkipReason
 
 
 class WindowQueue(Enum):

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from kilocam.analysis.scheduling.camera_state import CameraQueueState
 from kilocam.analysis.scheduling.types import PendingWindow, WindowCounts, to_window
 from kilocam.analysis.types import PIPELINE_VERSION
-from kilocam.core.types.analysis_results import SkippedWindow, SkipReason
+from kilocam.events.kinds.analysis_results import SkippedWindow, SkipReason
 
 _SKIPPED_NAMES = {reason: f"skipped_{reason}" for reason in SkipReason}
 

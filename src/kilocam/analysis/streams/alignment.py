@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 from kilocam.analysis.pictures import Picture, PictureSource, StoredPieces
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.sub_streams import StreamFit
+from kilocam.recording.types.sub_streams import StreamFit
 
 WHOLE_AREA: Box = (0.0, 0.0, 1.0, 1.0)
 MAX_OFFSET_US = 600_000

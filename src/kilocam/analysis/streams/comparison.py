@@ -15,7 +15,7 @@ from kilocam.analysis.streams.picture_matching import HEIGHT, WIDTH, find_area, 
 from kilocam.analysis.types import has_supported_audio
 from kilocam.core import CameraKey
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.sub_streams import sub_stream_key
+from kilocam.recording.types.sub_streams import sub_stream_key
 
 _MAX_SUB_PICTURES = 80
 _KEY_FRAME_US = 600_000

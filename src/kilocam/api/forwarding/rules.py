@@ -18,7 +18,7 @@ from kilocam.api.endpoints.events.rules import (
 )
 from kilocam.api.forwarding.setup import need_admin
 from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
-from kilocam.core.types.event_attributes import PACKAGE
+from kilocam.core.types.object_classes import PACKAGE
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.rules import RuleTitle

@@ -18,7 +18,7 @@ from kilocam.core.languages import (
     translate,
     translate_count,
 )
-from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.events.types import Event
 from kilocam.events.visual_search.picture_checks.types import ActionCaption, ActionRequest
 

@@ -26,8 +26,8 @@ from kilocam.ask.wording.answer_text import format_answer
 from kilocam.ask.wording.event_text import list_events
 from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core.languages import translate
-from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.query_parser import labels_of_class, stored_labels
 from kilocam.events.types import Event

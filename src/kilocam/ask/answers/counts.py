@@ -10,9 +10,8 @@ from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.plan import QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import PlanResult
 from kilocam.core.languages import translate
-from kilocam.core.types.analysis_results import TEXT
-from kilocam.core.types.event_attributes import STATE
-from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF
+from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF, TEXT
+from kilocam.events.kinds.event_attributes import STATE
 from kilocam.events.reports.digest.daily_digest import EventCounts
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.types import EventFilter

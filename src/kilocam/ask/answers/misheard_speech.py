@@ -12,7 +12,7 @@ from kilocam.ask.text_format import format_clock, join_parts
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.event_text import at_camera, quote
 from kilocam.core.languages import current_language, translate
-from kilocam.core.types.analysis_results import SPEECH
+from kilocam.core.types.object_classes import SPEECH
 from kilocam.events.search.lexicon import LINKS, labels_of
 from kilocam.events.search.near_speech import (
     MIN_WORDS,

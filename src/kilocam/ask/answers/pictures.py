@@ -24,7 +24,7 @@ from kilocam.ask.wording.answer_text import count_present, format_answer
 from kilocam.ask.wording.event_text import describe_event, list_events
 from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core.languages import translate, translate_count
-from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event

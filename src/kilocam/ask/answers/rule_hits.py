@@ -29,10 +29,10 @@ from kilocam.core.languages import (
     translate_term,
 )
 from kilocam.core.types.camera_rules import KINDS_WITHOUT_HITS
-from kilocam.core.types.zone_name import ZoneName
 from kilocam.events.rules.hits import HitCount
 from kilocam.events.rules.track_rules import RuleHit
 from kilocam.events.search.query_parser import split_name
+from kilocam.fleet.names.zone_name import ZoneName
 
 _RULE_WORDS = re.compile(
     r"zones?|lines?|rules?|cross\w*|enter\w*|exit\w*|left|leav\w*|inside|outside|loiter\w*"

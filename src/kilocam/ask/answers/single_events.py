@@ -22,7 +22,7 @@ from kilocam.ask.text_format import (
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.event_text import describe_event, describe_object, quote
 from kilocam.core.languages import ENGLISH, capitalise, translate
-from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event
 

@@ -32,7 +32,7 @@ from kilocam.ask.wording.event_text import (
 )
 from kilocam.ask.wording.match_text import describe_matches, describe_shares
 from kilocam.core.languages import capitalise, translate, translate_count
-from kilocam.core.types.analysis_results import SPEECH
+from kilocam.core.types.object_classes import SPEECH
 from kilocam.core.units import SECOND_US
 from kilocam.events.reports.digest.anomalies import MIN_DAYS, describe_anomaly
 from kilocam.events.reports.digest.daily_digest import DigestAnomaly, EventCounts

@@ -24,7 +24,7 @@ from kilocam.ask.grammar.refusals import NO_LIST, NO_SEQUENCE, ONE_AT_A_TIME, re
 from kilocam.ask.grammar.remainder import QUOTED, apply_remainder
 from kilocam.ask.plan import FOOTAGE_INTENTS, NO_CONDITION, Intent, QuestionPlan, UnusableAlert
 from kilocam.core.languages import translatable, translate
-from kilocam.core.types.analysis_results import TEXT
+from kilocam.core.types.object_classes import TEXT
 from kilocam.events.search.lexicon import DELIVERED_THINGS, WILD_ANIMALS, labels_of, singular
 from kilocam.events.search.place_words import is_place
 from kilocam.events.search.plate_mentions import names_plates

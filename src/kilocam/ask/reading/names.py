@@ -14,9 +14,9 @@ from kilocam.ask.reading.word_lists import is_known, is_word
 from kilocam.core.languages import ENGLISH
 from kilocam.core.languages.dictionary import load_dictionary
 from kilocam.core.languages.language_file import language_paths
-from kilocam.core.types.known_names import KnownPeople, name_key
 from kilocam.events.search import lexicon
 from kilocam.events.search.vocabulary import STOP_WORDS, word_set
+from kilocam.fleet.names.known_names import KnownPeople, name_key
 
 _RELATIVES = r"grand?(?:ma|pa|d?ad)|granny|gran|nana?|m[uo]m|dad"
 _TITLE = r"(?:Mr|Mrs|Ms|Dr|[Aa]unt(?:ie)?|[Uu]ncle)\.? "

@@ -31,10 +31,10 @@ from kilocam.ask.wording.event_text import quote_all
 from kilocam.core.ids import EventSource
 from kilocam.core.languages import ENGLISH, language_codes, translatable, translate, use_language
 from kilocam.core.names import fold_name
-from kilocam.core.types.zone_name import ZoneName, spell_zone
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.query_parser import normalise_characters
 from kilocam.events.types import EventFilter
+from kilocam.fleet.names.zone_name import ZoneName, spell_zone
 
 _MAX_SHOWN_WORDS = 3
 _MAX_NAME_LENGTH = 100

@@ -26,22 +26,22 @@ from kilocam.core.languages import (
     translate_term,
 )
 from kilocam.core.languages.formats import quote as quote  # noqa: PLC0414
-from kilocam.core.types.analysis_results import SOUND
-from kilocam.core.types.event_attributes import (
+from kilocam.core.types.object_classes import SOUND
+from kilocam.core.units import SECOND_US
+from kilocam.events.kinds.event_attributes import (
     DELIVERED,
     FACE_KNOWN,
     FACE_NOT_SEEN,
     FACE_STRANGER,
     TAKEN,
 )
-from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
-from kilocam.core.types.zone_name import ZoneName
-from kilocam.core.units import SECOND_US
+from kilocam.events.kinds.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events.public_event import describe_plate
 from kilocam.events.search.back_translation import translate_back
 from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST
 from kilocam.events.search.query_parser import class_noun
 from kilocam.events.types import Event
+from kilocam.fleet.names.zone_name import ZoneName
 
 _MAX_PLACES = _MAX_LISTED = 10
 _NOUNS = {*CLASS_GROUPS, CYCLIST, "event", *FAULT_LABELS, *SIGNAL_LABELS} - {"doorbell"}

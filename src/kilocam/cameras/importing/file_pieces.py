@@ -10,9 +10,9 @@ from kilocam.cameras.ingest.activity.frame_complexity import ComplexitySampler
 from kilocam.cameras.ingest.packet_scanner import MAX_PIECE_S, PieceScanner, activity_meter_for
 from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag
 from kilocam.core.types.footage import MAX_PAUSE_US
-from kilocam.core.types.late_footage import IMPORT_EPOCH
 from kilocam.media.codecs import VIDEO_CLOCK, FilePicture, FileSound, open_video_file
 from kilocam.media.rtsp import packet_filter_for
+from kilocam.recording.types.late_footage import IMPORT_EPOCH
 
 _PIECE_TICKS = int(MAX_PIECE_S * VIDEO_CLOCK)
 _MAX_PAUSE_TICKS = MAX_PAUSE_US * VIDEO_CLOCK // 1_000_000

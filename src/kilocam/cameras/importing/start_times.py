@@ -23,7 +23,7 @@ from kilocam.cameras.importing.time_patterns import (
     ZONES_AFTER_CLOCK,
 )
 from kilocam.core import ConfigError, parse_time
-from kilocam.core.types.late_footage import DEVICE_TAG
+from kilocam.core.types.footage import DEVICE_TAG
 from kilocam.core.units import HOUR_US, MINUTE_US, SECOND_US
 
 Origin = Literal["name", "metadata", "frigate", "file"]

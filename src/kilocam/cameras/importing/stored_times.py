@@ -8,11 +8,11 @@ from operator import attrgetter
 from typing import TypeVar
 
 from kilocam.core import CameraKey, GapCause, Piece, Span, merge_spans, now_us
-from kilocam.core.types.late_footage import IMPORT_EPOCH
 from kilocam.core.units import MINUTE_US
 from kilocam.recording.log import Archive, IndexEntry
 from kilocam.recording.log.file_names import parse_name
 from kilocam.recording.log.index import JITTER_TOLERANCE_US
+from kilocam.recording.types.late_footage import IMPORT_EPOCH
 
 SESSION_SPREAD_US = 100_000
 """The number of a file's session is its start plus less than this."""

@@ -1,7 +1,7 @@
 """Reports why the video of a running camera cannot be played or analysed."""
 
 from kilocam.core import Track
-from kilocam.core.types.sub_streams import ANALYSED_CODECS
+from kilocam.recording.types.sub_streams import ANALYSED_CODECS
 
 CHECKS = 12
 """Comparisons in a period, one every 5 s: a minute, which is the longest GOP that can be played."""

@@ -21,7 +21,6 @@ from kilocam.cameras.ingest.rtsp_session import reference_track
 from kilocam.cameras.ingest.transport.certificate_pins import CertificatePins
 from kilocam.core import CameraSession, Gap, GapCause, Piece, SystemClock
 from kilocam.core.types.camera_options import Transport
-from kilocam.core.types.sub_streams import ANALYSED_CODECS
 from kilocam.media.bitstream import (
     BitstreamError,
     jpeg_size,
@@ -30,6 +29,7 @@ from kilocam.media.bitstream import (
     parse_mpeg4_layer,
 )
 from kilocam.media.rtsp import AccessUnit, AccessUnitReader, UnitKind
+from kilocam.recording.types.sub_streams import ANALYSED_CODECS
 
 _FIRST_S = 10.0
 """A camera may wait for its next key frame before it sends data."""

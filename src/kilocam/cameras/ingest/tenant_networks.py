@@ -17,7 +17,7 @@ from kilocam.cameras.ingest.transport.dns import Address, DnsResolver, system_lo
 from kilocam.core import CameraKey
 from kilocam.core.network.network_rule import DEFAULT_NETWORKS, NetworkRule, plain_address
 from kilocam.core.types.camera_address import CameraHosts
-from kilocam.core.types.sub_streams import camera_of
+from kilocam.recording.types.sub_streams import camera_of
 
 _CACHED_HOSTS = 32_768
 _LOAD_EVERY_S = 5.0

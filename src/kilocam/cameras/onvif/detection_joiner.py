@@ -16,7 +16,7 @@ from dataclasses import dataclass, field, replace
 
 from kilocam.cameras.onvif.detections import CONTACTS, INPUT, CameraDetection
 from kilocam.core import CameraKey
-from kilocam.core.types.reported_events import EventSource, ReportedEvent
+from kilocam.events.kinds.reported_events import EventSource, ReportedEvent
 
 JOIN_US = 5_000_000
 EXTEND_EVERY_US = 10_000_000

@@ -25,7 +25,7 @@ from kilocam.cli.bench.cpu_usage import ProcessUsage, UsageMeter, busy_percent
 from kilocam.cli.bench.looped_windows import LoopedWindows
 from kilocam.core import ConfigError
 from kilocam.core.types.accelerators import Accelerator, with_accelerator
-from kilocam.core.types.analysis_results import StageCount
+from kilocam.events.kinds.analysis_results import StageCount
 from kilocam.media.codecs import FileTrack, StillSpec, VideoEncoding, open_media, still_media
 
 _WARM_UP = 10

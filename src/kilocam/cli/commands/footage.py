@@ -25,7 +25,6 @@ from kilocam.core import (
 )
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.core.types.sub_streams import camera_of, describe_stream, is_sub_stream, sub_stream_key
 from kilocam.recording.log import (
     Archive,
     Damage,
@@ -43,6 +42,12 @@ from kilocam.recording.playback import (
     playable_tracks,
 )
 from kilocam.recording.playback import export as write_mp4
+from kilocam.recording.types.sub_streams import (
+    camera_of,
+    describe_stream,
+    is_sub_stream,
+    sub_stream_key,
+)
 from kilocam.run.installation.archives import open_archive
 from kilocam.run.installation.installation import Installation
 

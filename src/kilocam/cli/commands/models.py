@@ -13,8 +13,8 @@ from kilocam.analysis.models.manifest import SPEECH_MODELS, cache_directory
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.options import json_option
 from kilocam.cli.progress_line import ProgressLine
-from kilocam.core.types.model_states import CatalogueStatus
 from kilocam.core.units import format_size
+from kilocam.events.kinds.model_states import CatalogueStatus
 
 _FORMER_NAMES = {each.replaces: each.name for each in CATALOGUE.values() if each.replaces}
 _name = click.argument(

@@ -7,6 +7,9 @@ from typing import NamedTuple
 
 from kilocam.core.ids import CameraKey
 
+DEVICE_TAG = "device"
+"""Among the tags of a file, if its maker may have written local time into the field for UTC."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Track:

@@ -6,7 +6,7 @@ label may be in further groups: a motorcycle is a vehicle, but is never the same
 """
 
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 VEHICLE = "vehicle"
 """Also the label of a camera or a model that does not tell cars from trucks."""
@@ -14,6 +14,10 @@ ANIMAL = "animal"
 """Also the label of a camera or a model that does not tell dogs from cats."""
 UNKNOWN = "unknown"
 """A compact thing that travelled through the picture, and that no model could name."""
+PACKAGE: Final = "package"
+"""The class of parcels, as cameras name it."""
+TEXT, SPEECH, SOUND = "text", "speech", "sound"
+"""Labels of events that are not objects."""
 
 
 class _ObjectClass(NamedTuple):

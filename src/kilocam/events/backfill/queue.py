@@ -25,12 +25,12 @@ from kilocam.core.database import (
 )
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.operations import OperationStore
-from kilocam.core.types.analysis_results import BackfillRange, BackfillResult, Contribution
 from kilocam.core.types.geometry import Box, iou
 from kilocam.core.types.object_classes import SEEN_LABELS, UNKNOWN
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.requests import BACKFILL_KIND, read_scope, scope_parameters
 from kilocam.events.columns import load_event_queries
+from kilocam.events.kinds.analysis_results import BackfillRange, BackfillResult, Contribution
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.search.query_parser import similar_labels
 from kilocam.events.store.contributions import ContributionKind, add_contributions

@@ -6,14 +6,14 @@ from dataclasses import replace
 from kilocam.core import CameraKey, Window
 from kilocam.core.database import Row, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.analysis_results import (
+from kilocam.events.columns import load_event_queries
+from kilocam.events.kinds.analysis_results import (
     Contribution,
     OfferedWindow,
     ResultDeferred,
     SkippedWindow,
     WindowResult,
 )
-from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.store.contributions import (

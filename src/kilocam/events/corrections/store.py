@@ -14,18 +14,19 @@ from uuid import UUID
 from kilocam.core import CameraKey, Window
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.analysis_results import TimedBox
-from kilocam.core.types.corrections import EventCorrection, PatternGrid, PlacePattern
-from kilocam.core.types.event_attributes import ATTRIBUTES
 from kilocam.core.types.geometry import Box, iou
 from kilocam.core.units import HOUR_US, SECOND_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
+from kilocam.events.kinds.analysis_results import TimedBox
+from kilocam.events.kinds.corrections import EventCorrection
+from kilocam.events.kinds.event_attributes import ATTRIBUTES
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.store.contributions import ContributionKind, add_contributions, publish_changes
 from kilocam.events.transactions import event_transaction, locked_transaction
 from kilocam.events.types import ResultPage
+from kilocam.recording.types.place_pattern import PatternGrid, PlacePattern
 
 _SQL = load_queries("kilocam.events.corrections")
 _EVENT_SQL = load_event_queries()

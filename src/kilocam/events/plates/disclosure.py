@@ -4,10 +4,10 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
 from kilocam.core.types.camera_rules import Redactions, touches_mask
-from kilocam.core.types.event_attributes import parse_boxes
-from kilocam.core.types.known_names import NO_PEOPLE, KnownPeople
 from kilocam.core.types.plates import KnownPlates
+from kilocam.events.kinds.event_attributes import parse_boxes
 from kilocam.events.types import Event
+from kilocam.fleet.names.known_names import NO_PEOPLE, KnownPeople
 
 LoadPlates = Callable[[str], Awaitable[KnownPlates | None]]
 """Returns the known plates of a tenant; None if its plates are switched off."""

@@ -4,10 +4,10 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_STRANGER
-from kilocam.core.types.known_names import KnownNames, name_key
 from kilocam.core.types.plates import PlateFilter
+from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER
 from kilocam.events.types import AttributeFilter
+from kilocam.fleet.names.known_names import KnownNames, name_key
 
 _MAX_WORDS = 6
 _TOKEN = re.compile(r"[^\s,;:.!?()]+")

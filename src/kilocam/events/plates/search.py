@@ -10,8 +10,7 @@ from datetime import tzinfo
 from typing import NamedTuple
 
 from kilocam.core.languages import translate
-from kilocam.core.types.analysis_results import TEXT
-from kilocam.core.types.known_names import KnownNames, name_key
+from kilocam.core.types.object_classes import TEXT
 from kilocam.core.types.plates import PLATE_LABELS, KnownPlates, PlateMatch, looks_like_plate
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.plates.name_mentions import FaceMention, find_face_mentions
@@ -32,6 +31,7 @@ from kilocam.events.search.query_parser import (
 )
 from kilocam.events.search.vocabulary import COLOURS, PRESENCE_WORDS
 from kilocam.events.types import AccessFilter, Event, EventFilter, ResultPage, SearchMatch
+from kilocam.fleet.names.known_names import KnownNames, name_key
 
 _NEAR_CURSOR = "near-"
 _NAMED_LABELS = PLATE_LABELS | {"person"}

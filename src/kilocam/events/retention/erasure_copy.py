@@ -19,12 +19,11 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.database import ControlDatabase, TenantDatabase
 from kilocam.core.database.control_database import TenantRows
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.erasure_list import ErasureList
 from kilocam.core.failures import task_failure
 from kilocam.core.files import write_atomic
-from kilocam.core.types.erasures import Erasure
 from kilocam.events.retention.erasures import MachineErasureReport, PlaceReport
 from kilocam.recording.log.erase.disk_eraser import ErasurePass
+from kilocam.recording.types.erasures import Erasure, ErasureList
 
 _SQL = load_queries("kilocam.events.retention", "erasures.sql")
 _EVERY_S = 1.0

@@ -9,7 +9,7 @@ from pydantic import BaseModel
 from kilocam.core.database import Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.machine_list import KnownMachine
-from kilocam.core.types.erasures import Erasure
+from kilocam.recording.types.erasures import Erasure
 
 _SQL = load_queries("kilocam.events.retention", "erasures.sql")
 _SILENT_S = 60.0

@@ -8,8 +8,8 @@ from collections.abc import Collection, Mapping, Sequence
 from kilocam.core import CameraKey, RetryDelay, Span
 from kilocam.core.database import ControlDatabase, DatabaseError, Row, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.analysis_results import SkipReason
 from kilocam.core.units import HOUR_US
+from kilocam.events.kinds.analysis_results import SkipReason
 from kilocam.recording.log import EventTimes
 from kilocam.recording.log.gop_tracker import MAX_PLAYED_GOP_US
 

@@ -9,12 +9,12 @@ from pydantic import BaseModel
 from kilocam.core import CameraKey
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import StorageSettings
-from kilocam.core.types.sub_streams import camera_of, is_sub_stream
 from kilocam.core.units import HOUR_US
 from kilocam.events.retention.rule_file import MachineRules
 from kilocam.events.retention.rule_store import CameraRetention, RetentionValues, size_in_settings
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.recording.log import StorageUsage
+from kilocam.recording.types.sub_streams import camera_of, is_sub_stream
 
 _MIN_MEASURED_S = 600
 """A shorter recording says too little about the rate to wake anybody, unless space is ending."""

@@ -15,10 +15,10 @@ from typing import NamedTuple
 from kilocam.core import CameraKey
 from kilocam.core.database import Row, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.appearances import SAME_APPEARANCE, appearance_distance
 from kilocam.core.types.geometry import Point, iou
 from kilocam.core.types.object_classes import kind_of_label
 from kilocam.core.units import SECOND_US
+from kilocam.events.kinds.appearances import SAME_APPEARANCE, appearance_distance
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.tracks import TrackPoint
 

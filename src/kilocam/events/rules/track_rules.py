@@ -13,9 +13,8 @@ from math import hypot
 from statistics import median
 
 from kilocam.core.types.camera_rules import Line, Loitering, Rule, Speed, Zone
-from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.geometry import Point, contains
-from kilocam.core.types.object_classes import UNKNOWN, final_label
+from kilocam.core.types.object_classes import PACKAGE, UNKNOWN, final_label
 from kilocam.events.rules.line_crossing import line_crossings
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
 from kilocam.events.search.query_parser import stored_labels

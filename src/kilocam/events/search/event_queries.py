@@ -9,10 +9,10 @@ from uuid import UUID
 from kilocam.core import Clock, Span, SystemClock, now_us
 from kilocam.core.database import Row, TenantDatabase, Transaction, repeat_on_primary
 from kilocam.core.names import NamedCamera
-from kilocam.core.types.analysis_results import StageCount, TimedBox
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.imported_ranges import ImportedRanges
+from kilocam.events.kinds.analysis_results import StageCount, TimedBox
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.cyclists import exclude_parked_bicycles
 from kilocam.events.search.event_search import (

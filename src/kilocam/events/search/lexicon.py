@@ -8,8 +8,7 @@ import difflib
 import re
 from functools import lru_cache
 
-from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT
-from kilocam.core.types.object_classes import OBJECT_GROUPS, UNKNOWN
+from kilocam.core.types.object_classes import OBJECT_GROUPS, SOUND, SPEECH, TEXT, UNKNOWN
 from kilocam.events.search.vocabulary import (
     CLOTHING_WORDS,
     COMMON_WORDS,

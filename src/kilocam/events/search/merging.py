@@ -5,7 +5,6 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain, zip_longest
 
-from kilocam.core.types.zone_name import ZoneName
 from kilocam.events.search.event_search import SearchStep
 from kilocam.events.search.query_parser import asks_for_cyclists
 from kilocam.events.search.ranking import ALL_CANDIDATES, CandidateLimits, CandidateStarts
@@ -15,6 +14,7 @@ from kilocam.events.types import (
     SearchMatch,
     SimilarEvent,
 )
+from kilocam.fleet.names.zone_name import ZoneName
 
 
 def merge_zone_names(*lists: Sequence[str]) -> list[str]:

@@ -12,7 +12,7 @@ from itertools import pairwise
 from kilocam.core import now_us
 from kilocam.core.languages import join_all, translate
 from kilocam.core.languages.formats import quote
-from kilocam.core.types.analysis_results import SPEECH
+from kilocam.core.types.object_classes import SPEECH
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.lexicon import COLOUR_NAMES, LINKS, TEXT_AND_AUDIO_CLASSES, kind_of
 from kilocam.events.search.query_parser import SearchQuery, parse_query

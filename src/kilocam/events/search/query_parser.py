@@ -16,7 +16,6 @@ from functools import lru_cache
 
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.object_classes import CAMERA_GROUPS, OBJECT_GROUPS, UNKNOWN
-from kilocam.core.types.zone_name import ZoneName, spell_zone
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
 from kilocam.events.search.lexicon import (
@@ -40,6 +39,7 @@ from kilocam.events.search.vocabulary import (
     STOP_WORDS,
 )
 from kilocam.events.types import Event, EventFilter
+from kilocam.fleet.names.zone_name import ZoneName, spell_zone
 
 WORD = re.compile(
     r"[^\W_](?:[\w'-]|[^\s!-\x7f\u00a1-\u00bf\u2000-\u200b\u200e-\u206f\u3000-\u3004\u3008-\u3020"

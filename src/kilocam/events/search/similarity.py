@@ -10,11 +10,11 @@ from itertools import accumulate, chain
 
 from kilocam.core import Clock, SystemClock, format_duration
 from kilocam.core.database import TenantDatabase, Transaction
-from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultDeferred
 from kilocam.core.units import DAY_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import InvalidEventRequest, NoVectorSupport
 from kilocam.events.imported_ranges import ImportedRanges
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultDeferred
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.event_queries import check_limit
 from kilocam.events.search.ranking import LONG_EVENT_US, fetch_events, filter_parameters

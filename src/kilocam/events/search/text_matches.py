@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.core.ids import EventSource
-from kilocam.core.types.event_attributes import STATE
+from kilocam.events.kinds.event_attributes import STATE
 from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.query_parser import QueryContext, SearchQuery
 from kilocam.events.search.vocabulary import COLOURS

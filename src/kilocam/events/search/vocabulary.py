@@ -2,7 +2,7 @@
 
 import re
 
-from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
+from kilocam.events.kinds.reported_events import FAULT_LABELS, SIGNAL_LABELS
 
 
 def word_set(text: str) -> frozenset[str]:

@@ -4,9 +4,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from kilocam.core.ids import EventSource
-from kilocam.core.types.event_attributes import STATE
-from kilocam.core.types.state_boxes import UNKNOWN_STATE, StateBox
 from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.kinds.event_attributes import STATE
+from kilocam.events.kinds.state_boxes import UNKNOWN_STATE, StateBox
 from kilocam.events.search.event_queries import EventQueries
 from kilocam.events.types import AttributeFilter, EventFilter
 

@@ -9,7 +9,8 @@ from kilocam.core import CameraKey
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.state_boxes import (
+from kilocam.events.errors import EventsNotFound, InvalidEventRequest
+from kilocam.events.kinds.state_boxes import (
     BoxState,
     PresentState,
     StateBox,
@@ -18,7 +19,6 @@ from kilocam.core.types.state_boxes import (
     StateWords,
     TaughtBox,
 )
-from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.transactions import event_transaction
 
 _SQL = load_queries("kilocam.events.state_boxes")

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
 from kilocam.events.transactions import event_transaction
 

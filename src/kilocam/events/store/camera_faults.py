@@ -12,11 +12,11 @@ from typing import Any
 from kilocam.core import CameraKey, Clock, SystemClock
 from kilocam.core.database import NoPartition, Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.reported_events import EventSource, FaultVerdict, ReportedEvent
 from kilocam.core.types.reported_status import CameraFault
 from kilocam.core.units import HOUR_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, map_event_errors
+from kilocam.events.kinds.reported_events import EventSource, FaultVerdict, ReportedEvent
 from kilocam.events.partitions import valid_day
 from kilocam.events.store.reported_events import save_reported_events, stored_event_ids
 from kilocam.events.store.unstorable_windows import UnstorableWindows

@@ -13,9 +13,9 @@ from enum import StrEnum
 from kilocam.core import CameraKey, Window
 from kilocam.core.database import Row, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, label_precision
 from kilocam.events.columns import encode_attributes, load_event_queries
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.store.erased_times import leave_out_erased
 from kilocam.events.types import ChangeKind, EventChange

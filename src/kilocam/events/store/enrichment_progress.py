@@ -15,14 +15,14 @@ from kilocam.core.database import (
     UnknownTenant,
 )
 from kilocam.core.ids import PARTITIONS, SUBPARTITIONS, subpartitions_of, whole_partition
-from kilocam.core.types.analysis_results import BackfillRange, Contribution, TimedBox
-from kilocam.core.types.stored_analysis import (
+from kilocam.events.columns import load_event_queries
+from kilocam.events.kinds.analysis_results import BackfillRange, Contribution, TimedBox
+from kilocam.events.kinds.stored_analysis import (
     MAX_AGE_US,
     ChangedWindow,
     StoredAnalysis,
     StoredEvent,
 )
-from kilocam.events.columns import load_event_queries
 from kilocam.events.store.window_writer import resume_position
 
 _SQL = load_event_queries("kilocam.events.store", "enrichment_progress.sql")

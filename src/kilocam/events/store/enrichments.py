@@ -15,17 +15,17 @@ from datetime import date
 from kilocam.core import CameraKey, Window
 from kilocam.core.database import DatabaseError, Row, TenantDatabase
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.analysis_results import (
-    TEXT,
+from kilocam.core.types.geometry import Box
+from kilocam.core.types.object_classes import TEXT
+from kilocam.events.columns import load_event_queries
+from kilocam.events.kinds.analysis_results import (
     AudioProgress,
     CaptionReservation,
     Contribution,
     ResultRejected,
     TimedBox,
 )
-from kilocam.core.types.event_attributes import MAX_EVENT_TAGS, format_boxes
-from kilocam.core.types.geometry import Box
-from kilocam.events.columns import load_event_queries
+from kilocam.events.kinds.event_attributes import MAX_EVENT_TAGS, format_boxes
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.store.contributions import (
     ContributionKind,

@@ -7,7 +7,8 @@ from kilocam.core import Span, Window
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.ids import EventSource, source_of_event
-from kilocam.core.types.analysis_results import SPEECH, Contribution
+from kilocam.core.types.object_classes import SPEECH
+from kilocam.events.kinds.analysis_results import Contribution
 from kilocam.events.transactions import event_transaction
 
 _SQL = load_queries("kilocam.events.store", "erased_times.sql")

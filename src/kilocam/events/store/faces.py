@@ -8,18 +8,18 @@ from collections.abc import Collection, Sequence
 
 from kilocam.core import CameraKey
 from kilocam.core.database import TenantDatabase, Transaction
-from kilocam.core.types.event_attributes import (
+from kilocam.core.types.geometry import Box
+from kilocam.events.columns import load_event_queries
+from kilocam.events.kinds.event_attributes import (
     FACE_KNOWN,
     FACE_NOT_SEEN,
     FACE_STRANGER,
     format_boxes,
 )
-from kilocam.core.types.geometry import Box
-from kilocam.core.types.known_names import PERSON_KIND
-from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.store.contributions import publish_changes
 from kilocam.events.transactions import event_transaction, storage_transaction
+from kilocam.fleet.names.known_names import PERSON_KIND
 
 _SQL = load_event_queries("kilocam.events.store", "faces.sql")
 _EVENT_SQL = load_event_queries()

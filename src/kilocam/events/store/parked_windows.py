@@ -10,7 +10,7 @@ from kilocam.core import Window
 from kilocam.core.bus import StreamPosition
 from kilocam.core.database import SYSTEM, TenantDatabase, TenantUnavailable
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.analysis_results import SkippedWindow, SkipReason
+from kilocam.events.kinds.analysis_results import SkippedWindow, SkipReason
 
 _SQL = load_queries("kilocam.events.store", "parked_windows.sql")
 _LAST_ID = UUID("f" * 32)

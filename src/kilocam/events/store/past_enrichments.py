@@ -8,12 +8,12 @@ from typing_extensions import override
 
 from kilocam.core import CameraKey, Span, Window
 from kilocam.core.database import Row, TenantDatabase, Transaction
-from kilocam.core.types.analysis_results import SPEECH, Contribution
-from kilocam.core.types.object_classes import SEEN_LABELS
-from kilocam.core.types.stored_analysis import StoredEvent
+from kilocam.core.types.object_classes import SEEN_LABELS, SPEECH
 from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.imported_ranges import ImportedRanges
+from kilocam.events.kinds.analysis_results import Contribution
+from kilocam.events.kinds.stored_analysis import StoredEvent
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.enrichment_progress import event_from_rows, window_from_row
 from kilocam.events.store.enrichments import EnrichmentStore, text_from_row

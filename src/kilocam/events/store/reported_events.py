@@ -18,16 +18,16 @@ from kilocam.core.database import (
     UnknownTenant,
 )
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.analysis_results import (
+from kilocam.core.types.geometry import WHOLE_PICTURE
+from kilocam.core.units import DAY_US
+from kilocam.events.columns import load_event_queries
+from kilocam.events.kinds.analysis_results import (
     Contribution,
     ResultDeferred,
     ResultRejected,
     TimedBox,
 )
-from kilocam.core.types.geometry import WHOLE_PICTURE
-from kilocam.core.types.reported_events import EventSource, ReportedEvent
-from kilocam.core.units import DAY_US
-from kilocam.events.columns import load_event_queries
+from kilocam.events.kinds.reported_events import EventSource, ReportedEvent
 from kilocam.events.partitions import earliest_row_us, valid_day
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.unstorable_windows import UnstorableWindows

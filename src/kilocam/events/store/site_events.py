@@ -12,13 +12,14 @@ from dataclasses import dataclass, replace
 from kilocam.core import CameraKey, Span, SystemClock, Window
 from kilocam.core.database import NoPartition, TenantDatabase, Transaction
 from kilocam.core.ids import EventSource, source_of_event
-from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT, Contribution, TimedBox
-from kilocam.core.types.event_attributes import STATE
+from kilocam.core.types.object_classes import SOUND, SPEECH, TEXT
 from kilocam.core.types.reported_status import CameraFault
 from kilocam.core.units import DAY_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import InvalidEventRequest, map_event_errors
 from kilocam.events.imported_ranges import ImportedRange, ImportedRanges, load_last_imports
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
+from kilocam.events.kinds.event_attributes import STATE
 from kilocam.events.partitions import earliest_row_us, valid_day
 from kilocam.events.public_event import SITE_SCORE_DIGITS
 from kilocam.events.rules.hits import LoadRules, apply_rules

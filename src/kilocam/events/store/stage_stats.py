@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from kilocam.core import wilson_interval
-from kilocam.core.types.analysis_results import SkipReason, StageCount
+from kilocam.events.kinds.analysis_results import SkipReason, StageCount
 from kilocam.events.types import CameraWindowCounts
 
 GATE, AUDIT = "gate", "audit"

@@ -11,7 +11,7 @@ from typing import NoReturn
 
 from kilocam.core import Clock, Window
 from kilocam.core.database import DatabaseError, TenantDatabase
-from kilocam.core.types.analysis_results import ResultAway, ResultDeferred, ResultRejected
+from kilocam.events.kinds.analysis_results import ResultAway, ResultDeferred, ResultRejected
 from kilocam.events.partitions import day_of, request_partitions
 
 _MAX_FAILED_WINDOWS = 10_000

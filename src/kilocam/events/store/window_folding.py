@@ -22,9 +22,9 @@ from kilocam.core.database import (
     load_fenced_tenants,
 )
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.analysis_results import OfferedWindow
 from kilocam.core.units import HOUR_US
 from kilocam.events.columns import load_event_queries
+from kilocam.events.kinds.analysis_results import OfferedWindow
 from kilocam.events.partitions import DROP_WAIT_MS
 
 _SQL = load_queries("kilocam.events.store", "window_folding.sql")

@@ -30,7 +30,9 @@ from kilocam.core.database import (
     UnknownTenant,
 )
 from kilocam.core.ids import subpartitions_of, whole_partition
-from kilocam.core.types.analysis_results import (
+from kilocam.core.units import DAY_US, MINUTE_US
+from kilocam.events.columns import load_event_queries
+from kilocam.events.kinds.analysis_results import (
     Contribution,
     OfferedWindow,
     ResultDeferred,
@@ -40,8 +42,6 @@ from kilocam.core.types.analysis_results import (
     UnwrittenResults,
     WindowResult,
 )
-from kilocam.core.units import DAY_US, MINUTE_US
-from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import day_of, valid_day
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.store.contributions import (

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 
 from kilocam.core.database import DatabaseError
-from kilocam.core.types.analysis_results import WindowResult
+from kilocam.events.kinds.analysis_results import WindowResult
 
 GATHER_S = 0.25
 """Mean time between the starts of transactions while callers compete. A lone caller never waits."""

@@ -12,7 +12,6 @@ from kilocam.core import CameraKey, check_id
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Box, overlaps
-from kilocam.core.types.known_names import NO_PEOPLE, KnownNames, KnownPeople
 from kilocam.core.types.plates import KnownPlates
 from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
 from kilocam.events import (
@@ -35,6 +34,7 @@ from kilocam.events.visibility.stream_choice import StreamChooser, StreamRequest
 from kilocam.fleet import Fleet, FleetNotFound, FleetUnavailable
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.names.known_names import NO_PEOPLE, KnownNames, KnownPeople
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.fleet.rules import CameraRuleStore

@@ -13,9 +13,9 @@ from pydantic import Field
 from kilocam.core import CameraKey, Span, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.sub_streams import StreamFit, sub_stream_key
 from kilocam.fleet.access.problem import Problem
 from kilocam.recording.playback import Playback, ViewOptions
+from kilocam.recording.types.sub_streams import StreamFit, sub_stream_key
 
 STORED_AFTER_US = 3_000_000
 """Footage of this age can be read from both streams."""

@@ -20,9 +20,7 @@ from kilocam.core.operations import (
 )
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.erasures import ERASE_KIND
-from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
-from kilocam.core.types.state_boxes import HISTORY_KIND
+from kilocam.core.types.operation_kinds import ERASE_KIND, HISTORY_KIND, IMPORT_KIND, SHIFT_KIND
 from kilocam.fleet import AuditLog, Principal, Role, TokenStore
 from kilocam.fleet.access.added_masks import added_masks, adding_masks
 from kilocam.fleet.access.caller import Caller, role_allows

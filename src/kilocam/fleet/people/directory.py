@@ -7,9 +7,9 @@ from typing import NamedTuple
 from kilocam.core import CameraKey, Clock, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.known_names import NO_PEOPLE, KnownPeople
 from kilocam.fleet.documents import DocumentStore
 from kilocam.fleet.errors import FleetNotFound
+from kilocam.fleet.names.known_names import NO_PEOPLE, KnownPeople
 from kilocam.fleet.people.types import CENTRAL_SETTINGS, FaceSettings, KnownPerson
 from kilocam.fleet.rules import CameraRuleStore
 

@@ -8,7 +8,6 @@ from dataclasses import astuple
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.known_names import name_key
 from kilocam.fleet.documents import (
     DocumentStore,
     change_document,
@@ -22,6 +21,7 @@ from kilocam.fleet.errors import DecryptionFailed, FleetConflict, FleetNotFound,
 from kilocam.fleet.event_sourcing import tenant_transaction
 from kilocam.fleet.keys.address_cipher import AddressCipher
 from kilocam.fleet.keys.keyring import Keyring
+from kilocam.fleet.names.known_names import name_key
 from kilocam.fleet.people.types import (
     MAX_PEOPLE,
     MAX_PHOTOS,

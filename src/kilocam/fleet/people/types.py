@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from kilocam.core.types.known_names import FACE_SETTINGS_KIND, PERSON_KIND
 from kilocam.fleet.documents import Document
+from kilocam.fleet.names.known_names import FACE_SETTINGS_KIND, PERSON_KIND
 
 MAX_PEOPLE = 200
 MAX_PHOTOS = 20

@@ -17,7 +17,6 @@ from pathlib import Path
 from typing import Any
 
 from kilocam.core import CameraKey, CameraSession, ConfigError, Piece, check_id
-from kilocam.core.types.sub_streams import SUB_STREAM_SUFFIX
 from kilocam.recording.footage_server.errors import InvalidResponseError, RequestRefusedError
 from kilocam.recording.log import DiskStatus, IndexEntry, LogStatus, UnsealedFile, UnsealedFileList
 from kilocam.recording.log.format import (
@@ -28,6 +27,7 @@ from kilocam.recording.log.format import (
     pack_record,
 )
 from kilocam.recording.log.read.batch_reader import CameraRange, UnsealedEntries
+from kilocam.recording.types.sub_streams import SUB_STREAM_SUFFIX
 
 LINE_LIMIT = 64 << 10
 PAYLOAD_LIMIT = 64 << 20

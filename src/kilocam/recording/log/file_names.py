@@ -22,11 +22,11 @@ from typing import TypeVar
 
 from kilocam.core import ConfigError
 from kilocam.core.background import start_in_thread
-from kilocam.core.types.late_footage import IMPORT_RECORDER
-from kilocam.core.types.sub_streams import ANALYSIS_KEEP_US
 from kilocam.recording.log.disk_identity import DiskIdentities
 from kilocam.recording.log.disk_timeout import TimeoutExecutor
 from kilocam.recording.log.errors import DiskMissing
+from kilocam.recording.types.late_footage import IMPORT_RECORDER
+from kilocam.recording.types.sub_streams import ANALYSIS_KEEP_US
 
 T = TypeVar("T")
 _TIMEOUT_S = 10.0

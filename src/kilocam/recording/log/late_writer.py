@@ -13,7 +13,6 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kilocam.core import CameraKey, CameraSession, Piece, now_us
-from kilocam.core.types.late_footage import IMPORT_EPOCH, IMPORT_RECORDER, LATE_EPOCH
 from kilocam.recording.log.disk import Disk, lock_if_free, write_all
 from kilocam.recording.log.disk_identity import DiskIdentities
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
@@ -29,6 +28,7 @@ from kilocam.recording.log.format import (
     unpack_header,
 )
 from kilocam.recording.log.index import IndexBuilder, seal_tail
+from kilocam.recording.types.late_footage import IMPORT_EPOCH, IMPORT_RECORDER, LATE_EPOCH
 
 MAX_FILE_BYTES = 64 << 20
 MAX_FILE_US = 600_000_000

@@ -19,12 +19,6 @@ from kilocam.core import (
     SystemClock,
 )
 from kilocam.core.types.footage import NOT_STORED
-from kilocam.core.types.sub_streams import (
-    ANALYSIS_KEEP_US,
-    camera_of,
-    is_sub_stream,
-    sub_stream_key,
-)
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.disk_identity import DiskIdentities
 from kilocam.recording.log.file_names import check_recorder, unusable_path_error
@@ -48,6 +42,12 @@ from kilocam.recording.log.write.write_buffer import (
     BufferedRecord,
     DraftRecord,
     PendingRecord,
+)
+from kilocam.recording.types.sub_streams import (
+    ANALYSIS_KEEP_US,
+    camera_of,
+    is_sub_stream,
+    sub_stream_key,
 )
 
 MAX_RETENTION_CLASSES = 8

@@ -7,7 +7,6 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from kilocam.core import Clock
-from kilocam.core.erasure_list import NO_ERASURES, ErasureList
 from kilocam.recording.log import FormatError
 from kilocam.recording.log.file_names import FileName
 from kilocam.recording.log.format import RecordKind
@@ -20,6 +19,7 @@ from kilocam.recording.object_store.catalogue.format import Identity, PageRef, S
 from kilocam.recording.object_store.catalogue.writer import CatalogueWriter
 from kilocam.recording.object_store.excerpt import RecordFollower, memory_file, write_excerpt
 from kilocam.recording.object_store.parts import PART_BYTES
+from kilocam.recording.types.erasures import NO_ERASURES, ErasureList
 
 _MAX_TAIL_BYTES = 2 * PART_BYTES
 _CACHED_FOR_US = 900_000_000

@@ -10,7 +10,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from kilocam.core import CameraKey, Clock
-from kilocam.core.types.erasures import Erasure
 from kilocam.recording.log import FormatError, IndexEntry
 from kilocam.recording.log.erase.disk_eraser import TURN_S, ErasurePass
 from kilocam.recording.log.erase.search import BorderEntries, ErasureSearch
@@ -22,6 +21,7 @@ from kilocam.recording.object_store.expiry import download_file, replace_stored
 from kilocam.recording.object_store.footage import StoredFootage
 from kilocam.recording.object_store.service import StoreService
 from kilocam.recording.object_store.trial import may_keep_versions
+from kilocam.recording.types.erasures import Erasure
 
 SILENT_AFTER_US = 90_000_000
 """A machine writes its root every 30 s. After this time another one erases in its folder."""

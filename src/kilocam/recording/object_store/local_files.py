@@ -10,7 +10,6 @@ from operator import attrgetter
 from pathlib import Path
 
 from kilocam.core import Clock
-from kilocam.core.erasure_list import NO_ERASURES, ErasureList
 from kilocam.core.files import write_atomic
 from kilocam.core.units import format_time
 from kilocam.recording.log.copy_marks import add_mark, list_marks, remove_mark
@@ -19,6 +18,7 @@ from kilocam.recording.log.read.erased import has_erased
 from kilocam.recording.log.read.file_listing import LogFile, StorageDirectory
 from kilocam.recording.object_store.catalogue.format import Identity
 from kilocam.recording.object_store.catalogue.reader import MAX_AGE_S
+from kilocam.recording.types.erasures import NO_ERASURES, ErasureList
 
 MARK_DELAY_US = int(2 * MAX_AGE_S * 1e6)
 """A local file may go only after all readers have learnt of its copy."""

@@ -14,7 +14,6 @@ from itertools import filterfalse, islice
 from pathlib import Path
 
 from kilocam.core import Clock
-from kilocam.core.erasure_list import NO_ERASURES, ErasureList
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import StorageSettings
 from kilocam.core.units import HOUR_US
@@ -36,6 +35,7 @@ from kilocam.recording.object_store.errors import (
 from kilocam.recording.object_store.expiry import StoredExpiry, Thinning
 from kilocam.recording.object_store.health import CopyHealth
 from kilocam.recording.object_store.local_files import Backlog, LocalFiles
+from kilocam.recording.types.erasures import NO_ERASURES, ErasureList
 
 GONE_AFTER_US = HOUR_US
 """Then another machine applies the rules to the files of a silent one. Clocks differ by less."""

@@ -7,7 +7,6 @@ from pathlib import Path
 
 from kilocam.core import CameraKey
 from kilocam.core.settings import StorageSettings
-from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.recording.log import Damage, FileOk, FormatError, verify_files
 from kilocam.recording.log.sealed_file import SealedFile
 from kilocam.recording.object_store.bucket import Bucket
@@ -25,6 +24,7 @@ from kilocam.recording.object_store.catalogue.rebuild import name_in_key, number
 from kilocam.recording.object_store.errors import ObjectMissing, ObjectStoreError
 from kilocam.recording.object_store.excerpt import memory_file
 from kilocam.recording.object_store.parts import download, file_key
+from kilocam.recording.types.sub_streams import sub_stream_key
 
 _REMEDY = "see 'Repair the store' in the manual"
 _ATTEMPTS = 5

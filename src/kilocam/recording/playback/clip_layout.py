@@ -6,7 +6,6 @@ from itertools import groupby, pairwise, takewhile
 from operator import attrgetter
 
 from kilocam.core.types.footage import MAX_PAUSE_US
-from kilocam.core.types.late_footage import IMPORT_EPOCH
 from kilocam.media.codecs import Mp4AudioFormat, PcmFormat, PictureFormat, ViewOptions
 from kilocam.recording.log.read.archive import LISTED_US
 from kilocam.recording.playback.access_units import TimedAccessUnitReader
@@ -32,6 +31,7 @@ from kilocam.recording.playback.playable_tracks import (
     playable_tracks,
     reorder_depth,
 )
+from kilocam.recording.types.late_footage import IMPORT_EPOCH
 
 _REORDER_US = 1_000_000
 _ONCE_UNMARKED = frozenset({"jpeg", "mp4v-es"})

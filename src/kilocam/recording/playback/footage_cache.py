@@ -4,7 +4,6 @@ import math
 from dataclasses import dataclass
 
 from kilocam.core import CameraKey
-from kilocam.core.erasure_list import NO_ERASURES
 from kilocam.media.codecs import UNALTERED_VIEW, ViewOptions
 from kilocam.recording.log import Archive
 from kilocam.recording.playback.av_sync_cache import AvSyncCache
@@ -14,6 +13,7 @@ from kilocam.recording.playback.footage_source import FootageSource
 from kilocam.recording.playback.keyframe_index import KeyframeIndex
 from kilocam.recording.playback.segment_muxer import SegmentMuxer
 from kilocam.recording.playback.segmenter import Segmenter
+from kilocam.recording.types.erasures import NO_ERASURES
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

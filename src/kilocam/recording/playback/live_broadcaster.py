@@ -13,7 +13,6 @@ from types import TracebackType
 from typing import Self
 
 from kilocam.core import CameraKey, KilocamError
-from kilocam.core.erasure_list import NO_ERASURES, ErasureList
 from kilocam.core.units import SECOND_US
 from kilocam.media.codecs import UNALTERED_VIEW, ViewOptions
 from kilocam.recording.playback.av_sync_cache import AvSyncCache
@@ -29,6 +28,7 @@ from kilocam.recording.playback.live_fragments import (
     packager_for,
 )
 from kilocam.recording.playback.live_muxer import LiveFormats, LiveMuxer, LiveSamples
+from kilocam.recording.types.erasures import NO_ERASURES, ErasureList
 
 QUEUE_BYTES = 8 << 20
 IDLE_S = 30.0

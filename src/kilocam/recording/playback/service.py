@@ -15,8 +15,6 @@ from typing import ParamSpec, TypeVar
 
 from kilocam.core import CameraKey, Clock, Span, SystemClock, format_time
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.corrections import PatternGrid, PlacePattern
-from kilocam.core.types.erasures import erased_gap
 from kilocam.core.types.geometry import Box
 from kilocam.core.units import HOUR_US, MINUTE_US
 from kilocam.media.codecs import (
@@ -54,6 +52,8 @@ from kilocam.recording.playback.timelapse import timelapse
 from kilocam.recording.playback.timeline import FootageTimeline, footage, newest_moment
 from kilocam.recording.playback.webrtc_sessions import AccessCheck, WebRtcSessions
 from kilocam.recording.playback.worker_threads import PlaybackLimits, WorkerThreads
+from kilocam.recording.types.erasures import erased_gap
+from kilocam.recording.types.place_pattern import PatternGrid, PlacePattern
 
 MaskLookup = Callable[[CameraKey], Awaitable[Redactions]]
 """Gives a camera's current masks and redactions."""

@@ -21,8 +21,8 @@ from kilocam.core.files import write_atomic
 from kilocam.core.settings import CameraSettings
 from kilocam.core.types.camera_address import CameraHosts, connected_hosts
 from kilocam.core.types.camera_options import DEFAULT_OPTIONS, CameraOptions, Transport
-from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.fleet import AddressCipher, DecryptionFailed
+from kilocam.recording.types.sub_streams import sub_stream_key
 
 FORMAT = 1
 POLL_S = 0.5

@@ -12,10 +12,10 @@ from pathlib import Path
 
 from pydantic import TypeAdapter
 
+from kilocam.cameras.types.card_fills import CardLedger
 from kilocam.core import CameraKey
 from kilocam.core.data_dir import DataDir
 from kilocam.core.files import write_atomic
-from kilocam.core.types.card_fills import CardLedger
 from kilocam.run.installation.assignment_file import AssignedCamera
 
 _log = logging.getLogger(__name__)

@@ -8,9 +8,9 @@ from functools import cache
 
 from pydantic import TypeAdapter, ValidationError
 
+from kilocam.cameras.types.device_reports import REPORT_EVERY_S, DeviceReport, DeviceReports
 from kilocam.core import CameraKey
 from kilocam.core.bus import Bus
-from kilocam.core.types.device_reports import REPORT_EVERY_S, DeviceReport, DeviceReports
 
 _TOPIC = "devices"
 _MAX_BATCH_COUNT = 100

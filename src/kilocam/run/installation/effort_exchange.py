@@ -7,8 +7,8 @@ from functools import cache
 
 from pydantic import TypeAdapter, ValidationError
 
+from kilocam.cameras.types.analysis_effort import REPORT_EVERY_S, EffortReport, EffortReports
 from kilocam.core.bus import Bus
-from kilocam.core.types.analysis_effort import REPORT_EVERY_S, EffortReport, EffortReports
 
 _TOPIC = "effort"
 

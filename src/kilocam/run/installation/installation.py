@@ -18,7 +18,6 @@ from kilocam.core.database import (
     Shard,
     last_migrations,
 )
-from kilocam.core.erasure_list import ErasureList
 from kilocam.core.machine.limits import MachineLimits, machine_limits
 from kilocam.core.machine.resources import machine_cores, machine_memory
 from kilocam.core.machine_list import KnownMachine, read_machines
@@ -26,6 +25,7 @@ from kilocam.core.settings import Settings, StorageSettings
 from kilocam.core.settings.machine import DatabaseSettings, ShardSettings
 from kilocam.fleet import FootageKeys, Keyring, KeyUse
 from kilocam.recording.log import RecordCipher
+from kilocam.recording.types.erasures import ErasureList
 from kilocam.run.engines.postgres import EmbeddedPostgres
 from kilocam.run.installation.local_machine import machine_name
 

@@ -28,7 +28,7 @@ from kilocam.core.background import cancel_tasks
 from kilocam.core.bus import Bus, PeerGroup
 from kilocam.core.child_process import start_process
 from kilocam.core.failures import task_failure
-from kilocam.core.types.model_states import CatalogueStatus, MachineModels
+from kilocam.events.kinds.model_states import CatalogueStatus, MachineModels
 from kilocam.fleet import DocumentStore
 from kilocam.run.installation.model_orders import ModelOrder, ModelOrders
 

@@ -9,8 +9,8 @@ from typing import ClassVar
 
 from kilocam.core import now_us
 from kilocam.core.database import SYSTEM
-from kilocam.core.types.model_states import INTERRUPTED, CatalogueStatus
 from kilocam.core.units import MINUTE_US
+from kilocam.events.kinds.model_states import INTERRUPTED, CatalogueStatus
 from kilocam.fleet.documents import Document, DocumentStore
 
 _RETRY_US = 10 * MINUTE_US

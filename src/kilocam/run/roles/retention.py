@@ -20,7 +20,6 @@ from kilocam.core import KilocamError, RetryDelay, now_us
 from kilocam.core.database import SYSTEM, ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.core.failures import current_failures
 from kilocam.core.files import write_atomic
-from kilocam.core.types.erasures import Erasure
 from kilocam.events.retention.erasure_copy import ErasureStatusFile
 from kilocam.events.retention.event_times import DatabaseEventTimes
 from kilocam.events.retention.report_builder import (
@@ -36,6 +35,7 @@ from kilocam.recording.log import DiskIdentities, Thinner
 from kilocam.recording.log.erase.checked_files import CheckedFiles
 from kilocam.recording.log.erase.disk_eraser import DiskEraser
 from kilocam.recording.log.maintain.retention import retention_time
+from kilocam.recording.types.erasures import Erasure
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.run.supervisor.exec_wrapper import die_with_parent
 from kilocam.run.supervisor.logging_setup import set_up_logging

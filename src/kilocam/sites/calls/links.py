@@ -11,12 +11,12 @@ import httpx2
 from websockets.asyncio.client import ClientConnection
 
 from kilocam.core import CameraKey
-from kilocam.core.types.sub_streams import camera_of
 from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.fleet.privacy import SWITCH_NAMES, load_privacy_switches
+from kilocam.recording.types.sub_streams import camera_of
 from kilocam.sites.calls.identity import CALLER_HEADER, CentralCaller
 from kilocam.sites.calls.tunnel_http import HttpExchange, SiteSilent, open_websocket
 from kilocam.sites.tunnel import MAX_STREAMS, Tunnel, TunnelStream

@@ -10,8 +10,8 @@ from pydantic import AfterValidator
 
 from kilocam.core import KilocamError
 from kilocam.core.background import cancel_tasks
-from kilocam.core.types.analysis_results import TimedBox
 from kilocam.events import Event, EventQueries, EventsNotFound
+from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem

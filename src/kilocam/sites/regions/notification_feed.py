@@ -21,10 +21,10 @@ from kilocam.core import RetryDelay, now_us
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.api_model import Nothing
-from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.types.reported_status import CameraFault
 from kilocam.core.units import DAY_US
 from kilocam.events import CameraFaultStore
+from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Document, Principal, Role
 from kilocam.fleet.access.caller import Caller

@@ -8,8 +8,8 @@ from dataclasses import replace
 from kilocam.core import KilocamError, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Nothing
-from kilocam.core.types.state_boxes import PresentState, StateBox
 from kilocam.core.units import MINUTE_US
+from kilocam.events.kinds.state_boxes import PresentState, StateBox
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import Fleet
 from kilocam.fleet.access.caller import Caller

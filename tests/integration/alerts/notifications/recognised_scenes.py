@@ -9,7 +9,7 @@ from tests.fakes.whole_api import GATE
 from tests.integration.alerts.notifications.scenes import HALL, draw, film
 from tests.integration.alerts.notifications.test_alerts_in_words import see
 
-from kilocam.core.types.state_boxes import BoxState, StateExample
+from kilocam.events.kinds.state_boxes import BoxState, StateExample
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.events.store.lasting_events import put_lasting_contributions

@@ -20,8 +20,8 @@ from kilocam.alerts.notifications.muted_cameras import set_muted
 from kilocam.analysis import SkipReason
 from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
 from kilocam.core import format_time
-from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.events import BackfillRequestStore, CameraFaultStore, DisabledClassLog, WindowWriter
+from kilocam.events.kinds.reported_events import FaultVerdict
 
 pytestmark = pytest.mark.asyncio
 _MINUTE = (T0 // (60 * S) + 1) * 60 * S

@@ -15,8 +15,8 @@ from tests.integration.alerts.notifications.test_absences import BY, Dock
 from kilocam.alerts.absence.evidence import LocalEvidence
 from kilocam.alerts.notifications.absences import AbsenceWatcher
 from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
-from kilocam.core.types.analysis_results import TimedBox
 from kilocam.events import BackfillRequestStore, SiteEvent, SiteEventStore
+from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.visual_search.picture_checks.service import PictureCheckService
 from kilocam.sites.regions.absence_evidence import RegionEvidence
 

@@ -18,8 +18,8 @@ from tests.integration.run.roles.api.test_camera_health import RECORDING
 from kilocam.alerts.released_searches import ReleasedSearch, from_released
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.core import KilocamError
-from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.events import CameraFaultStore, InvalidEventRequest
+from kilocam.events.kinds.reported_events import FaultVerdict
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.accounts import user_id
 from kilocam.sites.regions.notification_feed import _RegionCursor

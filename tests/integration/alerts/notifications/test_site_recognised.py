@@ -28,7 +28,7 @@ from tests.integration.api.test_ask_recognition import ask, cited
 from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.core import now_us
 from kilocam.core.settings import StreamSettings
-from kilocam.core.types.state_boxes import BoxState, PresentState, StateExample
+from kilocam.events.kinds.state_boxes import BoxState, PresentState, StateExample
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.enrichments import SoundStore
 from kilocam.fleet.people.types import CENTRAL_SETTINGS

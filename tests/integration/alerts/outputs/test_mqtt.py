@@ -24,7 +24,7 @@ from kilocam.alerts.outputs.home_assistant.interfaces import HomeCamera
 from kilocam.alerts.outputs.home_assistant.sensor_states import MOVING_S, RECENT_S, STILL_S
 from kilocam.alerts.outputs.mqtt import MqttOutput
 from kilocam.core.settings import StreamSettings
-from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.run.engines.nats import find_server
 
 pytestmark = pytest.mark.asyncio

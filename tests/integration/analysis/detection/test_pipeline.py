@@ -18,9 +18,9 @@ from kilocam.analysis.detection.pipeline import (
 )
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.picture_reader import PictureReader
+from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import Window
-from kilocam.core.types.analysis_effort import Effort
-from kilocam.core.types.analysis_results import Contribution, StageCount
+from kilocam.events.kinds.analysis_results import Contribution, StageCount
 from kilocam.media.codecs import PictureArray
 
 S = 1_000_000

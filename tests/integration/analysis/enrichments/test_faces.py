@@ -29,8 +29,8 @@ from kilocam.cli.bench.sight.run import measure_sight
 from kilocam.core import SystemClock
 from kilocam.core.background import in_background
 from kilocam.core.types.camera_rules import REDACT_ALL
-from kilocam.core.types.faces import FACE_MODEL, MAX_PHOTO_BYTES, FaceRefused
 from kilocam.events import EventQueries, EventsUnavailable, WindowWriter, create_partitions
+from kilocam.events.kinds.faces import FACE_MODEL, MAX_PHOTO_BYTES, FaceRefused
 from kilocam.fleet import DocumentStore, Keyring
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS

@@ -33,9 +33,7 @@ from kilocam.core.database import TenantDatabase, TenantUnavailable
 from kilocam.core.ids import subpartitions_of
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.settings import LlmSettings, Settings
-from kilocam.core.types.analysis_results import BackfillRange, BackfillResult
 from kilocam.core.types.plates import plate_key
-from kilocam.core.types.stored_analysis import MAX_AGE_US
 from kilocam.events import (
     BackfillQueue,
     DisabledClassLog,
@@ -44,6 +42,8 @@ from kilocam.events import (
     WindowWriter,
 )
 from kilocam.events.backfill.disabled_classes import SPAN_US
+from kilocam.events.kinds.analysis_results import BackfillRange, BackfillResult
+from kilocam.events.kinds.stored_analysis import MAX_AGE_US
 from kilocam.events.store.enrichment_progress import EnrichmentProgress
 from kilocam.fleet import Fleet, Keyring
 from kilocam.run.installation.installation import MIGRATION_PACKAGES

@@ -27,9 +27,9 @@ from kilocam.core.database import TenantDatabase
 from kilocam.core.failures import current_failures
 from kilocam.core.ids import EventSource
 from kilocam.core.types.geometry import iou
-from kilocam.core.types.reported_events import ReportedEvent
 from kilocam.events import Event, EventFilter, EventQueries, RuleHitStore, WindowWriter
 from kilocam.events.corrections.store import CorrectionStore
+from kilocam.events.kinds.reported_events import ReportedEvent
 from kilocam.events.store.reported_events import ReportedEventStore
 from kilocam.fleet import CameraInput, Fleet, Keyring
 from kilocam.fleet.rules import CameraRuleStore, find_cameras_with_rules, load_camera_rules

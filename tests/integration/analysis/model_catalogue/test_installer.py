@@ -42,7 +42,7 @@ from kilocam.analysis.models.manifest import (
     models_directory,
     sound_model_name,
 )
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 
 
 def passing_network() -> bytes:

@@ -10,7 +10,7 @@ from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.enrichments.strong_look.detr import DetrDetector
 from kilocam.analysis.model_catalogue.trial import known_picture, try_joint_model
 from kilocam.analysis.models.manifest import STRONG_MODEL, Model, load_model
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 
 
 def linked(name: str, folder: Path) -> Model:

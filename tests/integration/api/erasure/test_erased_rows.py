@@ -28,7 +28,6 @@ from kilocam.core import Span
 from kilocam.core.bus import EVENTS_STREAM, Bus
 from kilocam.core.operations import OperationRun
 from kilocam.core.operations.errors import OperationInterrupted
-from kilocam.core.types.erasures import Erasure
 from kilocam.events import EventChange
 from kilocam.events.retention.erased_rows.messages import erase_messages
 from kilocam.events.store.contributions import ContributionKind, add_contributions
@@ -37,6 +36,7 @@ from kilocam.events.types import ChangeKind
 from kilocam.fleet import Document, InvalidField
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.fleet.people.types import PhotoOrigin
+from kilocam.recording.types.erasures import Erasure
 from kilocam.run.installation.message_schemas import SCHEMAS, event_subject
 
 pytestmark = pytest.mark.asyncio

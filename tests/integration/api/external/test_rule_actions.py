@@ -12,8 +12,8 @@ from tests.fakes.whole_api import GATE, T0, ok, refused_field
 from kilocam.alerts.notifications import NotificationRule
 from kilocam.api.endpoints.alerts import rule_actions
 from kilocam.core import format_time, now_us
-from kilocam.core.types.reported_events import EventSource, ReportedEvent
 from kilocam.events import ReportedEventStore
+from kilocam.events.kinds.reported_events import EventSource, ReportedEvent
 
 pytestmark = pytest.mark.asyncio
 RULE = "/v1/notification-rules/bell"

@@ -13,7 +13,7 @@ from tests.fakes.linked_sites import serving
 from tests.fakes.whole_api import T0
 
 from kilocam.core import format_time
-from kilocam.core.types.faces import FaceRefused
+from kilocam.events.kinds.faces import FaceRefused
 from kilocam.run.roles.api import face_worker
 from kilocam.run.roles.api.face_worker import FaceWorker
 

@@ -24,9 +24,8 @@ from tests.fakes.onvif_schema import check_answers
 from kilocam.cameras.onvif.card import transfer
 from kilocam.cameras.onvif.card.gap_filler import RETRY_US
 from kilocam.cameras.simulate.onvif.recording_services import add_cards, card_of
+from kilocam.cameras.types.card_fills import CardLedger, FillState
 from kilocam.core import GapCause, now_us
-from kilocam.core.types.card_fills import CardLedger, FillState
-from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.recording.log import (
@@ -44,6 +43,7 @@ from kilocam.recording.log import (
 from kilocam.recording.log.maintain.footage_transfer import import_footage
 from kilocam.recording.playback import FootageCache, FootageRange, export
 from kilocam.recording.playback.segment_muxer import init_name, make_init
+from kilocam.recording.types.late_footage import LATE_EPOCH
 
 pytestmark = pytest.mark.anyio
 

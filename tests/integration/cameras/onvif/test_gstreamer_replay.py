@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from testlib.card_camera import GATE, card_camera
 
-from kilocam.core.types.card_fills import FillState
+from kilocam.cameras.types.card_fills import FillState
 from kilocam.media.rtsp import AccessUnitReader
 from kilocam.recording.playback import FootageCache, FootageRange, export
 

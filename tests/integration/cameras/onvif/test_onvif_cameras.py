@@ -12,9 +12,9 @@ from kilocam.cameras.onvif import detection_joiner, subscription
 from kilocam.cameras.simulate.onvif import DeviceProfile, SimulatedDevice
 from kilocam.core import CameraKey, SystemClock
 from kilocam.core.data_dir import DataDir
-from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
 from kilocam.core.types.camera_options import CameraOptions
-from kilocam.core.types.reported_events import EventSource, ReportedEvent
+from kilocam.events.kinds.analysis_results import ResultDeferred, ResultRejected
+from kilocam.events.kinds.reported_events import EventSource, ReportedEvent
 from kilocam.run.installation.assignment_file import AssignedCamera, write_assignment
 from kilocam.run.installation.device_report_exchange import DeviceReportSender
 from kilocam.run.installation.installation import Installation

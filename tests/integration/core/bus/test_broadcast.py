@@ -7,7 +7,7 @@ from testlib.clock import FakeClock
 from testlib.nats import Server
 from tests.integration.core.bus.conftest import connected, until
 
-from kilocam.core.types.device_reports import DeviceReport, DeviceReports
+from kilocam.cameras.types.device_reports import DeviceReport, DeviceReports
 from kilocam.run.installation.device_report_exchange import (
     DeviceReportSender,
     receive_device_reports,

@@ -10,7 +10,7 @@ from kilocam.cli.doctor_llm import try_picture_check
 from kilocam.core.llm import llm_endpoint
 from kilocam.core.llm.client import LanguageModel
 from kilocam.core.settings import LlmSettings
-from kilocam.core.types.model_states import LANGUAGE_MODEL
+from kilocam.events.kinds.model_states import LANGUAGE_MODEL
 from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointVisionModel
 from kilocam.events.visual_search.picture_checks.questions import PictureConditions
 from kilocam.media.codecs import encode_jpeg

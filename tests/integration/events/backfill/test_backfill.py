@@ -23,8 +23,6 @@ from kilocam.analysis import StageCount
 from kilocam.core import CameraKey
 from kilocam.core.database import MigrationPackage
 from kilocam.core.operations import OperationNotFound, OperationState, OperationStore
-from kilocam.core.types.analysis_results import BackfillRange
-from kilocam.core.types.analysis_results import BackfillResult as Found
 from kilocam.events import (
     BackfillQueue,
     BackfillRequestStore,
@@ -36,6 +34,8 @@ from kilocam.events import (
 )
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.requests import DisabledClassSpan
+from kilocam.events.kinds.analysis_results import BackfillRange
+from kilocam.events.kinds.analysis_results import BackfillResult as Found
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio

@@ -5,12 +5,12 @@ from testlib.postgres import Installation as Database
 from tests.fakes.disk_erasures import ERASURE
 
 from kilocam.core.data_dir import DataDir
-from kilocam.core.erasure_list import ErasureList
 from kilocam.core.machine_list import KnownMachine
 from kilocam.events.retention import erasure_copy
 from kilocam.events.retention.erasure_copy import ErasureCopy, ErasureStatusFile
 from kilocam.events.retention.erasures import add_erasure, erasure_progress
 from kilocam.recording.log.erase.disk_eraser import ErasurePass
+from kilocam.recording.types.erasures import ErasureList
 from kilocam.run.installation.installation import MIGRATION_PACKAGES
 
 MACHINES = KnownMachine(name="a", address=""), KnownMachine(name="b", address="", is_away=True)

@@ -23,7 +23,6 @@ from tests.integration.events.conftest import MIGRATIONS, EventsFixture
 from kilocam.analysis import Contribution, ObjectEmbedding
 from kilocam.core import CameraKey
 from kilocam.core.database import ADMIN, bootstrap
-from kilocam.core.types.analysis_results import EmbeddingOutcome, ResultDeferred, ResultRejected
 from kilocam.events import (
     EventFilter,
     EventsNotFound,
@@ -34,6 +33,7 @@ from kilocam.events import (
     continue_change_numbers,
     create_partitions,
 )
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome, ResultDeferred, ResultRejected
 
 pytestmark = pytest.mark.asyncio
 YARD = CameraKey("default", "yard")

@@ -6,8 +6,8 @@ import pytest
 from testlib.sample_windows import make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.events import EventFilter, SiteEventStore, thin_positions
+from kilocam.events.kinds.analysis_results import Contribution
 from kilocam.events.store.site_events import SiteEvent
 
 pytestmark = pytest.mark.asyncio

@@ -6,8 +6,8 @@ import pytest
 from testlib.sample_windows import GATE, NOW_US, T0, S
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.events import EventFilter, SiteEvent, SiteEventStore
+from kilocam.events.kinds.reported_events import FaultVerdict
 from kilocam.events.store.camera_faults import CameraFaultStore
 
 pytestmark = pytest.mark.asyncio

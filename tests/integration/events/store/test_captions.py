@@ -10,8 +10,8 @@ from tests.integration.events.conftest import EventsFixture
 from kilocam.core import CameraKey
 from kilocam.core.database import OutboxMessage
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.analysis_results import CaptionReservation, ResultRejected
 from kilocam.events import EnrichmentStore, Event, EventChange, EventFilter
+from kilocam.events.kinds.analysis_results import CaptionReservation, ResultRejected
 from kilocam.events.store.contributions import ContributionKind, replace_contributions
 from kilocam.events.types import ChangeKind
 

@@ -9,9 +9,10 @@ from tests.integration.events.conftest import EventsFixture
 from kilocam.analysis import Contribution, TimedBox, event_id
 from kilocam.core import CameraKey
 from kilocam.core.database import NoPartition
-from kilocam.core.types.analysis_results import SPEECH, TEXT, AudioProgress, ResultRejected
+from kilocam.core.types.object_classes import SPEECH, TEXT
 from kilocam.core.units import DAY_US
 from kilocam.events import EnrichmentStore, EventFilter
+from kilocam.events.kinds.analysis_results import AudioProgress, ResultRejected
 from kilocam.events.partitions import PARTITION_REQUEST_TOPIC, create_requested_partitions
 
 pytestmark = pytest.mark.asyncio

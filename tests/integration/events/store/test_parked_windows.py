@@ -8,8 +8,8 @@ from testlib.sample_windows import T0, VERSION, S, make_result, make_skipped_win
 from tests.fakes.shard_outage import refusing_connections
 
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import ResultAway, ResultDeferred, SkipReason
 from kilocam.events import EventQueries, WindowWriter
+from kilocam.events.kinds.analysis_results import ResultAway, ResultDeferred, SkipReason
 from kilocam.events.retention.event_times import DatabaseEventTimes
 from kilocam.events.store.parked_windows import deliver_parked_windows
 

@@ -7,9 +7,9 @@ import pytest
 from testlib.sample_windows import GATE, T0, S, make_result
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
-from kilocam.core.types.reported_events import EventSource, ReportedEvent
 from kilocam.events import EventFilter, ReportedEventStore
+from kilocam.events.kinds.analysis_results import ResultDeferred, ResultRejected
+from kilocam.events.kinds.reported_events import EventSource, ReportedEvent
 from kilocam.events.retention.event_times import DatabaseEventTimes
 
 pytestmark = pytest.mark.asyncio

@@ -7,7 +7,6 @@ import pytest
 from testlib.sample_windows import GATE, T0, S, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.core.types.analysis_results import TimedBox
 from kilocam.events import (
     Event,
     EventFilter,
@@ -16,6 +15,7 @@ from kilocam.events import (
     hourly_window_counts,
     thin_positions,
 )
+from kilocam.events.kinds.analysis_results import TimedBox
 
 pytestmark = pytest.mark.asyncio
 

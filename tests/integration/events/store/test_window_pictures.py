@@ -9,10 +9,10 @@ from tests.integration.events.conftest import EventsFixture
 
 from kilocam.analysis import SkipReason, StageCount
 from kilocam.core import CameraKey, Span
-from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.core.units import DAY_US
 from kilocam.events import PartitionMaintenance, create_partitions
+from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.events.partitions import drop_old_pictures
 from kilocam.events.reports.timeline.event_timeline import EventTimeline
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry

@@ -27,12 +27,6 @@ from kilocam.analysis import SkippedWindow, SkipReason
 from kilocam.core import CameraKey, Window
 from kilocam.core.bus import StreamPosition
 from kilocam.core.database import DatabaseUnavailable, OutboxMessage, TenantDatabase, Transaction
-from kilocam.core.types.analysis_results import (
-    ResultDeferred,
-    ResultRejected,
-    StageCount,
-    WindowResult,
-)
 from kilocam.core.units import DAY_US
 from kilocam.events import (
     EventFilter,
@@ -41,6 +35,12 @@ from kilocam.events import (
     create_requested_partitions,
     drop_partitions,
     estimate_miss_rate,
+)
+from kilocam.events.kinds.analysis_results import (
+    ResultDeferred,
+    ResultRejected,
+    StageCount,
+    WindowResult,
 )
 from kilocam.events.partitions import PARTITIONED_TABLES
 from kilocam.events.store.stage_stats import MissRate

@@ -5,8 +5,8 @@ from tests.fakes.imported_events import OLD_US, create_day, note_import, store_e
 from tests.fakes.picture_searches import FakeEmbedder, PictureSearches
 from tests.fakes.whole_api import GATE
 
-from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.events import EventFilter, SimilarityIndex
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome
 
 X, Y = (1.0, 0.0), (0.0, 1.0)
 

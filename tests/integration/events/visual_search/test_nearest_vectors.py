@@ -14,13 +14,13 @@ from kilocam.analysis import ObjectEmbedding
 from kilocam.core import CameraKey
 from kilocam.core.database import DatabaseError
 from kilocam.core.failures import current_failures
-from kilocam.core.types.erasures import Erasure
 from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US
 from kilocam.events import EventFilter, SimilarityIndex
 from kilocam.events.retention.erasures import add_erasure
 from kilocam.events.visual_search.embeddings import nearest_vectors
 from kilocam.events.visual_search.embeddings.nearest_vectors import NearestVectors
 from kilocam.events.visual_search.embeddings.stored_vectors import VectorReader, read_vectors
+from kilocam.recording.types.erasures import Erasure
 
 pytestmark = pytest.mark.asyncio
 WANTED = EventFilter(from_us=T0 - DAY_US, to_us=T0 + DAY_US)

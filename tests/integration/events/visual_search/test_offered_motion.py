@@ -9,9 +9,9 @@ from testlib.sample_windows import VERSION, make_result, window_at
 from tests.fakes.whole_api import GATE, T0, S
 
 from kilocam.core import Span
-from kilocam.core.types.analysed_pictures import AnalysedPicture
 from kilocam.core.units import DAY_US
 from kilocam.events import WindowWriter
+from kilocam.events.kinds.analysed_pictures import AnalysedPicture
 from kilocam.events.visual_search.state_teaching.service import StateTeaching
 from kilocam.recording.playback import NoPicture
 

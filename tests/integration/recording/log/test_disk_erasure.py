@@ -15,10 +15,8 @@ from tests.fakes.footage_keys import record_cipher
 from tests.fakes.pieces import GATE, START_US, piece
 
 from kilocam.cameras.onvif.card.missing_footage import note_gaps
+from kilocam.cameras.types.card_fills import CardLedger
 from kilocam.core import Gap, GapCause, Span
-from kilocam.core.erasure_list import ErasureList
-from kilocam.core.types.card_fills import CardLedger
-from kilocam.core.types.erasures import erased_gap
 from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.recording.log import Archive, list_names, list_records, log_files
 from kilocam.recording.log.disk import Disk
@@ -26,6 +24,7 @@ from kilocam.recording.log.erase.checked_files import CheckedFiles
 from kilocam.recording.log.erase.disk_eraser import DiskEraser
 from kilocam.recording.log.maintain.rewrite import locked_for_rewrite
 from kilocam.recording.log.read.local_files import LocalFiles
+from kilocam.recording.types.erasures import ErasureList, erased_gap
 
 S = 1_000_000
 ALL = START_US, START_US + 12 * S

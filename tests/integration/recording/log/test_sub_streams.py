@@ -9,7 +9,6 @@ from tests.integration.recording.log.conftest import OpenLog
 
 from kilocam.core import CameraKey
 from kilocam.core.types.retention_rule import FootageParts, RetentionRule
-from kilocam.core.types.sub_streams import ANALYSIS_KEEP_US, sub_stream_key
 from kilocam.recording.footage_server.errors import RequestRefusedError
 from kilocam.recording.footage_server.protocol import key_of
 from kilocam.recording.log import (
@@ -25,6 +24,7 @@ from kilocam.recording.log.log_writer import MAX_RETENTION_CLASSES
 from kilocam.recording.log.maintain.retention import Retention
 from kilocam.recording.log.maintain.retention_policy import plan_rewrite
 from kilocam.recording.log.options import LogOptions
+from kilocam.recording.types.sub_streams import ANALYSIS_KEEP_US, sub_stream_key
 
 S = 1_000_000
 HOUR, DAY = 3600 * S, 86_400 * S

@@ -5,8 +5,8 @@ from contextlib import closing
 from tests.fakes.pieces import GATE, YARD
 from tests.fakes.stored_site import CopyingMachine, damages, payloads, stored_archive
 
-from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.recording.log import Archive
+from kilocam.recording.types.sub_streams import sub_stream_key
 
 STREAMS = GATE, sub_stream_key(GATE), YARD, sub_stream_key(YARD)
 

@@ -35,7 +35,6 @@ from tests.integration.recording.playback.test_thinned_footage import (
 from kilocam.api.endpoints.footage.footage import ClipIn
 from kilocam.api.endpoints.health.wall import WallEndpoints
 from kilocam.core import format_time
-from kilocam.core.erasure_list import ErasureList
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.media.codecs import DecodedPicture
@@ -49,6 +48,7 @@ from kilocam.recording.playback import (
     Playback,
     snapshot,
 )
+from kilocam.recording.types.erasures import ErasureList
 from kilocam.run.roles.restream.streams import SharedStreams
 
 

@@ -20,8 +20,8 @@ from tests.fakes.hdr_pictures import HLG, PQ, hdr_frame
 from kilocam.analysis.detection.footage_analyser import FootageAnalyser
 from kilocam.analysis.detection.pipeline import AnalysisTask, DetectionState
 from kilocam.cameras.importing.file_pieces import FilePieces
+from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import CameraKey, Window
-from kilocam.core.types.analysis_effort import Effort
 from kilocam.media.codecs import ViewOptions, encode_media, file_transcoder, media_file, open_media
 from kilocam.media.codecs.file_transcoder import ENCODINGS
 from kilocam.recording.playback import FootageCache, FootageRange, masked_view

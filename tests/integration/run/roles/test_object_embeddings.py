@@ -36,8 +36,8 @@ from kilocam.core.bus import StreamPosition
 from kilocam.core.database import TenantDatabase
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.settings import AnalysisSettings, Settings
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.events import EventFilter, SimilarityIndex
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.run.roles.api.embedding_workers import embedding_workers
 

@@ -20,12 +20,12 @@ from kilocam.core import CameraKey, now_us
 from kilocam.core.failures import current_failures
 from kilocam.core.settings.http import HttpSettings
 from kilocam.core.types.reported_status import ReportedCameraStatus
-from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet import SYSTEM, AuditLog, CameraInput, Fleet, Keyring, Role, SiteCameras
 from kilocam.media.rtsp import RtpPacket, build_rtp, parse_rtp
 from kilocam.recording.footage_server import FootageServerError
 from kilocam.recording.log import Archive, LogOptions, LogWriter
+from kilocam.recording.types.sub_streams import sub_stream_key
 from kilocam.run.roles.restream import connection, service, streams
 from kilocam.run.roles.restream.access import MAX_GUESSES, RestreamAccess
 from kilocam.run.roles.restream.ports import RestreamPort, RestreamUdpPorts

@@ -10,8 +10,8 @@ from testlib.footage import FootageSpec, store_footage
 from tests.fakes.pieces import GATE, YARD, piece, session
 
 from kilocam.core import GopRef, now_us
-from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.recording.log import Archive, LogPosition, LogWriter
+from kilocam.recording.types.sub_streams import sub_stream_key
 from kilocam.run.roles.analyst.main import ArchiveSound
 from kilocam.run.roles.recorder.window_publisher import WindowPublisher
 from kilocam.run.roles.recorder.window_selector import WindowSelector

@@ -12,10 +12,10 @@ from hypothesis import strategies as st
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ScheduledWindow
+from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import CameraKey, GopRef
 from kilocam.core.bus import StreamPosition
-from kilocam.core.types.analysis_effort import Effort
-from kilocam.core.types.analysis_results import SkipReason
+from kilocam.events.kinds.analysis_results import SkipReason
 
 S = 1_000_000
 T0 = 1_700_000_000 * S

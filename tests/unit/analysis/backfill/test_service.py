@@ -14,7 +14,7 @@ from kilocam.analysis.detection.pipeline import (
 )
 from kilocam.analysis.errors import FootageError, WorkerError
 from kilocam.core import CameraKey, Window
-from kilocam.core.types.analysis_results import (
+from kilocam.events.kinds.analysis_results import (
     BackfillRange,
     BackfillResult,
     Contribution,

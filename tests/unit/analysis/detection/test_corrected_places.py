@@ -12,10 +12,11 @@ from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.pictures import box_slices
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Detection
-from kilocam.core.types.analysed_pictures import Verdict
-from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.camera_rules import parse_schedule
-from kilocam.core.types.corrections import EventCorrection, IgnoredArea, PatternGrid, PlacePattern
+from kilocam.events.kinds.analysed_pictures import Verdict
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
+from kilocam.events.kinds.corrections import EventCorrection, IgnoredArea
+from kilocam.recording.types.place_pattern import PatternGrid, PlacePattern
 
 KEY, NOW_US = CameraKey("default", "gate"), 1_800_000_000_000_000
 EVENT = event_id(KEY, NOW_US, 0)

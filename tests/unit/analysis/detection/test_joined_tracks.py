@@ -10,7 +10,7 @@ from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.core import CameraKey, Detection
 from kilocam.core.ids import MAX_BEFORE_ID_US
-from kilocam.core.types.analysis_results import Contribution
+from kilocam.events.kinds.analysis_results import Contribution
 
 KEY, S = CameraKey("default", "gate"), 1_000_000
 RED, BLUE = bytes([200, 30, 30] * 6), bytes([30, 30, 200] * 6)

@@ -5,7 +5,7 @@ import pytest
 from kilocam.analysis.detection.tracking.object_tracker import MAX_TRACKS, Tracker
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Detection
-from kilocam.core.types.analysis_results import Contribution
+from kilocam.events.kinds.analysis_results import Contribution
 
 KEY = CameraKey("default", "gate")
 S = 1_000_000

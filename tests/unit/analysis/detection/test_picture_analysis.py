@@ -7,7 +7,7 @@ import pytest
 from tests.fakes.drawn_scene import DrawnCamera, Patch
 
 from kilocam.core.ids import parse_timed_id
-from kilocam.core.types.analysed_pictures import Verdict
+from kilocam.events.kinds.analysed_pictures import Verdict
 
 WALKER = Patch(0, "person", 0.8)
 CAR = Patch(0, "car", 0.8, y=24, w=18, h=10, seed=3)

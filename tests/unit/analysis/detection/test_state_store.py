@@ -3,7 +3,7 @@ from dataclasses import replace
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, DetectionState, WindowFindings
 from kilocam.analysis.detection.state_store import MAX_STATES, DetectionStateStore
 from kilocam.core import CameraKey, Window
-from kilocam.core.types.analysis_results import Contribution, TimedBox
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 
 GATE = CameraKey("default", "gate")
 S = 1_000_000

@@ -14,7 +14,7 @@ from kilocam.analysis.enrichments.best_pictures import BestPicture, BestPictureS
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey
 from kilocam.core.background import in_background
-from kilocam.core.types.analysis_results import AudioProgress
+from kilocam.events.kinds.analysis_results import AudioProgress
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000

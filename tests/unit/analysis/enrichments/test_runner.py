@@ -17,7 +17,7 @@ from kilocam.analysis.enrichments.declaration import Enrichment
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.core.background import in_background
 from kilocam.core.failures import current_failures
-from kilocam.core.types.stored_analysis import StoredAnalysis, StoredEvent
+from kilocam.events.kinds.stored_analysis import StoredAnalysis, StoredEvent
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000

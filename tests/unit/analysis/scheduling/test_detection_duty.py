@@ -7,10 +7,10 @@ import pytest
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.api.endpoints.cameras.camera_device import describe_device
+from kilocam.cameras.types.device_reports import DeviceReport, DeviceReports
 from kilocam.core import CameraKey, GopRef
 from kilocam.core.bus import StreamPosition
-from kilocam.core.types.analysis_results import SkipReason
-from kilocam.core.types.device_reports import DeviceReport, DeviceReports
+from kilocam.events.kinds.analysis_results import SkipReason
 
 S = 1_000_000
 T0 = 1_700_000_000 * S

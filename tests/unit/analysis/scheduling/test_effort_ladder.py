@@ -8,8 +8,8 @@ from kilocam.analysis.scheduling.effort_ladder import EffortLadder
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import WindowQueue
-from kilocam.core.types.analysis_effort import Effort
-from kilocam.core.types.analysis_results import SkipReason
+from kilocam.cameras.types.analysis_effort import Effort
+from kilocam.events.kinds.analysis_results import SkipReason
 
 MINIMAL, LOW, MEDIUM, HIGH, FULL = Effort
 

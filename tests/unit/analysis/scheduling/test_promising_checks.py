@@ -12,9 +12,9 @@ from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.promising_checks import PromisingChecks
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import PendingWindow, WindowQueue
+from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import CameraKey
 from kilocam.core.bus import StreamPosition
-from kilocam.core.types.analysis_effort import Effort
 
 CAMERAS, STEP_S, CHECK_S = 200, 0.01, 0.07
 """A round of checks takes 14 s."""

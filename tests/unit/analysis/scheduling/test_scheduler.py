@@ -14,7 +14,7 @@ from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ActivityBaseline, ScheduledWindow, WindowQueue
 from kilocam.core import CameraKey, GopRef
 from kilocam.core.bus import StreamPosition
-from kilocam.core.types.analysis_results import SkipReason
+from kilocam.events.kinds.analysis_results import SkipReason
 
 S = 1_000_000
 HOUR = 3600 * S

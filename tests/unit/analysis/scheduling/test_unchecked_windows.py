@@ -7,7 +7,7 @@ import pytest
 from tests.unit.analysis.scheduling.test_scheduler import T0, S, SchedulerWithClock
 
 from kilocam.analysis.scheduling import unchecked_windows
-from kilocam.core.types.analysis_results import SkipReason
+from kilocam.events.kinds.analysis_results import SkipReason
 
 
 def _pass_time(harness: SchedulerWithClock, until: int) -> None:

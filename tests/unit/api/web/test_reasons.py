@@ -6,8 +6,8 @@ import pytest
 from tests.unit.api.web.test_locales import SOURCE
 
 from kilocam.api.endpoints.player.analysis_details import REMOVED
-from kilocam.core.types.analysed_pictures import Verdict
-from kilocam.core.types.analysis_results import SkipReason
+from kilocam.events.kinds.analysed_pictures import Verdict
+from kilocam.events.kinds.analysis_results import SkipReason
 
 
 @pytest.mark.parametrize(

@@ -13,13 +13,13 @@ from kilocam.cameras.importing.free_space import ImportSpace
 from kilocam.cameras.importing.messages import ImportReport, UploadedFile
 from kilocam.cameras.importing.stored_times import StoredTimes
 from kilocam.core import CameraKey, CameraSession, Gap, GapCause, Piece, PieceFlag, now_us
-from kilocam.core.types.late_footage import IMPORT_EPOCH
 from kilocam.recording.log import Archive, Damage, LateFootageWriter, SourceEntries, verify_files
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.file_names import list_names, log_files, prepare_path
 from kilocam.recording.log.late_writer import IMPORT_FILES
 from kilocam.recording.log.read.file_listing import MAX_UNWATCHED_FILES
 from kilocam.recording.log.write.recovery import RecoveryResult, recover
+from kilocam.recording.types.late_footage import IMPORT_EPOCH
 
 KEY, S, T0 = CameraKey("default", "gate"), 1_000_000, 1_600_000_000_000_000
 STEP = S // 5

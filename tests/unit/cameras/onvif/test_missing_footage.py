@@ -9,11 +9,11 @@ from tests.fakes.pieces import GATE
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.cameras.onvif.card.missing_footage import note_gaps
+from kilocam.cameras.types.card_fills import CardLedger, FillState
 from kilocam.core import GapCause, Span
 from kilocam.core.bus import StreamPosition
 from kilocam.core.data_dir import DataDir
 from kilocam.core.types.camera_options import CameraOptions
-from kilocam.core.types.card_fills import CardLedger, FillState
 from kilocam.recording.log import Archive
 from kilocam.run.installation.assignment_file import AssignedCamera
 from kilocam.run.installation.card_ledgers import (

@@ -1,8 +1,8 @@
 """Totals of the analysis stages and the miss rate."""
 
 from kilocam.core import wilson_interval
-from kilocam.core.types.analysis_results import StageCount
 from kilocam.events import CameraWindowCounts, estimate_miss_rate, total_stages
+from kilocam.events.kinds.analysis_results import StageCount
 from kilocam.events.store.stage_stats import MissRate
 
 

@@ -13,7 +13,7 @@ from kilocam.cli.startup import Startup
 from kilocam.core import CameraKey
 from kilocam.core.background import in_background
 from kilocam.core.ids import subpartitions_of
-from kilocam.core.types.sub_streams import sub_stream_key
+from kilocam.recording.types.sub_streams import sub_stream_key
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.local_assignments import LocalAssignments
 from kilocam.run.roles.analyst.machine_share import (

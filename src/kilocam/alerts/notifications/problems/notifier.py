@@ -10,9 +10,9 @@ from kilocam.alerts.notifications.problems.notified import NotifiedProblem, Noti
 from kilocam.alerts.notifications.rules import NotificationRule, Occurrence, Presence
 from kilocam.alerts.notifications.stored_rules import StoredRules
 from kilocam.core.database import TenantDatabase
-from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.types.reported_status import OFFLINE_AFTER_US
 from kilocam.core.units import MINUTE_US, SECOND_US
+from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.fleet import DocumentStore, FleetUnavailable, Principal, tenant_transaction
 from kilocam.fleet.accounts import UserDirectory
 

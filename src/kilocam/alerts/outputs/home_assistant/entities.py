@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from typing import Literal
 
 from kilocam.core.settings import StreamSettings
-from kilocam.core.types.analysis_results import SOUND
-from kilocam.core.types.event_attributes import DELIVERED, FACE_KNOWN, FACE_STRANGER, STATE, TAKEN
-from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.core.types.object_classes import SOUND
+from kilocam.events.kinds.event_attributes import DELIVERED, FACE_KNOWN, FACE_STRANGER, STATE, TAKEN
+from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.fleet.camera_details import id_from_name
 
 MAX_CONFIG_BYTES = 16_384

@@ -12,12 +12,11 @@ from kilocam.alerts.outputs.home_assistant.entities import (
 )
 from kilocam.alerts.outputs.interfaces import OutgoingEvent
 from kilocam.core.ids import EventSource
-from kilocam.core.types.analysis_results import SOUND, TEXT
-from kilocam.core.types.event_attributes import STATE
-from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
-from kilocam.core.types.sounds import INCLUDED_SOUNDS
+from kilocam.core.types.object_classes import SOUND, TEXT, THING_KINDS, kind_of_label
 from kilocam.core.units import SECOND_US
 from kilocam.events import stored_labels
+from kilocam.events.kinds.event_attributes import STATE
+from kilocam.events.kinds.sounds import INCLUDED_SOUNDS
 from kilocam.events.rules.stays import ZoneVisits
 from kilocam.fleet.camera_details import id_from_name
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from kilocam.alerts.outputs.home_assistant.interfaces import HomeState, HomeStateBox
 from kilocam.alerts.outputs.interfaces import OutgoingEvent
-from kilocam.core.types.state_boxes import STALE_US
+from kilocam.events.kinds.state_boxes import STALE_US
 from kilocam.events.visual_search.states.periods import is_state_history
 
 _MAX_BOXES = 50

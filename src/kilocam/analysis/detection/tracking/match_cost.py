@@ -15,9 +15,9 @@ from kilocam.analysis.detection.tracking.tracked_object import (
     TrackedObject,
 )
 from kilocam.core import Detection
-from kilocam.core.types.appearances import SAME_APPEARANCE, appearance_distance
 from kilocam.core.types.geometry import Box, covered_share, distance_of_middles, iou, middle_of
 from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, UNKNOWN, VEHICLE
+from kilocam.events.kinds.appearances import SAME_APPEARANCE, appearance_distance
 
 MIN_OVERLAP = 0.2
 MIN_OVERLAP_WEAK = 0.4

@@ -35,10 +35,10 @@ from kilocam.analysis.detection.tracking.tracked_object import MATCH_HORIZON_US,
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Detection
 from kilocam.core.ids import MAX_BEFORE_ID_US, parse_timed_id
-from kilocam.core.types.analysed_pictures import JudgedBox, Verdict
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import Box, covered_share, iou
 from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, UNKNOWN, label_precision
+from kilocam.events.kinds.analysed_pictures import JudgedBox, Verdict
+from kilocam.events.kinds.analysis_results import Contribution
 
 MOVED_OVERLAP = 0.7
 """Boxes of a still object overlap more, even if the detector draws them differently."""

@@ -13,7 +13,6 @@ from kilocam.analysis.detection.tracking.evidence import Evidence
 from kilocam.analysis.detection.tracking.movement import PASSING_US, Movement
 from kilocam.analysis.detection.tracking.places import Place, Scene
 from kilocam.core import Detection
-from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.geometry import Box, covered_share, iou, middle_of
 from kilocam.core.types.object_classes import (
     KIND_OF,
@@ -23,6 +22,7 @@ from kilocam.core.types.object_classes import (
     kind_of_label,
     label_precision,
 )
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 
 CONFIDENT_SCORE = 0.5
 """From this score on, a detection's hue counts, and a thing gets its event even if it is parked."""

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import AudioProgress
+from kilocam.events.kinds.analysis_results import AudioProgress
 
 _S = 1_000_000
 

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Protocol
 
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import AudioProgress, Contribution
+from kilocam.events.kinds.analysis_results import AudioProgress, Contribution
 
 
 class AudioStorage(Protocol):

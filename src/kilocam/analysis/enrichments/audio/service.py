@@ -39,7 +39,8 @@ from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.analysis.retry import FAILED, read_footage
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import SPEECH, Contribution, ResultRejected
+from kilocam.core.types.object_classes import SPEECH
+from kilocam.events.kinds.analysis_results import Contribution, ResultRejected
 
 _log = logging.getLogger(__name__)
 

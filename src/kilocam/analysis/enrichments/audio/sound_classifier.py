@@ -37,7 +37,7 @@ from kilocam.analysis.enrichments.audio.spectrogram import (
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.manifest import FORMER_SOUND_MODEL, Model
 from kilocam.analysis.models.onnx_session import OnnxSession
-from kilocam.core.types.sounds import INCLUDED_SOUNDS
+from kilocam.events.kinds.sounds import INCLUDED_SOUNDS
 
 HOP_SAMPLES = SAMPLE_RATE // 2
 CONTEXT_SAMPLES = 5 * SAMPLE_RATE

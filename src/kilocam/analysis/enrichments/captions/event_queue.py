@@ -14,9 +14,9 @@ from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey
 from kilocam.core.cache import Cache
-from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.geometry import iou
 from kilocam.core.types.object_classes import UNKNOWN, final_label
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 
 _S = 1_000_000
 

@@ -26,9 +26,9 @@ from kilocam.analysis.enrichments.declaration import EnrichmentService, Failure
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.core import CameraKey, CircuitBreaker
 from kilocam.core.llm import LlmError, LlmFailure, PictureQuestion
-from kilocam.core.types.analysis_results import CaptionReservation
 from kilocam.core.types.object_classes import UNKNOWN
-from kilocam.core.types.stored_analysis import StoredAnalysis
+from kilocam.events.kinds.analysis_results import CaptionReservation
+from kilocam.events.kinds.stored_analysis import StoredAnalysis
 
 _log = logging.getLogger(__name__)
 

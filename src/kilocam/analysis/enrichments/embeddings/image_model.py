@@ -23,8 +23,8 @@ from kilocam.analysis.models.manifest import (
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import Picture, PictureSource, picture_at
-from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.core.types.geometry import Box
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome
 from kilocam.media.codecs import DecodeError, decode_image
 
 MAX_DIMENSIONS = 2000

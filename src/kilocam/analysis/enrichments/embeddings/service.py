@@ -9,8 +9,8 @@ from typing_extensions import override
 from kilocam.analysis.enrichments.best_pictures import BestPicture, BestPictureService
 from kilocam.analysis.enrichments.embeddings.types import ObjectEmbeddingTask
 from kilocam.analysis.interfaces import TaskWorkers
-from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbedding
-from kilocam.core.types.stored_analysis import StoredEvent
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome, ObjectEmbedding
+from kilocam.events.kinds.stored_analysis import StoredEvent
 
 
 class EmbeddingStorage(Protocol):

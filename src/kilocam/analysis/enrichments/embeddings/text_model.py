@@ -19,7 +19,7 @@ from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import EmbeddingFormat, Model
 from kilocam.analysis.models.onnx_session import OnnxSession
-from kilocam.core.types.analysis_results import EmbeddingOutcome
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome
 
 _WHOLE = {"tensor(int64)": np.int64, "tensor(int32)": np.int32}
 

@@ -28,8 +28,8 @@ from kilocam.analysis.errors import FootageError
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.pictures import TOLERANCE_US, Picture, PictureSource, box_slices
 from kilocam.core.types.camera_rules import Redactions, touches_mask
-from kilocam.core.types.faces import MAX_PHOTO_PIXELS, FaceProblem
 from kilocam.core.types.geometry import Box, middle_of
+from kilocam.events.kinds.faces import MAX_PHOTO_PIXELS, FaceProblem
 from kilocam.media.codecs import DecodeError, decode_image
 from kilocam.media.codecs.image_decoder import ImageTooLarge
 from kilocam.media.codecs.video_decoder import Pixels

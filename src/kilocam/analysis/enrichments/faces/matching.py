@@ -5,8 +5,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from kilocam.analysis.enrichments.faces.types import FaceReading
-from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_NOT_SEEN, FACE_STRANGER
-from kilocam.core.types.faces import FaceVectors
+from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_NOT_SEEN, FACE_STRANGER
+from kilocam.events.kinds.faces import FaceVectors
 
 MAX_KNOWN_DISTANCE = 0.32
 MIN_STRANGER_DISTANCE = 0.4

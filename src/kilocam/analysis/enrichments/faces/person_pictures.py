@@ -8,9 +8,9 @@ from kilocam.analysis.enrichments.faces.types import (
     PICTURES_PER_TASK,
     PersonPicture,
 )
-from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.geometry import Box
 from kilocam.core.units import SECOND_US
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 
 PERSON = "person"
 STILL_US = 35 * SECOND_US

@@ -15,7 +15,7 @@ from kilocam.analysis.enrichments.faces.types import (
 )
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.models.onnx_session import OnnxSession
-from kilocam.core.types.faces import FaceProblem, FaceSample
+from kilocam.events.kinds.faces import FaceProblem, FaceSample
 from kilocam.media.codecs import encode_jpeg
 from kilocam.media.codecs.video_decoder import Pixels
 

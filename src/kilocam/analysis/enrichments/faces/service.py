@@ -33,12 +33,12 @@ from kilocam.analysis.retry import read_footage
 from kilocam.core import CameraKey, KilocamError, Window
 from kilocam.core.cache import Cache
 from kilocam.core.failures import TASK_FAILING, LastingFailure
-from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_STRANGER
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.stored_analysis import StoredAnalysis
 from kilocam.core.units import SECOND_US
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
+from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER
+from kilocam.events.kinds.stored_analysis import StoredAnalysis
 
 TITLE = "recognising faces"
 MAX_WAITING = 2_000

@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.faces import FaceProblem, FaceSample
 from kilocam.core.types.geometry import Box
+from kilocam.events.kinds.faces import FaceProblem, FaceSample
 
 CHIP_SIDE = 150
 """Of the ResNet's input, in pixels."""

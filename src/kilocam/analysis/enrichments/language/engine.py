@@ -27,7 +27,7 @@ from kilocam.analysis.enrichments.language.types import (
 from kilocam.analysis.models.manifest import Model, load_model
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.core.llm import TextPrompt
-from kilocam.core.types.model_states import LANGUAGE_MODEL
+from kilocam.events.kinds.model_states import LANGUAGE_MODEL
 
 PROMPT_FILE = "prompt.npz"
 _TOKENS_AT_ONCE = 96

@@ -23,8 +23,8 @@ from kilocam.analysis.detection.motion.motion_detection import (
 from kilocam.analysis.detection.motion.motion_regions import find_regions
 from kilocam.analysis.detection.motion.recent_motion import widen
 from kilocam.analysis.enrichments.lasting_changes.obstacles import Obstacles
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import Box
+from kilocam.events.kinds.analysis_results import Contribution
 
 SETTLE_US = 3_500_000
 """Three windows of a busy camera, or two pictures of a quiet one."""

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable
 
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import ANIMAL, VEHICLE, kind_of_label
+from kilocam.events.kinds.analysis_results import Contribution
 
 MOVING_US = 3_000_000
 """An object hides its place for so long around a detection, because the detector misses some."""

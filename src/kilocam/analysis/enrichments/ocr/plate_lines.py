@@ -8,7 +8,6 @@ import re
 from collections.abc import Sequence
 
 from kilocam.analysis.enrichments.ocr.types import TextLine
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import Box, expand_box, intersection
 from kilocam.core.types.plates import (
     MIN_READ_LENGTH,
@@ -16,6 +15,7 @@ from kilocam.core.types.plates import (
     looks_like_plate,
     normalise_plate,
 )
+from kilocam.events.kinds.analysis_results import Contribution
 
 _SMALL_LETTER = re.compile("[abdefghmnqrt]")
 """Plates have capitals. OCR confuses the case of the other letters."""

@@ -29,10 +29,10 @@ from kilocam.analysis.enrichments.ocr.types import OcrOutcome
 from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import WHOLE_PICTURE, Box, enclosing_box, iou
 from kilocam.core.types.plates import PLATE_LABELS
-from kilocam.core.types.stored_analysis import ChangedWindow, StoredAnalysis
+from kilocam.events.kinds.analysis_results import Contribution
+from kilocam.events.kinds.stored_analysis import ChangedWindow, StoredAnalysis
 
 _S = 1_000_000
 MAX_BACKOFF_DOUBLINGS = 6

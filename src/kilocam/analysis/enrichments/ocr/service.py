@@ -25,8 +25,8 @@ from kilocam.analysis.enrichments.ocr.types import OcrOutcome, OcrTask
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.analysis.retry import read_footage
 from kilocam.core import CameraKey, Window, parse_timed_id
-from kilocam.core.types.analysis_results import Contribution
-from kilocam.core.types.stored_analysis import StoredAnalysis
+from kilocam.events.kinds.analysis_results import Contribution
+from kilocam.events.kinds.stored_analysis import StoredAnalysis
 
 StoredTexts = Callable[[CameraKey, int, int], Awaitable[Sequence[Contribution]]]
 """Loads up to a number of a camera's text events that had not ended at a time."""

@@ -12,7 +12,7 @@ from kilocam.analysis.enrichments.ocr.scene_changes import looks_different
 from kilocam.analysis.enrichments.ocr.text_matching import match_score
 from kilocam.analysis.enrichments.ocr.text_tracker import MAX_VISIT_GAP_US
 from kilocam.analysis.enrichments.ocr.types import OcrOutcome
-from kilocam.core.types.analysis_results import Contribution
+from kilocam.events.kinds.analysis_results import Contribution
 
 MAX_WATCHED_TEXTS = 8
 """Per camera; each is compared in every analysed window."""

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 
 from kilocam.analysis.enrichments.ocr.text_ends import extend_texts
 from kilocam.analysis.enrichments.ocr.types import OcrOutcome
-from kilocam.core.types.analysis_results import Contribution
+from kilocam.events.kinds.analysis_results import Contribution
 
 STEP_US = 2_000_000
 """Pictures are read this far apart at least. It is the usual time between key frames."""

@@ -25,8 +25,9 @@ from kilocam.analysis.enrichments.ocr.types import TextLine
 from kilocam.analysis.models.manifest import OCR_MODEL
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import TEXT, Contribution, TimedBox
 from kilocam.core.types.geometry import WHOLE_PICTURE, Box, intersection
+from kilocam.core.types.object_classes import TEXT
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 
 MAX_AGE_US = 3 * 86_400_000_000
 """A text that was not found for this long is forgotten. A sign may be unlit for a weekend."""

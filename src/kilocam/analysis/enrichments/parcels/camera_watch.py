@@ -13,11 +13,11 @@ from kilocam.analysis.enrichments.lasting_changes.detector import (
 )
 from kilocam.analysis.enrichments.parcels.places import find_places
 from kilocam.analysis.interfaces import AnalysisSummary
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.camera_rules import ParcelArea
 from kilocam.core.types.geometry import expand_box
-from kilocam.core.types.stored_analysis import MAX_AGE_US
 from kilocam.core.units import MINUTE_US, SECOND_US
+from kilocam.events.kinds.analysis_results import Contribution
+from kilocam.events.kinds.stored_analysis import MAX_AGE_US
 
 LOOK_BACK_US = 5 * MINUTE_US
 """An earlier analyst may not have judged the changes of so much time before its end."""

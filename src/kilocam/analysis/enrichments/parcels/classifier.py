@@ -5,9 +5,9 @@ After a change of the texts, `python -m tools.class_vectors` writes their embedd
 
 from kilocam.analysis.enrichments.strong_look.crop_classifier import SCENERY, CropClassifier
 from kilocam.analysis.errors import ModelError
-from kilocam.core.types.analysis_results import EmbeddingOutcome
-from kilocam.core.types.event_attributes import PACKAGE
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.core.types.object_classes import PACKAGE
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 
 MIN_SCORE = 0.6
 """From this probability on, a crop shows a parcel."""

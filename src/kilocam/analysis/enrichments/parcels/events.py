@@ -6,10 +6,11 @@ from kilocam.analysis.enrichments.lasting_changes.detector import LastingChange
 from kilocam.analysis.enrichments.parcels.verdicts import ParcelVerdict
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import Contribution, TimedBox
-from kilocam.core.types.event_attributes import DELIVERED, PACKAGE
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.core.types.object_classes import PACKAGE
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
+from kilocam.events.kinds.event_attributes import DELIVERED
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 
 PERSON_MARGIN_US = 5_000_000
 """The detector often misses somebody who bends down, so the time around a change counts too."""

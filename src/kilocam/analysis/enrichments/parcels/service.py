@@ -34,12 +34,12 @@ from kilocam.analysis.errors import FootageError
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.core import CameraKey, Detection, Window
 from kilocam.core.failures import TASK_FAILING, LastingFailure
-from kilocam.core.types.analysis_results import Contribution, EmbeddingOutcome
 from kilocam.core.types.camera_rules import ParcelArea, Redactions, touches_mask
-from kilocam.core.types.event_attributes import PACKAGE
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.core.types.object_classes import PACKAGE
 from kilocam.core.units import SECOND_US
+from kilocam.events.kinds.analysis_results import Contribution, EmbeddingOutcome
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 
 RETRY_US, MAX_ATTEMPTS = 5 * SECOND_US, 3
 MAX_BACKLOG_WAIT_US = 60 * SECOND_US

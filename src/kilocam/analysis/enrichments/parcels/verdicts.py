@@ -12,9 +12,9 @@ import numpy as np
 from kilocam.analysis.enrichments.lasting_changes.detector import LastingChange
 from kilocam.analysis.enrichments.parcels.classifier import MIN_SCORE, ParcelClassifier
 from kilocam.analysis.enrichments.parcels.places import has_clear_outline, outline_gain
-from kilocam.core.types.analysis_results import EmbeddingOutcome, Vector
-from kilocam.core.types.event_attributes import DELIVERED, TAKEN
 from kilocam.core.types.geometry import Box
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome, Vector
+from kilocam.events.kinds.event_attributes import DELIVERED, TAKEN
 
 MAX_EMPTY_SCORE = 0.3
 """Up to this probability, a crop shows no parcel."""

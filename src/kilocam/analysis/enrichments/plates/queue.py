@@ -9,9 +9,9 @@ from kilocam.analysis.enrichments.plates.vote import PlateVote
 from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.core import CameraKey
 from kilocam.core.cache import Cache
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import Box, iou
 from kilocam.core.types.plates import PLATE_LABELS
+from kilocam.events.kinds.analysis_results import Contribution
 
 MAX_VEHICLES_PER_CAMERA = 16
 """More drop a parked one, or else the one that was seen longest ago."""

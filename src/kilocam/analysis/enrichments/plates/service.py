@@ -15,10 +15,10 @@ from kilocam.analysis.enrichments.plates.queue import PlateQueue, Vehicle
 from kilocam.analysis.enrichments.plates.types import PlateOutcome, PlateTask
 from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.core import CameraKey, Window
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.stored_analysis import StoredAnalysis
+from kilocam.events.kinds.analysis_results import Contribution
+from kilocam.events.kinds.stored_analysis import StoredAnalysis
 
 
 class PlateStorage(Protocol):

@@ -8,9 +8,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 from kilocam.analysis.enrichments.plates.types import SURE_SCORE, PlateReading
-from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.geometry import Box, iou
 from kilocam.core.types.plates import plate_key
+from kilocam.events.kinds.analysis_results import TimedBox
 
 MAX_READS = 6
 """Pictures with a plate that are read of one vehicle."""

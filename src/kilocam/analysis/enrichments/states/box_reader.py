@@ -8,7 +8,7 @@ import numpy as np
 
 from kilocam.analysis.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.core import CameraKey
-from kilocam.core.types.state_boxes import StateDoubt, TaughtBox
+from kilocam.events.kinds.state_boxes import StateDoubt, TaughtBox
 from kilocam.events.visual_search.states.appearance import Floats, look_vector
 from kilocam.events.visual_search.states.classifier import StateClassifier, StateVerdict
 

@@ -17,8 +17,14 @@ from kilocam.analysis.enrichments.lasting_changes.detector import (
     LastingChangeDetector,
 )
 from kilocam.core import CameraKey
-from kilocam.core.types.state_boxes import COVERED, NOT_ANALYSED, UNFAMILIAR, PresentState, StateBox
 from kilocam.core.units import MINUTE_US, SECOND_US
+from kilocam.events.kinds.state_boxes import (
+    COVERED,
+    NOT_ANALYSED,
+    UNFAMILIAR,
+    PresentState,
+    StateBox,
+)
 from kilocam.events.visual_search.states.classifier import StateVerdict
 from kilocam.events.visual_search.states.periods import MIN_GAP_US, StateSpan
 

@@ -14,9 +14,9 @@ from kilocam.analysis.errors import FootageError
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey, Span
 from kilocam.core.spans import uncovered_parts
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import Box
 from kilocam.core.units import MINUTE_US, SECOND_US
+from kilocam.events.kinds.analysis_results import Contribution
 from kilocam.events.visual_search.states.periods import StateSpan
 
 STEP_US, QUIET_STEP_US = 15 * SECOND_US, 5 * MINUTE_US

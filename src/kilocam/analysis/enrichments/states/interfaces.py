@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from typing import Protocol
 
 from kilocam.core import CameraKey, Gap, Span
-from kilocam.core.types.analysis_results import Contribution
-from kilocam.core.types.state_boxes import (
+from kilocam.events.kinds.analysis_results import Contribution
+from kilocam.events.kinds.state_boxes import (
     PresentState,
     StateBox,
     StateDoubt,

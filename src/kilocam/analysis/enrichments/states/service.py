@@ -21,8 +21,9 @@ from kilocam.core import CameraKey, Gap, Span
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.camera_rules import Redactions, touches_mask
 from kilocam.core.types.geometry import WHOLE_PICTURE
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.core.types.state_boxes import (
+from kilocam.core.units import MINUTE_US, SECOND_US
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.state_boxes import (
     CAMERA_FAULT,
     COVERED,
     MASKED,
@@ -32,8 +33,7 @@ from kilocam.core.types.state_boxes import (
     StateBox,
     StateExample,
 )
-from kilocam.core.types.stored_analysis import MAX_AGE_US
-from kilocam.core.units import MINUTE_US, SECOND_US
+from kilocam.events.kinds.stored_analysis import MAX_AGE_US
 from kilocam.events.visual_search.states.appearance import BoxAppearance
 from kilocam.events.visual_search.states.periods import (
     MAX_UNKNOWN_US,

@@ -9,7 +9,7 @@ from typing_extensions import override
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.core import CameraKey, Window
-from kilocam.core.types.analysis_results import Contribution
+from kilocam.events.kinds.analysis_results import Contribution
 
 MAX_WAIT_US = 20_000_000
 """The events around an older picture are not in memory for much longer, so it is dropped."""

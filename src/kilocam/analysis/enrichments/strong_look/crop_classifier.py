@@ -13,8 +13,8 @@ from typing import Self
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.core.types.analysis_results import EmbeddingOutcome, Vector
 from kilocam.core.types.object_classes import ANIMAL, VEHICLE
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome, Vector
 
 VECTORS_FILE = "class_vectors.npz"
 SCENERY = ""

@@ -13,9 +13,9 @@ from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.enrichments.strong_look.neighbours import events_beside
 from kilocam.analysis.pictures import TOLERANCE_US
 from kilocam.core import Detection, Window
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import intersection
 from kilocam.core.types.object_classes import DETECTOR_LABELS, THING_KINDS, kind_of_label
+from kilocam.events.kinds.analysis_results import Contribution
 
 CLEAR_SCORE = 0.9
 """One look with this score opens an event. Below it, two looks must show that the object walks."""

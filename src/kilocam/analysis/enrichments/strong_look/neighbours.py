@@ -2,8 +2,8 @@
 
 from collections.abc import Iterable
 
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import Box, intersection
+from kilocam.events.kinds.analysis_results import Contribution
 
 MAX_APART_US = 3_000_000
 """An event that was not seen for longer says nothing about a picture, unless it stands still."""

@@ -35,16 +35,16 @@ from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.analysis.models.manifest import STRONG_MODEL
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey, Detection, Window
-from kilocam.core.types.analysis_results import (
+from kilocam.core.types.object_classes import UNKNOWN, kind_of_label
+from kilocam.events.kinds.analysis_results import (
     Contribution,
     EmbeddingOutcome,
     ResultDeferred,
     ResultRejected,
     TimedBox,
 )
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.core.types.object_classes import UNKNOWN, kind_of_label
-from kilocam.core.types.stored_analysis import StoredAnalysis
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.stored_analysis import StoredAnalysis
 
 _log = logging.getLogger(__name__)
 _CROP_MARGIN = 0.25

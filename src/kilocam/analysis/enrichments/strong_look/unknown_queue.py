@@ -8,8 +8,8 @@ from kilocam.analysis.enrichments.strong_look.camera_queue import MAX_WAIT_US
 from kilocam.analysis.enrichments.strong_look.class_votes import ClassVotes
 from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.core import CameraKey, Window
-from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 
 PAUSES_US = (0, 300_000, 600_000, 1_500_000, 3_000_000, 6_000_000)
 """For each opinion on an event, the least time from its picture to those of the earlier ones.

@@ -13,9 +13,9 @@ from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.pictures import PictureSource, StoredPieces, box_slices, picture_at
 from kilocam.core import CameraKey
-from kilocam.core.types.event_attributes import TAG_PATTERN
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import SEEN_LABELS
+from kilocam.events.kinds.event_attributes import TAG_PATTERN
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

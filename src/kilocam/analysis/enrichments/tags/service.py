@@ -10,9 +10,9 @@ from kilocam.analysis.enrichments.best_pictures import BestPicture, BestPictureS
 from kilocam.analysis.enrichments.tags.engine import TaggerOptions, TagTask
 from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.camera_rules import Redactions, touches_mask
 from kilocam.core.types.geometry import Box
+from kilocam.events.kinds.analysis_results import Contribution
 
 
 @dataclass(eq=False)

@@ -6,7 +6,7 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.core.types.sounds import SOUNDS
+from kilocam.events.kinds.sounds import SOUNDS
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach

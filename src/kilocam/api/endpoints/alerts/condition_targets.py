@@ -9,7 +9,7 @@ from kilocam.alerts.recognised_targets import RecognisedTargets, may_see_names
 from kilocam.api.endpoints.alerts.camera_abilities import AllAbilities
 from kilocam.api.endpoints.events.events import check_labels
 from kilocam.core.types.api_model import Nothing
-from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Principal, Role
 from kilocam.fleet.access.caller import Caller, Reach

@@ -20,8 +20,8 @@ from kilocam.core import format_time
 from kilocam.core.languages import translate
 from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.events import InvalidEventRequest
+from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role

@@ -41,7 +41,6 @@ from kilocam.core.names import NamedCamera
 from kilocam.core.tracing import child_span
 from kilocam.core.types.plates import KnownPlates
 from kilocam.core.types.reported_status import IMPORTED_STATE, ReportedCameraStatus
-from kilocam.core.types.state_boxes import StateBox
 from kilocam.events import (
     Event,
     EventFilter,
@@ -52,6 +51,7 @@ from kilocam.events import (
     SimilarEvent,
 )
 from kilocam.events.errors import DayNotStored
+from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.public_event import clip_url, snapshot_url
 from kilocam.events.reports.digest.daily_digest import Digest, EventCounts
 from kilocam.events.reports.story.facts import ObjectPath

@@ -13,7 +13,6 @@ from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
 from kilocam.core import CameraKey, GapCause, now_us
-from kilocam.core.types.state_boxes import StateBox
 from kilocam.events import (
     BackfillRequestStore,
     Event,
@@ -24,6 +23,7 @@ from kilocam.events import (
     RuleHit,
     RuleHitStore,
 )
+from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.reports.digest.daily_digest import EventCounts
 from kilocam.events.rules.stays import ZoneVisits
 from kilocam.events.search.event_search import EventSearch

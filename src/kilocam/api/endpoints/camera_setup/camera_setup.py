@@ -15,7 +15,6 @@ from kilocam.cameras.setup.brands import known_brands
 from kilocam.core import format_duration, redact_camera_url
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.core.types.sub_streams import StreamFit
 from kilocam.events.retention.rule_store import StorageDefaults, load_defaults
 from kilocam.fleet import (
     Assignment,
@@ -30,6 +29,7 @@ from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
 from kilocam.fleet.camera_logins import address_with_login
+from kilocam.recording.types.sub_streams import StreamFit
 
 _MAX_PROBES = 4
 

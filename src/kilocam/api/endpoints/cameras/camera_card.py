@@ -6,10 +6,10 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import OneCamera
+from kilocam.cameras.types.card_fills import CardFill, FillState
+from kilocam.cameras.types.device_reports import DeviceReports
 from kilocam.core import CameraKey, format_time
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.card_fills import CardFill, FillState
-from kilocam.core.types.device_reports import DeviceReports
 from kilocam.fleet import Fleet, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.sites.regions.gap_causes import ReleasedGapCause

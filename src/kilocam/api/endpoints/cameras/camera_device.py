@@ -6,9 +6,9 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import OneCamera
+from kilocam.cameras.types.device_reports import DeviceReport, DeviceReports
 from kilocam.core import CameraKey
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.device_reports import DeviceReport, DeviceReports
 from kilocam.fleet import Fleet, Role
 from kilocam.fleet.access.caller import Caller, Reach
 

@@ -10,7 +10,6 @@ from kilocam.api.endpoints.cameras.cameras import CameraStatusSource, OneCamera
 from kilocam.core import SITE_SCHEME, now_us, url_scheme
 from kilocam.core.settings.rtsp import RtspSettings
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.sub_streams import StreamFit
 from kilocam.core.units import DAY_S
 from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.events.visibility.stream_choice import (
@@ -20,6 +19,7 @@ from kilocam.events.visibility.stream_choice import (
 )
 from kilocam.fleet import Camera, Fleet, Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.recording.types.sub_streams import StreamFit
 
 
 class CameraStreamOut(ApiModel):

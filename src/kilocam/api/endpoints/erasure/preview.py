@@ -5,10 +5,10 @@ from dataclasses import dataclass
 from kilocam.alerts.outputs import OutputStatusReader
 from kilocam.api.endpoints.erasure.schemas import ErasurePreview, HoldingCase, list_cases
 from kilocam.core import CameraKey, format_time
-from kilocam.core.types.erasures import Erasure
 from kilocam.core.units import SECOND_US
 from kilocam.events.retention.erased_rows.tables import RowEraser
 from kilocam.recording.playback import Playback
+from kilocam.recording.types.erasures import Erasure
 from kilocam.sites.erasure_deliveries import RemainingCopy
 
 ALWAYS_UNREACHABLE = {

@@ -9,8 +9,9 @@ from kilocam.api.endpoints.footage.footage import RangeIn
 from kilocam.api.endpoints.sites.site_messages import SiteMessage
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.erasures import ERASE_KIND, Erasure
+from kilocam.core.types.operation_kinds import ERASE_KIND
 from kilocam.fleet.access.problem import Problem
+from kilocam.recording.types.erasures import Erasure
 from kilocam.sites.erasure_deliveries import PassedErasure, RemainingCopy
 
 _MAX_NAMED = 10

@@ -20,7 +20,6 @@ from kilocam.api.endpoints.erasure.schemas import (
 )
 from kilocam.api.endpoints.erasure.site_erasures import SiteErasures, delayed, locate
 from kilocam.core import RetryDelay, format_time, now_us
-from kilocam.core.erasure_list import ErasureList
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.machine_list import KnownMachine
@@ -33,7 +32,7 @@ from kilocam.core.operations import (
     OperationRun,
 )
 from kilocam.core.settings import EdgeSettings
-from kilocam.core.types.erasures import ERASE_KIND, Erasure
+from kilocam.core.types.operation_kinds import ERASE_KIND
 from kilocam.core.units import SECOND_US
 from kilocam.events.retention.erased_rows.events import (
     FIRST_EVENT,
@@ -50,6 +49,7 @@ from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.audit_log import insert_audit_entry
 from kilocam.fleet.documents import put_document
 from kilocam.recording.evidence import ClipFiles
+from kilocam.recording.types.erasures import Erasure, ErasureList
 from kilocam.sites.erasure_deliveries import (
     ErasureDelivery,
     PassedErasure,

@@ -10,15 +10,7 @@ from pydantic import Field
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.core import CameraKey, check_id, format_time, now_us
-from kilocam.core.types.analysis_results import ResultDeferred
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
-from kilocam.core.types.reported_events import (
-    EXTERNAL_LABEL,
-    FAULT_LABELS,
-    SIGNAL_LABELS,
-    EventSource,
-    ReportedEvent,
-)
 from kilocam.core.units import DAY_US, HOUR_US, SECOND_US
 from kilocam.events import (
     TEXT_AND_AUDIO_CLASSES,
@@ -28,6 +20,14 @@ from kilocam.events import (
     stored_labels,
 )
 from kilocam.events.errors import map_event_errors
+from kilocam.events.kinds.analysis_results import ResultDeferred
+from kilocam.events.kinds.reported_events import (
+    EXTERNAL_LABEL,
+    FAULT_LABELS,
+    SIGNAL_LABELS,
+    EventSource,
+    ReportedEvent,
+)
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.events.search.lexicon import class_of
 from kilocam.events.store.reported_events import MAX_TEXT_LENGTH

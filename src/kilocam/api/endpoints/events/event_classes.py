@@ -9,7 +9,7 @@ from pydantic import Field
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import is_own_class
 from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.core.types.reported_events import SIGNAL_LABELS
+from kilocam.events.kinds.reported_events import SIGNAL_LABELS
 from kilocam.events.store.stored_classes import MAX_CLASSES, StoredClasses
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach

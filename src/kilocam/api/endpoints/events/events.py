@@ -13,13 +13,8 @@ from kilocam.api.endpoints.events.name_filters import narrow_to_faces, narrow_to
 from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.input_checks import REPEATABLE, check_time_order
 from kilocam.core import KilocamError, format_time
-from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected, TimedBox
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.event_attributes import STATE
-from kilocam.core.types.faces import FaceRefused
 from kilocam.core.types.plates import PlateFilter, plate_key
-from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
-from kilocam.core.types.sounds import SOUNDS, expand_sounds
 from kilocam.events import (
     CYCLIST,
     TEXT_AND_AUDIO_CLASSES,
@@ -32,6 +27,11 @@ from kilocam.events import (
     InvalidEventRequest,
     explain_unknown_class,
 )
+from kilocam.events.kinds.analysis_results import ResultDeferred, ResultRejected, TimedBox
+from kilocam.events.kinds.event_attributes import STATE
+from kilocam.events.kinds.faces import FaceRefused
+from kilocam.events.kinds.reported_events import FAULT_LABELS, SIGNAL_LABELS
+from kilocam.events.kinds.sounds import SOUNDS, expand_sounds
 from kilocam.events.public_event import (
     Box,
     EventOut,

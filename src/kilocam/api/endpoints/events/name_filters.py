@@ -3,13 +3,13 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_NOT_SEEN, FACE_STRANGER
-from kilocam.core.types.known_names import KnownNames
 from kilocam.core.types.plates import PlateFilter
 from kilocam.events import EventFilter
+from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_NOT_SEEN, FACE_STRANGER
 from kilocam.events.visibility.mask_access import sees_unmasked
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.names.known_names import KnownNames
 
 _FACES = (FACE_KNOWN, FACE_STRANGER, FACE_NOT_SEEN)
 

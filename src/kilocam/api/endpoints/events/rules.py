@@ -15,7 +15,7 @@ from kilocam.api.input_checks import check_time_order
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import IGNORE_KIND
-from kilocam.core.types.event_attributes import PACKAGE
+from kilocam.core.types.object_classes import PACKAGE
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Fleet, OptionalName, Role, StoredRule

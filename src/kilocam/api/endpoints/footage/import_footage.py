@@ -23,7 +23,7 @@ from kilocam.core.operations import (
     OperationStore,
 )
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.late_footage import IMPORT_KIND, SHIFT_KIND
+from kilocam.core.types.operation_kinds import IMPORT_KIND, SHIFT_KIND
 from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ImportAnalysisOrders
 from kilocam.events.imported_ranges import ImportedRanges

@@ -14,9 +14,9 @@ from kilocam.alerts.notifications.problems.findings import (
 from kilocam.api.endpoints.cameras.cameras import UNREPORTED, CameraStatusSource
 from kilocam.api.endpoints.health.checks import STARTING_US, HealthCheck
 from kilocam.api.endpoints.health.shared_results import SharedResults
+from kilocam.cameras.types.analysis_effort import EffortReports
 from kilocam.core import CameraKey, Clock
 from kilocam.core.cache import Cache
-from kilocam.core.types.analysis_effort import EffortReports
 from kilocam.core.types.footage import NOT_STORED, GapCause
 from kilocam.core.types.reported_status import (
     OFFLINE_AFTER_US,

@@ -9,8 +9,13 @@ from pydantic import Field
 from kilocam.alerts.notifications.problems.findings import HealthFinding
 from kilocam.api.endpoints.cameras.cameras import CameraStatusSource
 from kilocam.api.endpoints.health.camera_checks import LACK_OF_TIME
+from kilocam.cameras.types.analysis_effort import (
+    Effort,
+    EffortCause,
+    EffortReports,
+    describe_effort,
+)
 from kilocam.core import KilocamError
-from kilocam.core.types.analysis_effort import Effort, EffortCause, EffortReports, describe_effort
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet.access.caller import Caller
 

@@ -11,9 +11,9 @@ from kilocam.api.endpoints.people.site_copies import FaceNumbers, PersonId
 from kilocam.core import CameraKey, KilocamError
 from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.event_attributes import FACE_KNOWN
-from kilocam.core.types.faces import FaceSample
 from kilocam.events import Event, EventQueries
+from kilocam.events.kinds.event_attributes import FACE_KNOWN
+from kilocam.events.kinds.faces import FaceSample
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.mask_access import MaskAccess

@@ -10,12 +10,12 @@ from kilocam.api.endpoints.events.events import SightOut
 from kilocam.api.endpoints.footage.footage import RangeIn
 from kilocam.api.input_checks import check_time_order
 from kilocam.core import Span, format_time
-from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
-from kilocam.core.types.analysis_results import SkipReason
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Box, overlaps
 from kilocam.core.units import MINUTE_US
+from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
+from kilocam.events.kinds.analysis_results import SkipReason
 from kilocam.events.reports.timeline.event_timeline import EventTimeline, ObjectTrack
 from kilocam.events.store.window_pictures import ANALYSED, StoredWindow
 from kilocam.events.visibility.camera_lookup import CameraLookup

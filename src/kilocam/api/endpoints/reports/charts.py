@@ -20,9 +20,9 @@ from kilocam.api.endpoints.reports.chart_schemas import (
 )
 from kilocam.api.endpoints.typed_times import ZoneOf
 from kilocam.core import format_time, now_us
-from kilocam.core.types.analysis_results import TEXT
-from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.core.types.object_classes import TEXT
 from kilocam.core.units import find_timezone
+from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.events.reports.charts.hours import ChartHour, add_hours
 from kilocam.events.reports.charts.service import ChartScope, ChartService
 from kilocam.events.search.lexicon import CYCLIST

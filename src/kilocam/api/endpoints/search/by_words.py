@@ -33,8 +33,7 @@ from kilocam.ask.text_format import join_parts
 from kilocam.ask.wording.event_text import quote_all
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, current_language, translate, use_language
-from kilocam.core.types.analysis_results import SPEECH
-from kilocam.core.types.event_attributes import attributes_of
+from kilocam.core.types.object_classes import SPEECH
 from kilocam.events import (
     TEXT_AND_AUDIO_CLASSES,
     AccessFilter,
@@ -50,6 +49,7 @@ from kilocam.events import (
     group_incidents,
 )
 from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.kinds.event_attributes import attributes_of
 from kilocam.events.plates.search import PlateResult, PlateSearch
 from kilocam.events.public_event import (
     box_out,

@@ -32,13 +32,13 @@ from kilocam.api.endpoints.sites.site_messages import (
 )
 from kilocam.api.endpoints.sites.site_sharing import SiteSharing, SiteTurn, hash_masks
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, format_time, now_us
-from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.api_model import Nothing
-from kilocam.core.types.event_attributes import ATTRIBUTES
 from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
 from kilocam.core.units import DAY_US
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.events.imported_ranges import ImportedRange
+from kilocam.events.kinds.analysis_results import TimedBox
+from kilocam.events.kinds.event_attributes import ATTRIBUTES
 from kilocam.events.public_event import SiteEventIn
 from kilocam.fleet import Role, SiteCameras
 from kilocam.fleet.access.caller import Caller

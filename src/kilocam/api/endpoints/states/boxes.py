@@ -15,9 +15,9 @@ from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import touches_mask
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.state_boxes import UNKNOWN_STATE, BoxState, StateBox
 from kilocam.core.units import SECOND_US
 from kilocam.events import EventQueries
+from kilocam.events.kinds.state_boxes import UNKNOWN_STATE, BoxState, StateBox
 from kilocam.events.public_event import box_out
 from kilocam.events.state_boxes.history import load_history
 from kilocam.events.visibility.camera_lookup import CameraLookup

@@ -10,8 +10,8 @@ from kilocam.api.endpoints.states.past import StatePastEndpoints, StatePastOut
 from kilocam.api.endpoints.states.schemas import BOX_PATH, OneStateBox, StateBoxRange
 from kilocam.core import CameraKey, format_time
 from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.core.types.state_boxes import UNKNOWN_STATE
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.state_boxes import UNKNOWN_STATE
 from kilocam.events.visual_search.state_teaching.service import StateTeaching
 from kilocam.fleet import DisplayName, InvalidField, Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer

@@ -11,8 +11,9 @@ from kilocam.api.endpoints.states.schemas import BOX_PATH, OneStateBox, StateBox
 from kilocam.core import CameraKey, now_us
 from kilocam.core.operations import NewOperation, OperationConflict, OperationRecord, OperationState
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.state_boxes import HISTORY_KIND, StateBox
+from kilocam.core.types.operation_kinds import HISTORY_KIND
 from kilocam.core.units import DAY_US
+from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach

@@ -13,7 +13,6 @@ from kilocam.api.endpoints.footage.footage import Moment, SpanOut, span_out
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.ask import AnalysisCoverage
 from kilocam.core import format_time, now_us
-from kilocam.core.types.analysis_results import StageCount
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US
 from kilocam.events import (
@@ -25,6 +24,7 @@ from kilocam.events import (
     estimate_miss_rate,
     total_stages,
 )
+from kilocam.events.kinds.analysis_results import StageCount
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach

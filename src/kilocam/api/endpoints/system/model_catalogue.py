@@ -20,7 +20,7 @@ from kilocam.core.operations import (
     OperationRun,
 )
 from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.core.types.model_states import (
+from kilocam.events.kinds.model_states import (
     INTERRUPTED,
     CatalogueStatus,
     InstallState,

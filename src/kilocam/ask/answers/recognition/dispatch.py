@@ -34,9 +34,9 @@ from kilocam.ask.text_format import join_parts
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.question_words import quote_words
 from kilocam.core.languages import capitalise, translate
-from kilocam.core.types.analysis_results import SOUND
-from kilocam.core.types.event_attributes import PACKAGE, STATE
+from kilocam.core.types.object_classes import PACKAGE, SOUND
 from kilocam.core.units import MINUTE_US
+from kilocam.events.kinds.event_attributes import STATE
 from kilocam.events.search.lexicon import LINKS
 
 RunPlan = Callable[[QuestionPlan], Awaitable[Reply]]

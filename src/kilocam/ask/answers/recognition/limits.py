@@ -10,8 +10,8 @@ from kilocam.ask.text_format import format_camera, format_clock, join_first, joi
 from kilocam.ask.wording.event_text import quote, quote_all
 from kilocam.ask.wording.question_words import quote_words
 from kilocam.core.languages import translate
-from kilocam.core.types.analysis_results import SOUND
-from kilocam.core.types.state_boxes import StateBox
+from kilocam.core.types.object_classes import SOUND
+from kilocam.events.kinds.state_boxes import StateBox
 
 _MAX_SHOWN = 5
 

@@ -15,8 +15,8 @@ from kilocam.ask.wording.event_text import at_camera, describe_subject
 from kilocam.ask.wording.match_text import describe_scope
 from kilocam.core import Span
 from kilocam.core.languages import translate
-from kilocam.core.types.event_attributes import DELIVERED, TAKEN
 from kilocam.core.units import DAY_US
+from kilocam.events.kinds.event_attributes import DELIVERED, TAKEN
 from kilocam.events.types import Event
 
 

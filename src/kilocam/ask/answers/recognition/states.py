@@ -21,10 +21,10 @@ from kilocam.ask.wording.event_text import describe_subject, quote, quote_all
 from kilocam.ask.wording.match_text import describe_scope
 from kilocam.core import Span, merge_spans
 from kilocam.core.languages import translatable, translate
-from kilocam.core.types import state_boxes
-from kilocam.core.types.event_attributes import STATE
-from kilocam.core.types.state_boxes import STALE_US, StateBox
 from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
+from kilocam.events.kinds import state_boxes
+from kilocam.events.kinds.event_attributes import STATE
+from kilocam.events.kinds.state_boxes import STALE_US, StateBox
 from kilocam.events.types import Event
 from kilocam.events.visual_search.states.periods import MAX_UNKNOWN_US, is_state_change
 

@@ -7,7 +7,7 @@ from functools import lru_cache
 from kilocam.core.languages.dictionary import load_dictionary
 from kilocam.core.languages.language_file import language_paths
 from kilocam.core.names import NamedCamera, fold_name
-from kilocam.core.types.state_boxes import StateBox
+from kilocam.events.kinds.state_boxes import StateBox
 
 STATE_FORMS = {
     "open": "open opens opened opening openings ajar raised up",

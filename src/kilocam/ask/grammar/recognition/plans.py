@@ -11,15 +11,15 @@ from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.recognition_setup import RecognitionSetup
 from kilocam.core.languages import translate
 from kilocam.core.names import NamedCamera
-from kilocam.core.types.event_attributes import (
+from kilocam.events.kinds.event_attributes import (
     DELIVERED,
     FACE_KNOWN,
     FACE_NOT_SEEN,
     FACE_STRANGER,
     TAKEN,
 )
-from kilocam.core.types.sounds import SOUNDS, expand_sounds
-from kilocam.core.types.state_boxes import StateBox
+from kilocam.events.kinds.sounds import SOUNDS, expand_sounds
+from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.search.lexicon import LINKS, is_visible_kind, kind_of
 from kilocam.events.search.place_words import PLACE_WORDS
 from kilocam.events.types import AttributeFilter, EventFilter

@@ -17,7 +17,7 @@ from kilocam.ask.grammar.refusals import is_command
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.grammar.subjects import is_content
 from kilocam.ask.plan import Intent, QuestionPlan
-from kilocam.core.types.event_attributes import DELIVERED, FACE_KNOWN, FACE_STRANGER, TAKEN
+from kilocam.events.kinds.event_attributes import DELIVERED, FACE_KNOWN, FACE_STRANGER, TAKEN
 from kilocam.events.search import lexicon
 from kilocam.events.search.place_words import PLACE_WORDS
 from kilocam.events.search.vocabulary import word_set

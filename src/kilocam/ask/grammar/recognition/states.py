@@ -27,8 +27,8 @@ from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.grammar.subjects import is_content
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.core.languages import translate
-from kilocam.core.types.state_boxes import StateBox
 from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.search.lexicon import kind_of
 from kilocam.events.search.place_words import PLACE_WORDS
 

@@ -24,8 +24,8 @@ from kilocam.cameras.onvif.card.replay import ReplayOptions
 from kilocam.cameras.onvif.card.transfer import CardTransfer, FootageLog, ReplayAddress
 from kilocam.cameras.onvif.device import OnvifDevice
 from kilocam.cameras.onvif.errors import OnvifError, OnvifUnreachableError
+from kilocam.cameras.types.card_fills import CardFill, CardLedger, FillState
 from kilocam.core import CameraKey, Span, format_duration, format_time
-from kilocam.core.types.card_fills import CardFill, CardLedger, FillState
 from kilocam.core.units import HOUR_US
 from kilocam.recording.log import LogError
 

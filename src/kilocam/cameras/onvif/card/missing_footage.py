@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
 
+from kilocam.cameras.types.card_fills import CardFill, CardLedger, FillState
 from kilocam.core import CameraKey, Gap, GapCause, Span
-from kilocam.core.types.card_fills import CardFill, CardLedger, FillState
 from kilocam.core.units import DAY_US
 from kilocam.recording.log import Archive
 

@@ -10,8 +10,8 @@ from kilocam.cameras.onvif.card.errors import ReplayFailed
 from kilocam.cameras.onvif.card.pieces import LatePieceBuilder
 from kilocam.cameras.onvif.card.replay import ReplayOptions, open_replay
 from kilocam.core import CameraKey, CameraSession, Piece, Span
-from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.recording.log import NO_KEYS, Archive, DiskIdentities, LateFootageWriter, RecordCipher
+from kilocam.recording.types.late_footage import LATE_EPOCH
 
 SEARCH_US = 5_000_000
 """An anchor is searched this far on each side of the time that the camera's clock predicts."""

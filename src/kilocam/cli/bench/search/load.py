@@ -28,8 +28,8 @@ from kilocam.cli.bench.search.synthetic_events import (
 )
 from kilocam.core.database import Outbox, OutboxMessage
 from kilocam.core.files import write_atomic
-from kilocam.core.types.analysis_results import ObjectEmbedding
 from kilocam.events import PartitionMaintenance, SimilarityIndex, WindowWriter, create_partitions
+from kilocam.events.kinds.analysis_results import ObjectEmbedding
 
 AT_ONCE = 1_000
 """Number of windows per transaction."""

@@ -26,8 +26,8 @@ from kilocam.cli.bench.search.synthetic_events import (
     SyntheticTenant,
 )
 from kilocam.core import SystemClock
-from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.events import Event, EventQueries, HybridSearch, SimilarityIndex, warm_up_search
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome
 from kilocam.events.visual_search.embeddings.description_search import DescriptionSearch
 from kilocam.events.visual_search.embeddings.nearest_vectors import NearestVectors
 from kilocam.events.visual_search.embeddings.on_demand import OnDemandEmbeddings

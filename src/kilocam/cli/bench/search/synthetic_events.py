@@ -18,9 +18,9 @@ import numpy.typing as npt
 from kilocam.analysis import Contribution, StageCount, TimedBox, WindowResult, event_id
 from kilocam.core import CameraKey, Window
 from kilocam.core.bus import StreamPosition
-from kilocam.core.types.analysis_results import ObjectEmbedding
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import EventFilter
+from kilocam.events.kinds.analysis_results import ObjectEmbedding
 
 DAYS = 28
 """The last day is not complete."""

@@ -15,7 +15,7 @@ from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.models.manifest import EMBEDDING_MODEL, Model, is_installed, load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.cli.bench.sight.picture_sets import Fields, Figures, PictureSet
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.events.search.query_parser import parse_query
 from kilocam.events.visual_search.embeddings.camera_means import (
     CameraMeans,

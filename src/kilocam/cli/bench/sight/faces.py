@@ -16,7 +16,7 @@ from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.cli.bench.sight.picture_sets import Figures, PictureSet, SetPicture
 from kilocam.core import ConfigError
-from kilocam.core.types.faces import FACE_MODEL
+from kilocam.events.kinds.faces import FACE_MODEL
 
 _Household = dict[str, list[tuple[float, ...]]]
 

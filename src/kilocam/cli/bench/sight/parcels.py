@@ -18,9 +18,9 @@ from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import Picture
 from kilocam.cli.bench.sight.picture_sets import MAX_PIXELS, Figures, PictureSet
-from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.core.types.geometry import Box, intersection
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.media.codecs import decode_image
 
 _BOX_PIXELS = 64

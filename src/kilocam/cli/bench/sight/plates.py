@@ -27,9 +27,9 @@ from kilocam.analysis.models.manifest import OCR_MODEL, load_model
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import Picture
 from kilocam.cli.bench.sight.picture_sets import MAX_PIXELS, Figures, PictureSet, SetPicture
-from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.types.plates import PLATE_LABELS, match_plate
+from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.phrases import extract_phrases
 from kilocam.media.codecs import decode_image
 

@@ -15,8 +15,8 @@ from kilocam.analysis.enrichments.states.engine import BoxViewer
 from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.cli.bench.sight.picture_sets import Figures, PictureSet
-from kilocam.core.types.analysis_results import Vector
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.analysis_results import Vector
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.events.visual_search.states.appearance import BoxAppearance
 from kilocam.events.visual_search.states.classifier import StateClassifier
 from kilocam.events.visual_search.states.default_words import default_words

@@ -15,13 +15,13 @@ from itertools import pairwise
 
 from kilocam.core import Clock, Span, SystemClock, merge_spans
 from kilocam.core.database import Row, TenantDatabase, Transaction, repeat_on_primary
-from kilocam.core.types.analysis_results import TEXT, SkipReason
-from kilocam.core.types.object_classes import UNKNOWN
-from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.core.types.object_classes import TEXT, UNKNOWN
 from kilocam.core.units import HOUR_US
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
+from kilocam.events.kinds.analysis_results import SkipReason
+from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.events.reports.digest.anomalies import (
     Anomaly,
     AnomalyKind,

@@ -3,9 +3,8 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from kilocam.core.types.analysis_results import TEXT
-from kilocam.core.types.object_classes import UNKNOWN
-from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.core.types.object_classes import TEXT, UNKNOWN
+from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.events.reports.story.facts import StoryFacts
 from kilocam.events.types import Event
 

@@ -6,9 +6,9 @@ from dataclasses import dataclass
 
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.event_attributes import FACE_KNOWN, FACE_STRANGER
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.sounds import ALARMING_SOUNDS
+from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER
+from kilocam.events.kinds.sounds import ALARMING_SOUNDS
 from kilocam.events.search.ranking import fetch_events
 from kilocam.events.transactions import event_transaction, use_custom_plans
 from kilocam.events.types import Event

@@ -14,9 +14,9 @@ from kilocam.core.languages import (
     translate_term,
 )
 from kilocam.core.languages.formats import format_length, quote
-from kilocam.core.types.analysis_results import SPEECH
-from kilocam.core.types.event_attributes import DELIVERED, FACE_STRANGER
+from kilocam.core.types.object_classes import SPEECH
 from kilocam.core.units import SECOND_US
+from kilocam.events.kinds.event_attributes import DELIVERED, FACE_STRANGER
 from kilocam.events.public_event import describe_plate
 from kilocam.events.reports.story.facts import ObjectPath, StoryFacts
 from kilocam.events.search.query_parser import class_noun

@@ -6,10 +6,10 @@ from dataclasses import dataclass
 
 from kilocam.core import CameraKey, Span
 from kilocam.core.database import Row, TenantDatabase
-from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.geometry import Box
 from kilocam.core.units import SECOND_US
 from kilocam.events.columns import load_event_queries
+from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.ranking import earliest_event_start, filter_parameters

@@ -8,7 +8,6 @@ from uuid import UUID
 from kilocam.core import CameraKey, Span, Window
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.batches import BATCH_ROWS
-from kilocam.core.types.erasures import Erasure
 from kilocam.events.columns import decode_attributes, load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.hits import apply_rules
@@ -24,6 +23,7 @@ from kilocam.events.transactions import (
     use_custom_plans,
 )
 from kilocam.fleet import load_camera_rules
+from kilocam.recording.types.erasures import Erasure
 
 _SQL = load_event_queries("kilocam.events.retention.erased_rows", "events.sql")
 _LASTING_SQL = load_event_queries("kilocam.events.store", "lasting_events.sql")

@@ -8,10 +8,10 @@ from kilocam.core.bus.jetstream_config import DEAD_LETTERS_STREAM
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.batches import delete_in_batches
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.erasures import Erasure
 from kilocam.events.store.contributions import EVENTS_TOPIC
 from kilocam.events.transactions import event_transaction
 from kilocam.events.types import ChangeKind
+from kilocam.recording.types.erasures import Erasure
 
 _SQL = load_queries("kilocam.events.retention.erased_rows")
 

@@ -10,7 +10,6 @@ from kilocam.core.bus import Bus
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.database.batches import delete_in_batches
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.erasures import Erasure
 from kilocam.events.retention.erased_rows.events import (
     EventCursor,
     count_events,
@@ -22,6 +21,7 @@ from kilocam.events.transactions import event_transaction, locked_transaction
 from kilocam.fleet import FleetNotFound
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.fleet.people.types import KnownPerson, SealedFacePhoto
+from kilocam.recording.types.erasures import Erasure
 
 _SQL = load_queries("kilocam.events.retention.erased_rows")
 _BY_TIME = load_queries("kilocam.events.retention.erased_rows", "by_time.sql")

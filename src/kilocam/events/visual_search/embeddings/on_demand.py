@@ -16,8 +16,8 @@ from typing import Protocol
 from kilocam.core import Clock, KilocamError, Window
 from kilocam.core.background import in_background
 from kilocam.core.database import TenantDatabase
-from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultRejected
 from kilocam.events.errors import EventsNotFound
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultRejected
 from kilocam.events.search.event_queries import EventQueries
 from kilocam.events.search.similarity import SimilarityIndex
 from kilocam.events.types import EmbeddingProgress, Event, EventFilter

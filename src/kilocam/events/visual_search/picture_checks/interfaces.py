@@ -4,7 +4,7 @@ from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Protocol
 
-from kilocam.core.types.analysis_results import EmbeddingOutcome
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome
 from kilocam.events.types import Event
 
 if TYPE_CHECKING:

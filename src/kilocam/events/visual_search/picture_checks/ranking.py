@@ -5,9 +5,9 @@ from functools import partial
 from typing import NamedTuple, Self
 
 from kilocam.core.database import TenantDatabase
-from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.core.types.object_classes import OBJECT_GROUPS, kind_of_label
 from kilocam.events.errors import EventsUnavailable
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome
 from kilocam.events.types import Event
 from kilocam.events.visual_search.embeddings.description_scores import Description, Floats
 from kilocam.events.visual_search.embeddings.description_search import TextModel

@@ -13,9 +13,15 @@ from PIL import Image
 from kilocam.core import CameraKey, Span, format_time, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase
-from kilocam.core.types.state_boxes import StateBox, StateDoubt, StateExample, StateWords, TaughtBox
 from kilocam.core.units import SECOND_US
 from kilocam.events import EventFilter, EventQueries, EventsNotFound, EventsUnavailable
+from kilocam.events.kinds.state_boxes import (
+    StateBox,
+    StateDoubt,
+    StateExample,
+    StateWords,
+    TaughtBox,
+)
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.window_pictures import find_motion
 from kilocam.events.transactions import custom_plan_transaction

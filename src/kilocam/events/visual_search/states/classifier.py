@@ -11,8 +11,8 @@ from typing import NamedTuple, Self
 
 import numpy as np
 
-from kilocam.core.types.analysis_results import Vector
-from kilocam.core.types.state_boxes import TaughtBox
+from kilocam.events.kinds.analysis_results import Vector
+from kilocam.events.kinds.state_boxes import TaughtBox
 from kilocam.events.visual_search.states.appearance import (
     BoxAppearance,
     Floats,

@@ -8,7 +8,7 @@ from typing_extensions import override
 
 from kilocam.core import CameraKey
 from kilocam.core.database import TenantDatabase
-from kilocam.core.types.state_boxes import StateDoubt, StateExample, TaughtBox
+from kilocam.events.kinds.state_boxes import StateDoubt, StateExample, TaughtBox
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import Keyring
 from kilocam.fleet.errors import DecryptionFailed

@@ -7,7 +7,7 @@ from itertools import islice
 from pathlib import Path
 from typing import BinaryIO
 
-from kilocam.core.types.late_footage import DEVICE_TAG
+from kilocam.core.types.footage import DEVICE_TAG
 from kilocam.media.codecs.media_file import VIDEO_CLOCK
 from kilocam.media.codecs.rotation import upright_size
 from kilocam.media.codecs.video_file.demuxer import FileDemuxer

@@ -5,9 +5,9 @@ from contextlib import suppress
 from pathlib import Path
 
 from kilocam.core.files import write_atomic
-from kilocam.core.types.erasures import Erasure
 from kilocam.recording.log.erase.search import affected_range
 from kilocam.recording.log.read.file_listing import FileListing, StorageDirectory
+from kilocam.recording.types.erasures import Erasure
 
 
 def names_to_check(erasures: Sequence[Erasure], listings: Iterable[FileListing]) -> set[str]:

@@ -8,7 +8,6 @@ from functools import partial
 from pathlib import Path
 
 from kilocam.core import CameraKey, now_us
-from kilocam.core.types.erasures import Erasure
 from kilocam.recording.log.disk import Disk, lock_if_free
 from kilocam.recording.log.disk_identity import DiskIdentities, hidden_footage_problem
 from kilocam.recording.log.disk_timeout import TimeoutExecutor
@@ -24,6 +23,7 @@ from kilocam.recording.log.read.file_cache import FileCache
 from kilocam.recording.log.read.file_listing import LogFile
 from kilocam.recording.log.sealed_file import DamagedFile, SealedFile
 from kilocam.recording.log.write.recovery import RecoveryResult, recover_file
+from kilocam.recording.types.erasures import Erasure
 
 TURN_S = 2.0
 """Then the next erasure has its turn, so that a long one delays no short one."""

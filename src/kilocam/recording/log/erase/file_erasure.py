@@ -11,8 +11,6 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kilocam.core import CameraKey, Piece, PieceFlag, Track, now_us
-from kilocam.core.types.erasures import Erasure, erased_gap
-from kilocam.core.types.sub_streams import ANALYSED_CODECS
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
 from kilocam.recording.log.erase.piece_cuts import PieceCut, PieceCuts, ends_just_before
@@ -28,6 +26,8 @@ from kilocam.recording.log.maintain.camera_thinning import (
 )
 from kilocam.recording.log.maintain.rewrite import IsTaken, locked_for_rewrite, replace_file
 from kilocam.recording.log.scan import ScannedRecord, read_at, scan
+from kilocam.recording.types.erasures import Erasure, erased_gap
+from kilocam.recording.types.sub_streams import ANALYSED_CODECS
 
 _TEMPORARY_FILE = ".erased"
 _ROUNDING_US = 1000

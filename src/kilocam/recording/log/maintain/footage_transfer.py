@@ -14,7 +14,6 @@ from dataclasses import replace
 from pathlib import Path
 
 from kilocam.core import CameraKey, Gap, GapCause, now_us
-from kilocam.core.types.late_footage import IMPORT_EPOCH
 from kilocam.core.units import DAY_S, DAY_US
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
@@ -46,6 +45,7 @@ from kilocam.recording.log.format import (
 from kilocam.recording.log.read.archive import Archive
 from kilocam.recording.log.scratch_key import ScratchKey
 from kilocam.recording.log.write.recovery import RecoveryResult, recover_file
+from kilocam.recording.types.late_footage import IMPORT_EPOCH
 
 _PARTIAL_TIMEOUT_S = 7 * 86_400
 _MAX_PARTIAL = 8

@@ -11,9 +11,9 @@ from typing import Protocol
 
 from kilocam.core import CameraKey, Span
 from kilocam.core.types.retention_rule import FootageParts, RetentionRule
-from kilocam.core.types.sub_streams import camera_of, is_sub_stream
 from kilocam.recording.log.file_names import FileName
 from kilocam.recording.log.gop_tracker import MAX_GOP_US
+from kilocam.recording.types.sub_streams import camera_of, is_sub_stream
 
 _S = 1_000_000
 _FIRST_RETRY_US, _LONGEST_RETRY_US = 10 * _S, 3600 * _S

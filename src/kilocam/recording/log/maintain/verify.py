@@ -8,13 +8,13 @@ from pathlib import Path
 from blake3 import blake3
 
 from kilocam.core import CameraKey
-from kilocam.core.types.sub_streams import camera_of
 from kilocam.recording.log.errors import FormatError
 from kilocam.recording.log.file_names import FileName, parse_name
 from kilocam.recording.log.format import RecordHeader, RecordKind, payload_matches
 from kilocam.recording.log.index import CameraRow, IndexEntry, entry_of, footer_of
 from kilocam.recording.log.scan import ScannedRecord, UnreadableBytes, scan
 from kilocam.recording.log.sealed_file import SealedFile
+from kilocam.recording.types.sub_streams import camera_of
 
 _ALTERED: dict[int, str] = {
     RecordKind.INDEX: "the index was changed; footage is found by a scan of the records",

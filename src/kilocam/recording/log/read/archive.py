@@ -7,8 +7,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from kilocam.core import CameraKey, CameraSession, Gap, Piece, PieceFlag, Span
-from kilocam.core.erasure_list import NO_ERASURES, ErasureList
-from kilocam.core.types.sub_streams import is_sub_stream
 from kilocam.core.units import HOUR_US
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
 from kilocam.recording.log.format import RecordKind
@@ -36,6 +34,8 @@ from kilocam.recording.log.read.record_reader import RecordReader
 from kilocam.recording.log.read.sources import RecordSource
 from kilocam.recording.log.read.stills import mark_stills
 from kilocam.recording.log.unsealed_files import UnsealedFileLookup
+from kilocam.recording.types.erasures import NO_ERASURES, ErasureList
+from kilocam.recording.types.sub_streams import is_sub_stream
 
 __all__ = ["Archive", "PieceRef"]
 

@@ -13,7 +13,6 @@ from typing import NamedTuple, TypeAlias
 
 from kilocam.core import CameraKey, CameraSession, Piece
 from kilocam.core.cache import Cache
-from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.recording.log.errors import FormatError
 from kilocam.recording.log.format import (
     RecordHeader,
@@ -26,6 +25,7 @@ from kilocam.recording.log.index import IndexEntry
 from kilocam.recording.log.read.file_cache import FileCache
 from kilocam.recording.log.scan import read_raw_record
 from kilocam.recording.log.sealed_file import SealedFile
+from kilocam.recording.types.late_footage import LATE_EPOCH
 
 CameraRange: TypeAlias = tuple[CameraKey, int, int]
 """A camera and the times [from, to)."""

@@ -8,11 +8,11 @@ from dataclasses import replace
 from operator import attrgetter
 
 from kilocam.core import Gap, GapCause, PieceFlag, Span, merge_spans
-from kilocam.core.types.erasures import erased_gap
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.index import JITTER_TOLERANCE_US, IndexEntry
 from kilocam.recording.log.read.sources import CameraEntries, SourceEntries
 from kilocam.recording.log.read.stills import split_spans
+from kilocam.recording.types.erasures import erased_gap
 
 _MIN_GAP_REST_US = 100_000
 """The rest of a stored gap beside footage counts from this length."""

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.core import CameraKey, Gap, Span, format_time, merge_spans, now_us
-from kilocam.core.erasure_list import ErasureList
 from kilocam.recording.log.errors import FootageAway
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.index import JITTER_TOLERANCE_US, IndexEntry
@@ -14,6 +13,7 @@ from kilocam.recording.log.read.file_cache import FileCache
 from kilocam.recording.log.read.file_listing import FileIdentity
 from kilocam.recording.log.read.merge import PieceRef
 from kilocam.recording.log.read.sources import CameraEntries, RecordSource, SourceEntries
+from kilocam.recording.types.erasures import ErasureList
 
 _BESIDE_HOLE_US = 8_000_000
 """The fallback is also read this far beside a hole, so that the change can be at a key frame."""

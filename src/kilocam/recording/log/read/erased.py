@@ -3,13 +3,13 @@
 from dataclasses import replace
 
 from kilocam.core import CameraKey
-from kilocam.core.erasure_list import ErasedTimes
 from kilocam.recording.log.errors import FormatError
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.index import IndexEntry
 from kilocam.recording.log.read.file_listing import LogFile
 from kilocam.recording.log.read.sources import CameraEntries
 from kilocam.recording.log.sealed_file import DamagedFile, SealedFile
+from kilocam.recording.types.erasures import ErasedTimes
 
 
 def is_erased(times: ErasedTimes, key: CameraKey, entry: IndexEntry) -> bool:

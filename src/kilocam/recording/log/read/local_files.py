@@ -5,7 +5,6 @@ from dataclasses import replace
 from pathlib import Path
 
 from kilocam.core import CameraKey
-from kilocam.core.erasure_list import NO_ERASURES, ErasureList
 from kilocam.recording.log.encryption import NO_KEYS
 from kilocam.recording.log.file_names import parse_name
 from kilocam.recording.log.format import RecordKind
@@ -17,6 +16,7 @@ from kilocam.recording.log.read.file_listing import LogFile
 from kilocam.recording.log.read.record_reader import RecordReader
 from kilocam.recording.log.read.sources import CameraEntries
 from kilocam.recording.log.unsealed_files import UnsealedFileLookup
+from kilocam.recording.types.erasures import NO_ERASURES, ErasureList
 
 
 class LocalFiles:

@@ -15,12 +15,12 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from kilocam.core import PieceFlag
-from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.gop_tracker import MAX_GOP_US
 from kilocam.recording.log.index import JITTER_TOLERANCE_US, IndexEntry
 from kilocam.recording.log.read.piece_parts import PiecePart, entry_part
 from kilocam.recording.log.read.sources import CameraEntries
+from kilocam.recording.types.late_footage import LATE_EPOCH
 
 SEAM_US = MAX_GOP_US + 2 * JITTER_TOLERANCE_US
 """Pieces within this time of a moment decide which recorder counts at that moment."""

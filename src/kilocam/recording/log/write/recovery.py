@@ -11,7 +11,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from kilocam.core import CameraKey
-from kilocam.core.types.late_footage import IMPORT_RECORDER
 from kilocam.recording.log.disk import Disk, lock_if_free, write_all
 from kilocam.recording.log.errors import FormatError
 from kilocam.recording.log.file_names import FileName, list_names
@@ -19,6 +18,7 @@ from kilocam.recording.log.format import RecordKind, payload_matches
 from kilocam.recording.log.index import DURABLE_MARK, SEALED_BY_RECOVERY, IndexBuilder, seal_tail
 from kilocam.recording.log.scan import ScannedRecord, UnreadableBytes, scan
 from kilocam.recording.log.sealed_file import SealedFile, read_first_record
+from kilocam.recording.types.late_footage import IMPORT_RECORDER
 
 STOPPED_SUFFIX = ".stopped"
 TEMPORARY_FILES = ".moving", ".shortened", ".thinned"

@@ -12,9 +12,9 @@ from kilocam.core import CameraKey, Clock
 from kilocam.core.database import DatabaseError, TenantDatabase, Transaction, UnknownTenant
 from kilocam.core.failures import task_failure
 from kilocam.core.types.camera_rules import Ignore, ParcelArea
-from kilocam.core.types.corrections import IgnoredArea
-from kilocam.core.types.state_boxes import StateBox
 from kilocam.events.corrections.store import load_corrections_version, load_event_corrections
+from kilocam.events.kinds.corrections import IgnoredArea
+from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.rules.track_rules import rule_labels
 from kilocam.events.state_boxes.store import load_boxes_version, load_state_boxes
 from kilocam.fleet.rules import load_ignore_rules, load_parcel_areas, load_rules_version

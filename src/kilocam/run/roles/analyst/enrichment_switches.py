@@ -4,8 +4,8 @@ from collections.abc import Mapping
 
 from kilocam.core import CameraKey, Clock
 from kilocam.core.database import TenantDatabase
-from kilocam.core.types.analysis_results import SPEECH, TEXT
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.object_classes import SPEECH, TEXT
 from kilocam.fleet import DocumentStore, FleetNotFound
 from kilocam.fleet.privacy import load_privacy_switches
 from kilocam.fleet.rules import CameraRuleStore

@@ -46,9 +46,9 @@ from kilocam.core.llm import llm_endpoint
 from kilocam.core.llm.client import LanguageModel
 from kilocam.core.settings import Settings
 from kilocam.core.types.camera_rules import ParcelArea
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.core.types.state_boxes import StateBox
 from kilocam.events import EnrichmentStore, SimilarityIndex, WindowWriter
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.store.past_enrichments import PastAudioStore
 from kilocam.fleet import Keyring, load_camera_rules
 from kilocam.run.roles.analyst.enrichment_switches import EnrichmentSwitches

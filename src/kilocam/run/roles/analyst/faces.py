@@ -16,10 +16,10 @@ from kilocam.core import CameraKey, Clock
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase
 from kilocam.core.failures import TASK_FAILING, LastingFailure
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.faces import FACE_MODEL
 from kilocam.events.backfill.skipped_windows import load_objects
+from kilocam.events.kinds.analysis_results import Contribution
+from kilocam.events.kinds.faces import FACE_MODEL
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import DocumentStore, Keyring
 from kilocam.fleet.errors import DecryptionFailed

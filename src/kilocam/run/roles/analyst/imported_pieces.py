@@ -4,9 +4,9 @@ from bisect import bisect_right
 from collections.abc import Iterator
 
 from kilocam.core import CameraKey, CameraSession, Piece, Span
-from kilocam.core.types.late_footage import IMPORT_EPOCH
 from kilocam.recording.log import Archive
 from kilocam.recording.log.gop_tracker import MAX_GOP_US, MAX_PLAYED_GOP_US, WINDOW_US
+from kilocam.recording.types.late_footage import IMPORT_EPOCH
 
 
 class ImportedPieces:

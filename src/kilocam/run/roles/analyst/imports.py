@@ -24,7 +24,6 @@ from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.operations import Finished, NextStep, OperationRun, OperationStore
 from kilocam.core.operations.types import Values
 from kilocam.core.spans import uncovered_parts
-from kilocam.core.types.analysis_results import Contribution, ResultDeferred, SkippedWindow
 from kilocam.events import OBJECT_LABELS, DisabledClassLog, enabled_labels
 from kilocam.events.backfill.import_orders import ImportAnalysisOrders
 from kilocam.events.backfill.skipped_windows import (
@@ -34,6 +33,7 @@ from kilocam.events.backfill.skipped_windows import (
     save_late_results,
 )
 from kilocam.events.imported_ranges import ImportedRanges
+from kilocam.events.kinds.analysis_results import Contribution, ResultDeferred, SkippedWindow
 from kilocam.events.retention.erasures import list_erasures
 from kilocam.fleet import load_camera_classes, load_camera_rules
 from kilocam.run.roles.analyst.corrections import CorrectionCache

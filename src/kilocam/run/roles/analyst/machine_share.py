@@ -13,7 +13,7 @@ from kilocam.analysis.scheduling.types import ActivityBaseline
 from kilocam.core import CameraKey
 from kilocam.core.ids import subpartitions_of
 from kilocam.core.machine.limits import CoreShares, MachineLimits
-from kilocam.core.types.sub_streams import camera_of
+from kilocam.recording.types.sub_streams import camera_of
 from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.role_process import RoleProcess
 from kilocam.run.supervisor.status import read_readiness

@@ -38,6 +38,8 @@ from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.analysis.enrichments.worker_turns import WorkerTurns
 from kilocam.analysis.types import has_supported_audio
 from kilocam.analysis.workers.task_batcher import TaskBatcher
+from kilocam.cameras.types.analysis_effort import Effort
+from kilocam.cameras.types.device_reports import DeviceReport, DeviceReports
 from kilocam.core import CameraKey, SystemClock, Window
 from kilocam.core.bus import Bus, BusError, LeaseSet
 from kilocam.core.database import DatabaseError, PoolLimits, TenantDatabase
@@ -45,18 +47,16 @@ from kilocam.core.machine.limits import CoreShares
 from kilocam.core.machine.system_calls import create_memory_file
 from kilocam.core.operations import OperationKind, OperationStore, OperationWorker
 from kilocam.core.types.accelerators import with_accelerator
-from kilocam.core.types.analysis_effort import Effort
-from kilocam.core.types.analysis_results import Contribution, UnwrittenResults, WindowResult
-from kilocam.core.types.device_reports import DeviceReport, DeviceReports
-from kilocam.core.types.state_boxes import HISTORY_KIND
-from kilocam.core.types.sub_streams import sub_stream_key
+from kilocam.core.types.operation_kinds import HISTORY_KIND
 from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ORDER_TOPIC
 from kilocam.events.backfill.skipped_windows import load_objects
+from kilocam.events.kinds.analysis_results import Contribution, UnwrittenResults, WindowResult
 from kilocam.events.store.enrichment_progress import EnrichmentProgress
 from kilocam.fleet import DocumentStore
 from kilocam.fleet.rules import find_cameras_with_rules, load_camera_rules
 from kilocam.recording.log import Archive
+from kilocam.recording.types.sub_streams import sub_stream_key
 from kilocam.run.installation.archive_footage import ArchiveFootage
 from kilocam.run.installation.archives import is_plain, open_archive, recorder_sockets
 from kilocam.run.installation.device_report_exchange import receive_device_reports

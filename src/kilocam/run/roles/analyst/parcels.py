@@ -13,10 +13,10 @@ from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.analysis.models.manifest import is_installed
 from kilocam.core import CameraKey, Clock
 from kilocam.core.database import TenantDatabase
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.camera_rules import ParcelArea
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.events.backfill.skipped_windows import load_objects
+from kilocam.events.kinds.analysis_results import Contribution
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.events.store.lasting_events import ParcelStore
 from kilocam.fleet.rules import CameraRuleStore, load_camera_rules
 

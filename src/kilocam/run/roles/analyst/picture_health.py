@@ -5,9 +5,9 @@ from collections.abc import Sequence
 
 from kilocam.analysis.health.service import PictureHealthService
 from kilocam.core.database import TenantDatabase
-from kilocam.core.types.analysis_results import ResultRejected
-from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.events import CameraFaultStore, EventsNotFound, InvalidEventRequest
+from kilocam.events.kinds.analysis_results import ResultRejected
+from kilocam.events.kinds.reported_events import FaultVerdict
 from kilocam.fleet import FleetNotFound
 from kilocam.fleet.watched_cameras import load_watched_cameras
 

@@ -19,13 +19,13 @@ from kilocam.core import CameraKey, Window
 from kilocam.core.bus import StreamPosition
 from kilocam.core.database import NoPartition, Row, TenantDatabase
 from kilocam.core.operations import Finished, NextStep, OperationRefused, OperationRun
-from kilocam.core.types.analysis_results import ResultDeferred
-from kilocam.core.types.stored_analysis import ChangedWindow, StoredAnalysis, StoredEvent
 from kilocam.core.units import HOUR_US
 from kilocam.events import OBJECT_LABELS, DisabledClassLog, enabled_labels
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.missing_windows import MAX_WAIT_US
 from kilocam.events.backfill.skipped_windows import load_objects, load_windows, save_late_results
+from kilocam.events.kinds.analysis_results import ResultDeferred
+from kilocam.events.kinds.stored_analysis import ChangedWindow, StoredAnalysis, StoredEvent
 from kilocam.events.partitions import day_of, request_partitions
 from kilocam.fleet import load_camera_classes, load_camera_rules
 from kilocam.recording.log import Archive

@@ -16,7 +16,7 @@ from kilocam.analysis.models.manifest import FORMER_SOUND_MODEL, SOUND_MODEL, ha
 from kilocam.core import CameraKey, Clock
 from kilocam.core.database import TenantDatabase
 from kilocam.core.failures import task_failure
-from kilocam.core.types.analysis_results import SOUND
+from kilocam.core.types.object_classes import SOUND
 from kilocam.events.store.enrichments import SoundStore
 from kilocam.events.store.past_enrichments import PastAudioStore
 

@@ -27,8 +27,8 @@ from kilocam.core.operations import (
 )
 from kilocam.core.spans import uncovered_parts
 from kilocam.core.types.camera_rules import touches_mask
-from kilocam.core.types.state_boxes import STALE_US, StateBox
 from kilocam.core.units import HOUR_US
+from kilocam.events.kinds.state_boxes import STALE_US, StateBox
 from kilocam.events.partitions import day_of, request_partitions
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.visual_search.states.period_store import rewrite_history

@@ -12,8 +12,8 @@ from kilocam.analysis.models.manifest import is_installed
 from kilocam.core import CameraKey, Clock, Gap
 from kilocam.core.database import TenantDatabase
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.core.types.state_boxes import StateBox
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.visual_search.states.encrypted_examples import EncryptedStateBoxStore
 from kilocam.events.visual_search.states.period_store import StatePeriodStore
 from kilocam.fleet import Keyring

@@ -23,9 +23,9 @@ from kilocam.analysis.types import has_supported_audio
 from kilocam.core import CameraKey, Span, merge_spans
 from kilocam.core.background import cancel_tasks
 from kilocam.core.database import TenantDatabase
-from kilocam.core.types.stored_analysis import StoredAnalysis
 from kilocam.core.units import MINUTE_US
 from kilocam.events.backfill.skipped_windows import load_objects
+from kilocam.events.kinds.stored_analysis import StoredAnalysis
 from kilocam.events.store.past_enrichments import PastEnrichmentStore
 from kilocam.fleet.watched_cameras import load_enrichment_switches
 from kilocam.recording.log import Archive

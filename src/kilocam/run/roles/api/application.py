@@ -59,8 +59,8 @@ from kilocam.api.web import page_directory
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.onvif.controls import CameraControls
 from kilocam.core.metrics import Metrics
-from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.events import Event
+from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.fleet import (
     AddressCipher,
     SiteCameras,

@@ -39,8 +39,8 @@ from kilocam.core.background import cancel_tasks
 from kilocam.core.cache import Cache
 from kilocam.core.failures import task_failure
 from kilocam.core.types.geometry import WHOLE_PICTURE, Box
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.events import Event, EventsUnavailable, InvalidEventRequest
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 
 _log = logging.getLogger(__name__)
 _Task = BoxViewTask | ImageEmbeddingTask | ObjectEmbeddingTask | TextEmbeddingTask

@@ -28,18 +28,18 @@ from kilocam.analysis.retry import read_footage
 from kilocam.core import CameraKey
 from kilocam.core.database import TenantDatabase
 from kilocam.core.languages import translatable, translate
-from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.faces import (
+from kilocam.core.units import SECOND_US
+from kilocam.events import Event, EventsUnavailable
+from kilocam.events.backfill.skipped_windows import load_objects
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
+from kilocam.events.kinds.faces import (
     FACE_MODEL,
     MAX_PHOTO_BYTES,
     FaceProblem,
     FaceRefused,
     FaceSample,
 )
-from kilocam.core.units import SECOND_US
-from kilocam.events import Event, EventsUnavailable
-from kilocam.events.backfill.skipped_windows import load_objects
 
 _log = logging.getLogger(__name__)
 _OPTIONS = PoolOptions(workers=1, idle_s=120, task_s=60)

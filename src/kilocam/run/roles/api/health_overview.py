@@ -20,10 +20,10 @@ from kilocam.api.endpoints.health.site_checks import site_check
 from kilocam.api.endpoints.health.system_checks import SystemChecks
 from kilocam.api.endpoints.health.wall import WallEndpoints
 from kilocam.api.endpoints.system.model_catalogue import ModelSource
+from kilocam.cameras.types.analysis_effort import EffortReports
 from kilocam.core import Clock, SystemClock
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.shard_health import shard_problem
-from kilocam.core.types.analysis_effort import EffortReports
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.events.retention.store_reports import StoreReport
 from kilocam.events.store.active_cameras import load_active_cameras

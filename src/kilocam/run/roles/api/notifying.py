@@ -33,17 +33,16 @@ from kilocam.api.problems import ProblemTranslator
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core.background import share_calls
 from kilocam.core.database.exclusive_work import ExclusiveLock
-from kilocam.core.types.analysis_results import SOUND
-from kilocam.core.types.faces import FACE_MODEL
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.known_names import KnownNames
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.core.types.object_classes import SOUND
 from kilocam.events import (
     BackfillRequestStore,
     CameraFaultStore,
     Event,
     RuleHitStore,
 )
+from kilocam.events.kinds.faces import FACE_MODEL
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, PathStore
 from kilocam.fleet import (
     AddressCipher,
@@ -51,6 +50,7 @@ from kilocam.fleet import (
     load_camera_rules,
 )
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.names.known_names import KnownNames
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.camera_health import CameraHealthMonitor
 from kilocam.run.roles.api.endpoint_groups import (

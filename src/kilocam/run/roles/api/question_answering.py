@@ -15,7 +15,7 @@ from kilocam.ask.service import MODEL_TIMEOUT_S
 from kilocam.core.llm import LlmError, LlmFailure, TextPrompt, llm_endpoint
 from kilocam.core.network.stream_server import StreamServer
 from kilocam.core.settings import LlmSettings
-from kilocam.core.types.model_states import LANGUAGE_MODEL
+from kilocam.events.kinds.model_states import LANGUAGE_MODEL
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.model_worker import IDLE_S, ModelWorker, call_worker, share_worker
 

@@ -6,11 +6,11 @@ from dataclasses import dataclass, field
 
 from kilocam.api.draining import Drain
 from kilocam.api.endpoints.sites.sites import FootageReceiver
+from kilocam.cameras.types.analysis_effort import EffortReports
+from kilocam.cameras.types.device_reports import DeviceReports
 from kilocam.core import RetryDelay, SystemClock
 from kilocam.core.bus import Bus, PeerGroup
 from kilocam.core.database import TenantDatabase
-from kilocam.core.types.analysis_effort import EffortReports
-from kilocam.core.types.device_reports import DeviceReports
 from kilocam.events.retention.rule_file import RetentionRuleFile
 from kilocam.fleet.access.peers import ApiPeers
 from kilocam.recording.evidence import BucketClips, ClipCopies, ClipFiles, ClipStore, DatabaseClips

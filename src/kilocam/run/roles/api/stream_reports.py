@@ -10,10 +10,10 @@ from kilocam.analysis.streams.alignment import StreamAlignment
 from kilocam.analysis.streams.comparison import StreamComparison, StreamFormat, compare_streams
 from kilocam.core import CameraKey
 from kilocam.core.cache import Cache
-from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.core.units import SECOND_US
 from kilocam.events.visibility.stream_choice import StreamFigures, StreamReport
 from kilocam.recording.log import Archive, PieceRef
+from kilocam.recording.types.sub_streams import sub_stream_key
 
 _RATE_US = 600_000_000
 _FPS_US = 8_000_000

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from kilocam.analysis.enrichments.vision_language.types import CaptionTask, VisionTask
 from kilocam.analysis.models.manifest import is_installed
-from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.run.roles.api.model_worker import IDLE_S, ModelWorker, installed_reference
 
 

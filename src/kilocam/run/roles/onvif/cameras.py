@@ -22,11 +22,11 @@ from kilocam.cameras.onvif.channel_filter import ChannelFilter
 from kilocam.cameras.onvif.detection_joiner import DetectionJoiner
 from kilocam.cameras.onvif.profiles import read_profiles
 from kilocam.cameras.onvif.subscription import PullPoint, SubscriptionBackoff
+from kilocam.cameras.types.card_fills import CardReport
+from kilocam.cameras.types.device_reports import DeviceReport
 from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay
 from kilocam.core.bus import Bus
 from kilocam.core.failures import LastingFailure
-from kilocam.core.types.card_fills import CardReport
-from kilocam.core.types.device_reports import DeviceReport
 from kilocam.run.installation.assignment_file import AssignedCamera, share_places
 from kilocam.run.installation.device_report_exchange import DeviceReportSender
 from kilocam.run.installation.installation import Installation

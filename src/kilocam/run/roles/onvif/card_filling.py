@@ -13,15 +13,15 @@ from kilocam.cameras.ingest import CertificatePins
 from kilocam.cameras.onvif.card.gap_filler import GapFiller, SharedFilling
 from kilocam.cameras.onvif.card.replay import ReplayOptions
 from kilocam.cameras.onvif.card.transfer import FootageLog
+from kilocam.cameras.types.card_fills import CardLedger, CardReport, FillState
 from kilocam.core import CameraKey, GopRef, GopRefs
 from kilocam.core.bus import BusError
-from kilocam.core.types.card_fills import CardLedger, CardReport, FillState
-from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.core.units import HOUR_US
 from kilocam.events.retention.rule_file import RetentionRuleFile
 from kilocam.recording.log import Archive, DiskIdentities
 from kilocam.recording.log.gop_tracker import GopTracker
 from kilocam.recording.log.late_writer import delete_unfinished_files
+from kilocam.recording.types.late_footage import LATE_EPOCH
 from kilocam.run.installation.archives import open_archive
 from kilocam.run.installation.assignment_file import AssignedCamera
 from kilocam.run.installation.card_ledgers import fills_gaps, ledger_file, load_ledger, save_ledger

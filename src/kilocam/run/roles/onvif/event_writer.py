@@ -11,8 +11,8 @@ from pydantic import TypeAdapter, ValidationError
 
 from kilocam.core import KilocamError, RetryDelay
 from kilocam.core.files import write_atomic
-from kilocam.core.types.analysis_results import ResultRejected
-from kilocam.core.types.reported_events import ReportedEvent
+from kilocam.events.kinds.analysis_results import ResultRejected
+from kilocam.events.kinds.reported_events import ReportedEvent
 
 MAX_WAITING_COUNT = 50_000
 """Beyond this, new events are dropped and counted."""

@@ -6,7 +6,7 @@ from typing import NamedTuple
 from kilocam.cameras.ingest import CameraState, CameraStatus, ConnectionManager
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import CameraKey
-from kilocam.core.types.sub_streams import camera_of, is_sub_stream
+from kilocam.recording.types.sub_streams import camera_of, is_sub_stream
 from kilocam.run.installation.assignment_file import AssignedCamera, share_places
 
 

@@ -21,7 +21,6 @@ from kilocam.core.child_process import start_process
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.metrics import ReadLabelled
 from kilocam.core.status_file import StatusFile
-from kilocam.core.types.sub_streams import camera_of, is_sub_stream
 from kilocam.events.retention.report_builder import (
     StorageReporter,
     ThinningStatus,
@@ -32,6 +31,7 @@ from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.recording.log import LogWriter, StorageUsage
 from kilocam.recording.log.disk_identity import hidden_footage_problem
 from kilocam.recording.log.erase.checked_files import CheckedFiles
+from kilocam.recording.types.sub_streams import camera_of, is_sub_stream
 from kilocam.run.installation.assignment_file import AssignedCamera
 from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.role_process import RoleProcess

@@ -9,14 +9,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from kilocam.core import CameraKey, GopRef
-from kilocam.core.types.sub_streams import (
+from kilocam.recording.log.gop_tracker import WINDOW_US
+from kilocam.recording.types.sub_streams import (
     ANALYSED_CODECS,
     MAX_KEY_FRAME_DISTANCE_US,
     SUB_STREAM_SUFFIX,
     camera_of,
     to_camera_window,
 )
-from kilocam.recording.log.gop_tracker import WINDOW_US
 
 SILENT_US = 4_000_000
 """A stream is down if its newest window is this much older than that of the other stream."""

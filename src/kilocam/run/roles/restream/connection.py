@@ -9,7 +9,6 @@ from contextlib import suppress
 from typing import Protocol
 
 from kilocam.core import KilocamError
-from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.fleet.access.problem import Problem
 from kilocam.media.rtsp import (
     NEED_DATA,
@@ -21,6 +20,7 @@ from kilocam.media.rtsp import (
     RtspServer,
     ServerTransports,
 )
+from kilocam.recording.types.sub_streams import sub_stream_key
 from kilocam.run.roles.restream.access import RestreamAccess, StreamGrant
 from kilocam.run.roles.restream.addresses import StreamAddress, parse_stream_address
 from kilocam.run.roles.restream.streams import (

@@ -17,7 +17,7 @@ from kilocam.analysis.models.manifest import SOUND_MODEL, load_model, models_dir
 from kilocam.analysis.workers.worker_pool import PoolOptions
 from kilocam.cli.bench.sight.sounds import listen_in_turns, pass_g711
 from kilocam.core import CameraKey
-from kilocam.core.types.sounds import expand_sounds
+from kilocam.events.kinds.sounds import expand_sounds
 
 pytestmark = pytest.mark.needs("yamnet")
 S = 1_000_000

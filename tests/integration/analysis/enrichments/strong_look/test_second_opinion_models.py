@@ -21,7 +21,7 @@ from kilocam.analysis.enrichments.strong_look.engine import StrongLookEngine
 from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.analysis.models.manifest import STRONG_MODEL, load_model
 from kilocam.analysis.picture_reader import StoredPicture
-from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.media.codecs import decode_image
 
 WIDTH, HEIGHT = 640, 360

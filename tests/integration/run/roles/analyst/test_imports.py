@@ -22,13 +22,13 @@ from kilocam.analysis.models.manifest import DETECTOR_MODEL
 from kilocam.cameras.importing.file_pieces import FilePieces
 from kilocam.core import CameraKey, Span, SystemClock
 from kilocam.core.operations import OperationKind, OperationStore, OperationWorker
-from kilocam.core.types.erasures import Erasure
 from kilocam.core.units import DAY_US
 from kilocam.events import EventFilter, EventQueries, create_partitions
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ImportAnalysisOrders
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.retention.erasures import add_erasure
 from kilocam.recording.log.late_writer import IMPORT_FILES, LateFootageWriter
+from kilocam.recording.types.erasures import Erasure
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.run.roles.analyst import imports
 from kilocam.run.roles.analyst.corrections import CorrectionCache

@@ -12,7 +12,6 @@ from kilocam.analysis.backfill.service import BackfillOptions
 from kilocam.core import CameraKey, Span, Window
 from kilocam.core.bus import StreamPosition
 from kilocam.core.operations import NewOperation, OperationKind, OperationStore, OperationWorker
-from kilocam.core.types.analysis_results import SkippedWindow, SkipReason
 from kilocam.core.units import DAY_US
 from kilocam.events import (
     OBJECT_LABELS,
@@ -21,6 +20,7 @@ from kilocam.events import (
     EventQueries,
     WindowWriter,
 )
+from kilocam.events.kinds.analysis_results import SkippedWindow, SkipReason
 from kilocam.events.reports.timeline.event_timeline import EventTimeline
 from kilocam.events.store import window_pictures
 from kilocam.events.store.partition_maintenance import PartitionMaintenance

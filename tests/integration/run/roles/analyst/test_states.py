@@ -29,15 +29,16 @@ from kilocam.core.bus import StreamPosition
 from kilocam.core.failures import current_failures, task_failure
 from kilocam.core.ids import make_timed_id
 from kilocam.core.operations import NewOperation, OperationKind, OperationStore, OperationWorker
-from kilocam.core.types.analysis_results import Contribution, TimedBox
-from kilocam.core.types.reported_events import FaultVerdict
-from kilocam.core.types.state_boxes import HISTORY_KIND, BoxState, StateExample, StateWords
+from kilocam.core.types.operation_kinds import HISTORY_KIND
 from kilocam.events import (
     CameraFaultStore,
     EventFilter,
     EventQueries,
     WindowWriter,
 )
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
+from kilocam.events.kinds.reported_events import FaultVerdict
+from kilocam.events.kinds.state_boxes import BoxState, StateExample, StateWords
 from kilocam.events.visual_search.states.encrypted_examples import EncryptedStateBoxStore
 from kilocam.events.visual_search.states.period_store import StatePeriodStore
 from kilocam.events.visual_search.states.periods import is_state_change, is_state_history

@@ -13,13 +13,13 @@ from kilocam.alerts.outputs.cursors import OutputCursorStore
 from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge
 from kilocam.api.endpoints.health import wall
 from kilocam.api.endpoints.health.overview import HealthIn
+from kilocam.cameras.types.analysis_effort import Effort, EffortReport, EffortReports, FailingCamera
 from kilocam.core import format_time, now_us, parse_time
 from kilocam.core.ids import subpartitions_of
 from kilocam.core.settings import StreamSettings
-from kilocam.core.types.analysis_effort import Effort, EffortReport, EffortReports, FailingCamera
-from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import CameraFaultStore, CameraWindowCounts
+from kilocam.events.kinds.reported_events import FaultVerdict
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.fleet.access.caller import Caller

@@ -11,7 +11,7 @@ from kilocam.ask.reading.rewording import try_rewording
 from kilocam.core.failures import current_failures
 from kilocam.core.llm import LlmError
 from kilocam.core.llm.rewording import KNOWN_QUESTION, REWORDING
-from kilocam.core.types.model_states import LANGUAGE_MODEL
+from kilocam.events.kinds.model_states import LANGUAGE_MODEL
 from kilocam.run.roles.api.question_answering import LocalLanguageModel
 
 pytestmark = pytest.mark.asyncio

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from kilocam.analysis.enrichments.best_pictures import MIN_SCORE_GAIN, BestPicture, BestPictureQueue
 from kilocam.core import Window
-from kilocam.core.types.analysis_results import Contribution, TimedBox
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 
 MOST = 3
 WINDOW = Window(tenant="default", camera="gate", start_us=0, end_us=2)

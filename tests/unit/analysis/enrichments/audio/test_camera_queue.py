@@ -5,7 +5,7 @@ from kilocam.analysis.enrichments.audio.camera_queue import (
 )
 from kilocam.analysis.enrichments.audio.service import SOUND_OPTIONS
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import AudioProgress
+from kilocam.events.kinds.analysis_results import AudioProgress
 
 S = 1_000_000
 GATE, YARD = CameraKey("default", "gate"), CameraKey("default", "yard")

@@ -24,7 +24,7 @@ from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.analysis.types import AUDIO_CODECS, has_supported_audio
 from kilocam.core import CameraKey, CameraSession, SystemClock, Window, now_us
-from kilocam.core.types.analysis_results import AudioProgress, Contribution, ResultRejected
+from kilocam.events.kinds.analysis_results import AudioProgress, Contribution, ResultRejected
 
 S = 1_000_000
 GATE = CameraKey("default", "gate")

@@ -26,8 +26,8 @@ from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.manifest import SOUND_MODEL, Model, ModelManifest
 from kilocam.cli.bench.sight.sounds import listen_in_turns, pass_g711
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import SOUND
-from kilocam.core.types.sounds import SOUNDS
+from kilocam.core.types.object_classes import SOUND
+from kilocam.events.kinds.sounds import SOUNDS
 
 T0 = 1_700_000_000_000_000
 S = 1_000_000

@@ -6,7 +6,7 @@ from dataclasses import replace
 from kilocam.analysis.enrichments.captions.event_queue import CaptionQueue, CaptionQueueOptions
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey, Window
-from kilocam.core.types.analysis_results import Contribution, TimedBox
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 
 S = 1_000_000
 GATE, YARD = CameraKey("default", "gate"), CameraKey("default", "yard")

@@ -26,7 +26,7 @@ from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey, Window
 from kilocam.core.llm import LlmError, LlmFailure, PictureQuestion
-from kilocam.core.types.analysis_results import (
+from kilocam.events.kinds.analysis_results import (
     CaptionReservation,
     Contribution,
     ResultRejected,

@@ -17,7 +17,7 @@ from kilocam.analysis.errors import FootageError, ModelError, WorkerError
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, SystemClock, Window
-from kilocam.core.types.analysis_results import (
+from kilocam.events.kinds.analysis_results import (
     Contribution,
     EmbeddingOutcome,
     ObjectEmbedding,

@@ -20,7 +20,7 @@ from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.analysis.errors import FootageError, ModelError
 from kilocam.core.background import in_background
 from kilocam.core.failures import current_failures
-from kilocam.core.types.stored_analysis import StoredAnalysis, StoredEvent
+from kilocam.events.kinds.stored_analysis import StoredAnalysis, StoredEvent
 
 S = 1_000_000
 ANNA, BEN = FaceVerdict("known", "anna"), FaceVerdict("known", "ben")

@@ -22,8 +22,8 @@ from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey, SystemClock, Window, now_us
 from kilocam.core.background import in_background
-from kilocam.core.types.analysis_results import Contribution, ResultRejected
 from kilocam.core.types.geometry import WHOLE_PICTURE
+from kilocam.events.kinds.analysis_results import Contribution, ResultRejected
 
 S = 1_000_000
 GATE, YARD = CameraKey("default", "gate"), CameraKey("default", "yard")

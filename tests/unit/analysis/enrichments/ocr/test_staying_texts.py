@@ -19,8 +19,8 @@ from kilocam.analysis.enrichments.ocr.types import OcrOutcome, TextLine
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.pictures import box_slices
 from kilocam.core import CameraKey, Window
-from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.geometry import WHOLE_PICTURE, Box, intersection
+from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 
 S = 1_000_000
 T0 = 1_790_000_000

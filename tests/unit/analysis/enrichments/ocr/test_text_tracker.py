@@ -2,7 +2,7 @@ from kilocam.analysis.enrichments.ocr.request_queue import OcrOptions
 from kilocam.analysis.enrichments.ocr.text_tracker import MAX_AGE_US, TextTracker
 from kilocam.analysis.enrichments.ocr.types import TextLine
 from kilocam.core import CameraKey
-from kilocam.core.types.analysis_results import Contribution
+from kilocam.events.kinds.analysis_results import Contribution
 
 GATE = CameraKey("default", "gate")
 S = 1_000_000

@@ -13,8 +13,8 @@ from kilocam.analysis.enrichments.plates.types import PlateReading
 from kilocam.analysis.enrichments.plates.vote import PlateVote
 from kilocam.analysis.models.manifest import OCR_MODEL, load_model, models_directory
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
-from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.plates import plate_key
+from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.media.codecs import decode_image
 
 BLUE, WHITE, YELLOW, BLACK = (40, 70, 160), (235, 235, 235), (240, 200, 30), (15, 15, 15)

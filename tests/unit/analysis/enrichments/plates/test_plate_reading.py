@@ -21,8 +21,8 @@ from kilocam.analysis.enrichments.plates.vote import MAX_MISSES, PlateVote
 from kilocam.analysis.models.manifest import OCR_MODEL, load_model, models_directory
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.core import CameraKey, SystemClock
-from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.plates import plate_key
+from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.media.codecs import decode_image
 
 VEHICLE = (0.1, 0.1, 0.8, 0.8)

@@ -6,7 +6,7 @@ import pytest
 from kilocam.analysis.enrichments.lasting_changes.detector import LastingChangeDetector
 from kilocam.analysis.enrichments.states.box_watch import BoxWatch
 from kilocam.core import CameraKey
-from kilocam.core.types.state_boxes import StateBox
+from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.visual_search.states.classifier import StateVerdict
 
 S = 1_000_000

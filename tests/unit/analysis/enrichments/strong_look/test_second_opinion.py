@@ -22,9 +22,9 @@ from kilocam.analysis.enrichments.strong_look.service import StrongLookService
 from kilocam.analysis.enrichments.strong_look.unknown_queue import PAUSES_US, UnknownQueue
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Detection, SystemClock, Window
-from kilocam.core.types.analysis_results import Contribution, EmbeddingOutcome, TimedBox
-from kilocam.core.types.corrections import IgnoredArea
 from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.events.kinds.analysis_results import Contribution, EmbeddingOutcome, TimedBox
+from kilocam.events.kinds.corrections import IgnoredArea
 
 S = 1_000_000
 KEY = CameraKey("default", "gate")

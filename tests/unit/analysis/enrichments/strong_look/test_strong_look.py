@@ -20,7 +20,7 @@ from kilocam.analysis.enrichments.strong_look.camera_queue import StrongLookQueu
 from kilocam.analysis.enrichments.strong_look.engine import StrongLookOutcome, StrongLookTask
 from kilocam.analysis.enrichments.strong_look.service import StrongLookService
 from kilocam.core import Detection, SystemClock, Window
-from kilocam.core.types.analysis_results import Contribution
+from kilocam.events.kinds.analysis_results import Contribution
 
 S = 1_000_000
 DAY, NIGHT = (np.full((32, 32, 3), rgb, np.uint8) for rgb in ((90, 160, 90), (30, 20, 10)))

@@ -12,7 +12,7 @@ from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ActivityBaseline
 from kilocam.core import CameraKey, GopRef
 from kilocam.core.bus import StreamPosition
-from kilocam.core.types.sub_streams import sub_stream_key, to_camera_window
+from kilocam.recording.types.sub_streams import sub_stream_key, to_camera_window
 from kilocam.run.roles.recorder.window_selector import WindowSelector
 
 GATE = CameraKey("default", "gate")

@@ -11,8 +11,6 @@ UNKNOWN_STATE = "unknown"
 STALE_US = 3 * MINUTE_US
 """A state that analysis has not confirmed for so long is unknown."""
 MIN_TAUGHT_STATES = 2
-HISTORY_KIND = "state_history"
-"""The kind of the operation that works out the past states of a box."""
 
 # Why a state is unknown.
 NOT_TAUGHT, NOT_ANALYSED, NO_MODEL = "not_taught", "not_analysed", "no_model"

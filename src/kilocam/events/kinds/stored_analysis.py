@@ -4,10 +4,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 from kilocam.core.ids import CameraKey
-from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.footage import Window
 from kilocam.core.types.geometry import Box
 from kilocam.core.units import HOUR_US
+from kilocam.events.kinds.analysis_results import Contribution
 
 MAX_AGE_US = HOUR_US
 """The work for older footage is not made up."""

@@ -1,6 +1,6 @@
 import dataclasses
 
-from kilocam.core.types.analysis_results import Contribution, StageCount, TimedBox
+from kilocam.events.kinds.analysis_results import Contribution, StageCount, TimedBox
 
 
 def _at(second: int, score: float) -> TimedBox:

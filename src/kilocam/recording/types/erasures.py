@@ -1,19 +1,42 @@
-"""The erasures of all tenants, as a file on each machine: it is read without the database.
+"""Erasures: times of cameras of which nothing may be stored, now or later.
 
-The list only grows. So neither a shard that is away nor a restored backup undoes an erasure.
+Each machine has those of all tenants in a file, which is read without the database. The list only
+grows. So neither a shard that is away nor a restored backup undoes an erasure.
 """
 
 import fcntl
 import json
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Sequence
-from dataclasses import asdict
+from dataclasses import asdict, dataclass
 from operator import attrgetter
 from pathlib import Path
 
-from kilocam.core import CameraKey, Span, merge_spans
+from kilocam.core import CameraKey, Gap, GapCause, Span, merge_spans
 from kilocam.core.files import write_atomic
-from kilocam.core.types.erasures import Erasure
+from kilocam.recording.types.sub_streams import sub_stream_key
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Erasure:
+    """The time [start_us, end_us) of a camera and its sub stream; `id` is that of the operation."""
+
+    id: str
+    tenant: str
+    camera: str
+    start_us: int
+    end_us: int
+
+    @property
+    def streams(self) -> tuple[CameraKey, CameraKey]:
+        """The names of the camera and of its sub stream in the log."""
+        key = CameraKey(self.tenant, self.camera)
+        return key, sub_stream_key(key)
+
+
+def erased_gap(start_us: int, end_us: int) -> Gap:
+    """The gap of an erased time."""
+    return Gap(start_us=start_us, end_us=end_us, cause=GapCause.ERASED)
 
 
 class ErasedTimes:

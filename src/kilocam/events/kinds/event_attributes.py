@@ -12,8 +12,6 @@ from kilocam.core.types.geometry import Box
 
 STATE: Final = "state"
 """The class of an event that lasts while a taught box is in one state."""
-PACKAGE: Final = "package"
-"""The class of parcels, as cameras name it."""
 DELIVERED: Final = "delivered"
 TAKEN: Final = "taken"
 FACE_KNOWN: Final = "known"

@@ -12,13 +12,10 @@ from enum import Enum, StrEnum, auto
 from kilocam.core.errors import KilocamError
 from kilocam.core.ids import CameraKey
 from kilocam.core.light_values import light_value
-from kilocam.core.types.analysed_pictures import AnalysedPicture
-from kilocam.core.types.event_attributes import EventAttributes
 from kilocam.core.types.footage import StreamPosition, Window
 from kilocam.core.types.geometry import Box
-
-TEXT, SPEECH, SOUND = "text", "speech", "sound"
-"""Labels of events that are not objects."""
+from kilocam.events.kinds.analysed_pictures import AnalysedPicture
+from kilocam.events.kinds.event_attributes import EventAttributes
 
 
 class ResultDeferred(KilocamError):

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from kilocam.core.types.known_names import KnownNames, KnownPeople, name_key
+from kilocam.fleet.names.known_names import KnownNames, KnownPeople, name_key
 
 NAMES = {
     "a": "Anna Müller", "b": "Anna-Lena de la Cruz", "c": "Søren O\u2019Neil", "d": "李明",

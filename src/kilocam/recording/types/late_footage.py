@@ -11,11 +11,6 @@ IMPORT_EPOCH = LATE_EPOCH - 1
 """The epoch of footage from files. It is the lowest, so it never replaces what a camera sent."""
 IMPORT_RECORDER = "import"
 """The recorder in the names of its log files. Their age counts from their creation."""
-IMPORT_KIND = "import_footage"
-"""The kind of the operation."""
-SHIFT_KIND = "shift_imported_footage"
-DEVICE_TAG = "device"
-"""Among the tags of a file, if its maker may have written local time into the field for UTC."""
 
 
 def available_since_us(ref: GopRef) -> int:

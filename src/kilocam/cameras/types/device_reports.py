@@ -4,9 +4,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import Enum, auto
 
+from kilocam.cameras.types.card_fills import CardReport
 from kilocam.core.clock import Clock
 from kilocam.core.ids import CameraKey
-from kilocam.core.types.card_fills import CardReport
 
 REPORT_EVERY_S = 4.0
 MAX_AGE_US = 10_000_000

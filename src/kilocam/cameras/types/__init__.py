@@ -1,0 +1,1 @@
+"""What processes report about cameras: devices, SD cards, and the effort of their analysis."""

@@ -1,0 +1,1 @@
+"""Values about footage that need no log: sub streams, late footage, erasures, patterns."""
