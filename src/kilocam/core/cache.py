@@ -4,10 +4,12 @@ That one stores every result of one function, for ever. Here the caller decides 
 values may have a size and a lifetime.
 """
 
+import asyncio
 import threading
 from collections import OrderedDict
-from collections.abc import Callable, Hashable
+from collections.abc import Awaitable, Callable, Hashable
 from typing import Generic, TypeVar
+from weakref import WeakValueDictionary
 
 from kilocam.core.clock import Clock, SystemClock
 
@@ -94,3 +96,21 @@ class Cache(Generic[_Key, _Value]):
     def _remove(self, key: _Key) -> None:
         if (entry := self._entries.pop(key, None)) is not None:
             self._size -= entry[1]
+
+
+class SharedResults(Generic[_Value]):
+    """Of simultaneous callers with one key, one computes and the others wait for its result."""
+
+    def __init__(self, max_count: int, clock: Clock | None = None) -> None:
+        self._results = Cache[Hashable, _Value](max_count, clock)
+        self._locks = WeakValueDictionary[Hashable, asyncio.Lock]()
+
+    async def get(
+        self, key: Hashable, lifetime_us: int, make: Callable[[], Awaitable[_Value]]
+    ) -> _Value:
+        """The stored result, or a new one. Errors are not stored."""
+        async with self._locks.setdefault(key, asyncio.Lock()):
+            found = self._results.get(key)
+            if found is None:
+                found = self._results.put(key, await make(), lifetime_us=lifetime_us)
+            return found

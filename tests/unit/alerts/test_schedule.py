@@ -14,7 +14,7 @@ from kilocam.alerts.watch_cache import known_fields
 from kilocam.core import ConfigError, Span, parse_time
 from kilocam.core.schedules.sun import locate_zone, sun_times_s
 from kilocam.fleet import InvalidField
-from kilocam.sites.regions.condition_plans import RegionView, Vocabulary, make_plan
+from kilocam.sites.regions.alerts.condition_plans import RegionView, Vocabulary, make_plan
 
 BERLIN = ZoneInfo("Europe/Berlin")
 DARK = {"ranges": [{"start": "sunset", "end": "sunrise"}]}

@@ -29,7 +29,7 @@ from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.alerts import AlertReader, resume_number
+from kilocam.sites.regions.alerts.alert_reader import AlertReader, resume_number
 
 _BATCH = 100
 _MAX_UNREAD = 500

@@ -1,12 +1,17 @@
 """The state of a camera, as recorders and health checks report it to other processes."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Protocol
 
+from kilocam.core.ids import CameraKey
 from kilocam.core.units import SECOND_US
 
 OFFLINE_AFTER_US = 30 * SECOND_US
 """A camera without video for so long is offline. A reconnect or a restart takes less."""
 
+UNREPORTED = "no recorder has reported it yet"
+"""Reason for the state `unknown`."""
 IMPORTED_STATE = "imported"
 """Of a camera without an address."""
 IMPORTED_REASON = "it has no address, only imported footage"
@@ -48,6 +53,18 @@ class ReportedCameraStatus:
     sub_problem: str = ""
     cause: str = ""
     """Why it is not recorded, as a `GapCause`. Sites and older recorders do not tell."""
+
+
+class CameraStatusSource(Protocol):
+    """The recorders' last reports; a camera may have none."""
+
+    async def figures(self) -> Mapping[CameraKey, ReportedCameraStatus]:
+        """The last status of each camera."""
+        ...
+
+    async def graph(self, key: CameraKey) -> str:
+        """The GStreamer pipeline of a camera in DOT format; empty if none runs."""
+        ...
 
 
 def offline_reason(state: str | None) -> str:

@@ -1,7 +1,7 @@
 """Lookup of cameras and their masks, which also works without the database."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import tzinfo
@@ -13,7 +13,7 @@ from kilocam.core.names import NamedCamera
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Box, overlaps
 from kilocam.core.types.plates import KnownPlates
-from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
+from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, CameraStatusSource
 from kilocam.events import (
     AccessFilter,
     EditingFilter,
@@ -56,14 +56,6 @@ class _EventResult(Protocol):
     def event(self) -> Event: ...
 
 
-class RecordedCameraSource(Protocol):
-    """Cameras that recorders report."""
-
-    async def figures(self) -> Mapping[CameraKey, ReportedCameraStatus]:
-        """The status of each camera."""
-        ...
-
-
 class CameraLookup:
     """Looks in the recorders' reports first, then in the log, and only then in the database.
 
@@ -80,7 +72,7 @@ class CameraLookup:
 
     def __init__(
         self,
-        recorded: RecordedCameraSource,
+        recorded: CameraStatusSource,
         stored: Callable[[], Collection[CameraKey]],
         fleet: Fleet,
         seen: Callable[[str, Collection[str]], Awaitable[Collection[str]]] | None = None,

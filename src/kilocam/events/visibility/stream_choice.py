@@ -4,7 +4,6 @@ Masks are drawn on the main stream. A sub stream may show another part of the sc
 whom masks apply never get it.
 """
 
-from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Annotated, Literal, Protocol
 
@@ -13,6 +12,7 @@ from pydantic import Field
 from kilocam.core import CameraKey, Span, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.reported_status import CameraStatusSource
 from kilocam.fleet.access.problem import Problem
 from kilocam.recording.playback import Playback, ViewOptions
 from kilocam.recording.types.sub_streams import StreamFit, sub_stream_key
@@ -70,28 +70,6 @@ class StreamReportSource(Protocol):
         ...
 
 
-class SubStreamState(Protocol):
-    """What a recorder reports of a camera's sub stream."""
-
-    @property
-    def sub_state(self) -> str:
-        """The state of its connection; empty if the camera has one stream."""
-        ...
-
-    @property
-    def sub_problem(self) -> str:
-        """Why it is not analysed."""
-        ...
-
-
-class StreamStatusSource(Protocol):
-    """The recorders' last reports."""
-
-    async def figures(self) -> Mapping[CameraKey, SubStreamState]:
-        """The last status of each camera."""
-        ...
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StreamRequest:
     """What a caller wants to see of a camera."""
@@ -109,7 +87,7 @@ class StreamRequest:
 class StreamChooser:
     """Finds the name in the log, and the view, for a request."""
 
-    statuses: StreamStatusSource
+    statuses: CameraStatusSource
     playback: Playback
     reports: StreamReportSource
 

@@ -9,8 +9,7 @@ import pytest
 from testlib.clock import FakeClock
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import GATE, YARD, S, ok, refused_field
-from tests.integration.alerts.notifications.test_service import inbox, put_rule
-from tests.integration.run.roles.api.test_health_overview import (
+from tests.integration.alerts.health.test_health_overview import (
     DEAD,
     FRONT,
     RECORDING,
@@ -18,6 +17,7 @@ from tests.integration.run.roles.api.test_health_overview import (
     report,
     start_server,
 )
+from tests.integration.alerts.notifications.test_service import inbox, put_rule
 
 from kilocam.alerts.notifications.message import compose_message
 from kilocam.alerts.notifications.problems.findings import (

@@ -18,7 +18,7 @@ from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
 from kilocam.events import BackfillRequestStore, SiteEvent, SiteEventStore
 from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.visual_search.picture_checks.service import PictureCheckService
-from kilocam.sites.regions.absence_evidence import RegionEvidence
+from kilocam.sites.regions.alerts.absence_evidence import RegionEvidence
 
 pytestmark = pytest.mark.asyncio
 _LATE_S = 400

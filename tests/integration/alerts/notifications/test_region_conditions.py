@@ -11,7 +11,7 @@ from tests.integration.alerts.notifications.test_service import inbox, put_rule
 from tests.integration.api.test_plates import drive_by
 
 from kilocam.core.failures import current_failures
-from kilocam.sites.regions import sent_conditions
+from kilocam.sites.regions.alerts import sent_conditions
 
 __all__ = ["linked"]
 pytestmark = pytest.mark.asyncio

@@ -10,10 +10,10 @@ import pytest_asyncio
 from tests.fakes.linked_sites import linked_sites
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import GATE, T0, YARD, S, ok
+from tests.integration.alerts.health.test_camera_health import RECORDING
 from tests.integration.alerts.notifications.test_alerts_in_words import confirm, see, soon, until
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
 from tests.integration.api.test_plates import drive_by
-from tests.integration.run.roles.api.test_camera_health import RECORDING
 
 from kilocam.alerts.released_searches import ReleasedSearch, from_released
 from kilocam.api.routes.alert_stream import AlertStreamRoute
@@ -22,8 +22,8 @@ from kilocam.events import CameraFaultStore, InvalidEventRequest
 from kilocam.events.kinds.reported_events import FaultVerdict
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.accounts import user_id
-from kilocam.sites.regions.notification_feed import _RegionCursor
-from kilocam.sites.regions.search_copies import drop_copies
+from kilocam.sites.regions.alerts.notification_feed import _RegionCursor
+from kilocam.sites.regions.alerts.search_copies import drop_copies
 
 pytestmark = pytest.mark.asyncio
 WHOLE = [[0, 0], [1, 0], [1, 1], [0, 1]]

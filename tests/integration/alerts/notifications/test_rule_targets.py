@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 from testlib.clock import FakeClock
 from tests.fakes.whole_api import GATE, T0, S, ok, refused_field
+from tests.integration.alerts.health.test_health_overview import DEAD, report, start_server
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
-from tests.integration.run.roles.api.test_health_overview import DEAD, report, start_server
 
 from kilocam.core import now_us, parse_time
 from kilocam.fleet.accounts import user_id

@@ -30,7 +30,7 @@ from kilocam.fleet import DisplayName, InvalidFleetRequest, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.rules import CameraRuleStore
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.sent_conditions import RegionConditions
+from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
 from kilocam.sites.regions.zones import AllZones, check_zones_known
 
 

@@ -6,7 +6,6 @@ from kilocam.alerts.condition import Condition
 from kilocam.alerts.notifications import NotificationService
 from kilocam.alerts.notifications.rule_targets import RuleTargets
 from kilocam.alerts.recognised_targets import RecognisedTargets, may_see_names
-from kilocam.api.endpoints.alerts.camera_abilities import AllAbilities
 from kilocam.api.endpoints.events.events import check_labels
 from kilocam.core.types.api_model import Nothing
 from kilocam.events.kinds.model_states import VISION_MODEL
@@ -16,6 +15,7 @@ from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.plates.lists import PlateList
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
 from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.camera_abilities import AllAbilities
 from kilocam.sites.regions.zones import AllZones, check_zones_known
 
 _NOTHING = Condition()

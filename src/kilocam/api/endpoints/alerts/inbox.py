@@ -17,7 +17,7 @@ from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import InvalidField, Role, hash_secret
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.sites.regions.notified_events import NotifiedEvents
+from kilocam.sites.regions.alerts.notified_events import NotifiedEvents
 
 _MAX_DEVICES = 20
 

@@ -35,9 +35,9 @@ from kilocam.fleet import InvalidField, Principal, Role, missing_document
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.condition_plans import RegionPlan
-from kilocam.sites.regions.rule_previews import RulePreviews
-from kilocam.sites.regions.sent_conditions import RegionConditions
+from kilocam.sites.regions.alerts.condition_plans import RegionPlan
+from kilocam.sites.regions.alerts.rule_previews import RulePreviews
+from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
 
 
 def _check_language(code: str) -> str:

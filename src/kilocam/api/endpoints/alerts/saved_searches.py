@@ -27,8 +27,8 @@ from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.alerts import AlertReader, resume_number
-from kilocam.sites.regions.sent_conditions import RegionConditions
+from kilocam.sites.regions.alerts.alert_reader import AlertReader, resume_number
+from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
 
 _MAX_ALERTS = 500
 Name = Annotated[str, Field(min_length=1, max_length=100)]

@@ -18,7 +18,6 @@ from kilocam.alerts.types import Alert
 from kilocam.api.catalogue import Endpoint
 from kilocam.api.endpoints.alerts.notification_rules import PreviewNotificationRule, RulePreviewOut
 from kilocam.api.endpoints.ask.reads import AnswerSources, LocalReads
-from kilocam.api.endpoints.cameras.cameras import UNREPORTED
 from kilocam.api.endpoints.search.similarity import RouteOf, SimilarTo
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.problems import ProblemTranslator
@@ -40,7 +39,7 @@ from kilocam.core import KilocamError, Span, format_time
 from kilocam.core.names import NamedCamera
 from kilocam.core.tracing import child_span
 from kilocam.core.types.plates import KnownPlates
-from kilocam.core.types.reported_status import IMPORTED_STATE, ReportedCameraStatus
+from kilocam.core.types.reported_status import IMPORTED_STATE, UNREPORTED, ReportedCameraStatus
 from kilocam.events import (
     Event,
     EventFilter,

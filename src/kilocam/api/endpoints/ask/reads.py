@@ -8,11 +8,11 @@ from kilocam.alerts.abilities import CameraAbility
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert
 from kilocam.alerts.visibility import visible_alerts
-from kilocam.api.endpoints.cameras.cameras import CameraStatusSource
 from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
 from kilocam.core import CameraKey, GapCause, now_us
+from kilocam.core.types.reported_status import CameraStatusSource
 from kilocam.events import (
     BackfillRequestStore,
     Event,

@@ -1,9 +1,9 @@
 """Endpoints on cameras, with their state."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Annotated, Protocol
+from typing import Annotated
 
 from pydantic import AfterValidator, Field
 
@@ -15,7 +15,13 @@ from kilocam.core import CameraKey, format_duration, format_time
 from kilocam.core.settings import MAX_WEIGHT, MIN_WEIGHT
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.camera_options import CameraOptions, Transport
-from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
+from kilocam.core.types.reported_status import (
+    IMPORTED_REASON,
+    IMPORTED_STATE,
+    UNREPORTED,
+    CameraStatusSource,
+    ReportedCameraStatus,
+)
 from kilocam.events import explain_unknown_class
 from kilocam.events.imported_ranges import ImportedExtent
 from kilocam.events.visibility.mask_access import redact_urls_for, sees_unmasked
@@ -67,18 +73,6 @@ SetupSite = Annotated[
     Field(max_length=63, description="Do it at this site, whose `edge.allow` must be `admin`."),
 ]
 Limit = Annotated[int, Field(ge=1, le=500, description="Largest number of items.")]
-
-
-class CameraStatusSource(Protocol):
-    """The recorders' last reports; a camera may have none."""
-
-    async def figures(self) -> Mapping[CameraKey, ReportedCameraStatus]:
-        """The last status of each camera."""
-        ...
-
-    async def graph(self, key: CameraKey) -> str:
-        """The GStreamer pipeline of a camera in DOT format; empty if none runs."""
-        ...
 
 
 class CameraFaultOut(ApiModel):
@@ -283,8 +277,6 @@ class RestoreCamera(OneCamera):
 
 _DETAILS = frozenset({"name", "groups", "labels", "classes"})
 _NO_DETAILS = CameraDetails(id="")
-UNREPORTED = "no recorder has reported it yet"
-"""Reason for the state `unknown`."""
 _UNKNOWN = CameraStatusOut(
     state="unknown", since=None, reason=UNREPORTED, bitrate_bps=0, fps=0.0, last_packet_at=None
 )

@@ -6,9 +6,8 @@ from typing import Annotated
 
 from pydantic import Field
 
+from kilocam.alerts.health.camera_checks import LACK_OF_TIME
 from kilocam.alerts.notifications.problems.findings import HealthFinding
-from kilocam.api.endpoints.cameras.cameras import CameraStatusSource
-from kilocam.api.endpoints.health.camera_checks import LACK_OF_TIME
 from kilocam.cameras.types.analysis_effort import (
     Effort,
     EffortCause,
@@ -17,6 +16,7 @@ from kilocam.cameras.types.analysis_effort import (
 )
 from kilocam.core import KilocamError
 from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.reported_status import CameraStatusSource
 from kilocam.fleet.access.caller import Caller
 
 

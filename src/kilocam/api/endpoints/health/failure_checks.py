@@ -8,9 +8,9 @@ from kilocam.alerts.notifications.problems.findings import (
     Audience,
     HealthFinding,
 )
-from kilocam.api.endpoints.health.shared_results import SharedResults
 from kilocam.api.endpoints.system.machines import MachineSource
 from kilocam.core import Clock
+from kilocam.core.cache import SharedResults
 from kilocam.core.failures import FailureReport
 from kilocam.core.units import SECOND_US
 from kilocam.fleet.machines import MachineError

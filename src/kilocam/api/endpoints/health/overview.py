@@ -12,6 +12,8 @@ from typing import Annotated, Literal
 from pydantic import AfterValidator, Field
 
 from kilocam import __version__
+from kilocam.alerts.health.checks import HealthCheck
+from kilocam.alerts.health.problem_starts import ProblemStarts
 from kilocam.alerts.notifications.problems.findings import (
     OFF,
     UNCHECKED,
@@ -22,11 +24,9 @@ from kilocam.alerts.notifications.problems.findings import (
 from kilocam.alerts.notifications.problems.published import PublishedProblems
 from kilocam.api.catalogue import Catalogue, Endpoint
 from kilocam.api.endpoints.health.camera_effort import CameraEffortOut
-from kilocam.api.endpoints.health.checks import HealthCheck
 from kilocam.api.endpoints.health.failure_checks import FailureChecks
-from kilocam.api.endpoints.health.problem_starts import ProblemStarts
-from kilocam.api.endpoints.health.shared_results import SharedResults
 from kilocam.core import Clock, KilocamError, RetryDelay, format_time
+from kilocam.core.cache import SharedResults
 from kilocam.core.languages import ENGLISH, parse_language, use_language
 from kilocam.core.problem_kinds import PROBLEM_KINDS, describe_problem
 from kilocam.core.types.api_model import ApiModel

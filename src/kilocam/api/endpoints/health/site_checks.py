@@ -7,12 +7,12 @@ from typing import Annotated
 
 from pydantic import BaseModel, Field
 
+from kilocam.alerts.health.checks import HealthCheck
 from kilocam.alerts.notifications.problems.findings import (
     OFF,
     Audience,
     HealthFinding,
 )
-from kilocam.api.endpoints.health.checks import HealthCheck
 from kilocam.api.endpoints.health.overview import HealthIn, HealthOut
 from kilocam.core import KilocamError
 from kilocam.core.types.api_model import Nothing

@@ -9,6 +9,7 @@ from functools import partial
 
 import psutil
 
+from kilocam.alerts.health.checks import STARTING_US, HealthCheck
 from kilocam.alerts.notifications.problems.findings import (
     OFF,
     UNCHECKED,
@@ -16,7 +17,6 @@ from kilocam.alerts.notifications.problems.findings import (
     HealthFinding,
 )
 from kilocam.alerts.outputs import OutputStatus
-from kilocam.api.endpoints.health.checks import STARTING_US, HealthCheck
 from kilocam.api.endpoints.system.machines import MachineSource
 from kilocam.api.endpoints.system.model_catalogue import ModelSource
 from kilocam.api.endpoints.system.models import ModelList

@@ -13,7 +13,6 @@ from typing import Protocol
 from uuid import UUID
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.cameras.cameras import CameraStatusSource
 from kilocam.api.endpoints.sites.site_messages import (
     HourIn,
     PartIn,
@@ -33,7 +32,12 @@ from kilocam.api.endpoints.sites.site_messages import (
 from kilocam.api.endpoints.sites.site_sharing import SiteSharing, SiteTurn, hash_masks
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, format_time, now_us
 from kilocam.core.types.api_model import Nothing
-from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
+from kilocam.core.types.reported_status import (
+    IMPORTED_REASON,
+    IMPORTED_STATE,
+    CameraStatusSource,
+    ReportedCameraStatus,
+)
 from kilocam.core.units import DAY_US
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.events.imported_ranges import ImportedRange

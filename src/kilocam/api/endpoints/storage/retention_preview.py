@@ -9,10 +9,10 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.cameras.cameras import CameraStatusSource
 from kilocam.api.endpoints.storage.retention import ChangeRetention, RetentionEndpoints
 from kilocam.core import SITE_SCHEME, CameraKey, Gap, Span, now_us
 from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.reported_status import CameraStatusSource
 from kilocam.core.types.retention_rule import LostAges, RetentionRule, lost_ages
 from kilocam.core.units import format_size
 from kilocam.events.retention.forecast import ASSUMED_SHARES

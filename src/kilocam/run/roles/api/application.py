@@ -8,6 +8,7 @@ from functools import partial
 
 from kilocam.alerts.check_queue import CheckQueue
 from kilocam.alerts.checker import AlertChecker
+from kilocam.alerts.health.camera_health import CameraHealthMonitor
 from kilocam.alerts.notifications import (
     NotificationService,
 )
@@ -72,7 +73,6 @@ from kilocam.recording.evidence import CaseExporter, ClipFiles, OperationFiles
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.model_manager import ModelManager
 from kilocam.run.roles.api.camera_controls import open_camera_controls
-from kilocam.run.roles.api.camera_health import CameraHealthMonitor
 from kilocam.run.roles.api.endpoint_groups import (
     EndpointGroup,
     camera_endpoints,
@@ -89,7 +89,7 @@ from kilocam.run.roles.api.server import ApiServer, open_clip_files
 from kilocam.run.roles.api.stores import ApiStores, media_url_keys
 from kilocam.run.supervisor.status import read_readiness
 from kilocam.sites.calls.region_choice import narrow_to_region
-from kilocam.sites.regions.notification_feed import RegionFollower
+from kilocam.sites.regions.alerts.notification_feed import RegionFollower
 
 
 @dataclass(frozen=True, slots=True)

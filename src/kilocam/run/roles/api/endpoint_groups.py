@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Protocol, TypeVar
 
 from kilocam.alerts.checker import EventJudge
+from kilocam.alerts.health.camera_health import CameraHealthMonitor
 from kilocam.alerts.notifications import (
     NotificationService,
 )
@@ -17,7 +18,6 @@ from kilocam.api.app import PROBLEMS
 from kilocam.api.endpoints.accounts.sign_in_links import SignInLinkEndpoints
 from kilocam.api.endpoints.accounts.tokens import TokenEndpoints
 from kilocam.api.endpoints.alerts.alerts_in_words import AlertPlanEndpoints
-from kilocam.api.endpoints.alerts.camera_abilities import AllAbilities
 from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
 from kilocam.api.endpoints.alerts.saved_searches import SavedSearchEndpoints
 from kilocam.api.endpoints.ask.ask import AskEndpoints
@@ -78,16 +78,16 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.reports import Report, ReportReader
 from kilocam.run.installation.installation import Installation
-from kilocam.run.roles.api.camera_health import CameraHealthMonitor
 from kilocam.run.roles.api.camera_probe import PlayingProber
 from kilocam.run.roles.api.picture_searches import picture_searches
 from kilocam.run.roles.api.question_answering import question_service
 from kilocam.run.roles.api.server import ApiServer, site_footage_receiver
 from kilocam.run.roles.api.state_boxes import state_box_endpoints
 from kilocam.run.roles.api.stores import ApiStores
+from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
+from kilocam.sites.regions.camera_abilities import AllAbilities
 from kilocam.sites.regions.object_paths import PathLookup
 from kilocam.sites.regions.questions.queries import SharedQueries
-from kilocam.sites.regions.sent_conditions import RegionConditions
 
 _R = TypeVar("_R", bound=Report)
 

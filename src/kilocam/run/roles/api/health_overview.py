@@ -4,16 +4,12 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial
 
-from kilocam.alerts.notifications.problems.findings import (
-    Audience,
-    HealthFinding,
-)
+from kilocam.alerts.health.camera_checks import CameraChecks
+from kilocam.alerts.health.checks import HealthCheck
+from kilocam.alerts.notifications.problems.findings import Audience, HealthFinding
 from kilocam.alerts.outputs import OutputStatus, OutputStatusReader, cursor_name
 from kilocam.alerts.outputs.stored_outputs import StoredOutput
-from kilocam.api.endpoints.cameras.cameras import CameraStatusSource
-from kilocam.api.endpoints.health.camera_checks import CameraChecks
 from kilocam.api.endpoints.health.camera_effort import list_efforts
-from kilocam.api.endpoints.health.checks import HealthCheck
 from kilocam.api.endpoints.health.failure_checks import FailureChecks
 from kilocam.api.endpoints.health.overview import HealthEndpoints
 from kilocam.api.endpoints.health.site_checks import site_check
@@ -24,6 +20,7 @@ from kilocam.cameras.types.analysis_effort import EffortReports
 from kilocam.core import Clock, SystemClock
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.shard_health import shard_problem
+from kilocam.core.types.reported_status import CameraStatusSource
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.events.retention.store_reports import StoreReport
 from kilocam.events.store.active_cameras import load_active_cameras

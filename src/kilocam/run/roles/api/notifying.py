@@ -6,6 +6,7 @@ from functools import partial
 
 from kilocam.alerts.abilities import AbilityReader
 from kilocam.alerts.absence.evidence import CheckPicture, LocalEvidence
+from kilocam.alerts.health.camera_health import CameraHealthMonitor
 from kilocam.alerts.notifications import (
     Inbox,
     NotificationSender,
@@ -52,16 +53,15 @@ from kilocam.fleet import (
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.names.known_names import KnownNames
 from kilocam.run.installation.installation import Installation
-from kilocam.run.roles.api.camera_health import CameraHealthMonitor
 from kilocam.run.roles.api.endpoint_groups import (
     EndpointGroup,
 )
 from kilocam.run.roles.api.stores import ApiStores
-from kilocam.sites.regions.absence_evidence import RegionEvidence
-from kilocam.sites.regions.notification_feed import RegionFollower
-from kilocam.sites.regions.notified_events import NotifiedEvents
+from kilocam.sites.regions.alerts.absence_evidence import RegionEvidence
+from kilocam.sites.regions.alerts.notification_feed import RegionFollower
+from kilocam.sites.regions.alerts.notified_events import NotifiedEvents
+from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
 from kilocam.sites.regions.object_paths import PathLookup
-from kilocam.sites.regions.sent_conditions import RegionConditions
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,7 +16,7 @@ from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import ChangeCursor, Event
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller
-from kilocam.sites.regions.alerts import AlertNumber
+from kilocam.sites.regions.alerts.alert_reader import AlertNumber
 
 BATCH = 500
 

@@ -18,8 +18,8 @@ from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import RegionCall, Regions
-from kilocam.sites.regions.condition_plans import Json, any_list, condition_json
-from kilocam.sites.regions.notification_feed import server_caller
+from kilocam.sites.regions.alerts.condition_plans import Json, any_list, condition_json
+from kilocam.sites.regions.alerts.notification_feed import server_caller
 
 _SILENT_US = 10 * SECOND_US
 """After a failure. So no absence rests on a missing answer, and one wait serves for all rules."""

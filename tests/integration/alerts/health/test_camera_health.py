@@ -8,11 +8,11 @@ import pytest
 from testlib.clock import FakeClock
 from tests.fakes.whole_api import GATE, T0, YARD, S, ok
 
+from kilocam.alerts.health.camera_health import CameraHealthMonitor
 from kilocam.core import CameraKey, format_time
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import CameraFaultStore, ReportedEventStore
 from kilocam.events.kinds.reported_events import EventSource, FaultVerdict, ReportedEvent
-from kilocam.run.roles.api.camera_health import CameraHealthMonitor
 
 pytestmark = pytest.mark.asyncio
 

@@ -5,21 +5,16 @@ from collections.abc import Awaitable, Callable, Collection, Iterator
 from dataclasses import replace
 from functools import partial
 
-from kilocam.alerts.notifications.problems.findings import (
-    OFF,
-    UNCHECKED,
-    Audience,
-    HealthFinding,
-)
-from kilocam.api.endpoints.cameras.cameras import UNREPORTED, CameraStatusSource
-from kilocam.api.endpoints.health.checks import STARTING_US, HealthCheck
-from kilocam.api.endpoints.health.shared_results import SharedResults
+from kilocam.alerts.health.checks import STARTING_US, HealthCheck
+from kilocam.alerts.notifications.problems.findings import OFF, UNCHECKED, Audience, HealthFinding
 from kilocam.cameras.types.analysis_effort import EffortReports
 from kilocam.core import CameraKey, Clock
-from kilocam.core.cache import Cache
+from kilocam.core.cache import Cache, SharedResults
 from kilocam.core.types.footage import NOT_STORED, GapCause
 from kilocam.core.types.reported_status import (
     OFFLINE_AFTER_US,
+    UNREPORTED,
+    CameraStatusSource,
     ReportedCameraStatus,
     offline_reason,
 )

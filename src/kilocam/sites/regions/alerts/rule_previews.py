@@ -12,8 +12,13 @@ from kilocam.events import Event
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.condition_plans import RELEASED_FIELDS, Json, any_list, condition_json
-from kilocam.sites.regions.released_alert_calls import ReleasedRule
+from kilocam.sites.regions.alerts.condition_plans import (
+    RELEASED_FIELDS,
+    Json,
+    any_list,
+    condition_json,
+)
+from kilocam.sites.regions.alerts.released_alert_calls import ReleasedRule
 
 _Rule = TypeVar("_Rule", Json, ReleasedRule)
 

@@ -30,9 +30,9 @@ from kilocam.fleet import Document, Principal, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.alert_news import News, Position
-from kilocam.sites.regions.condition_plans import RULE_PREFIX, RegionPlan
-from kilocam.sites.regions.sent_conditions import RegionConditions
+from kilocam.sites.regions.alerts.alert_news import News, Position
+from kilocam.sites.regions.alerts.condition_plans import RULE_PREFIX, RegionPlan
+from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
 
 _NEWS_S, _FAULTS_S, _REGIONS_S = 1.0, 5.0, 5.0
 _EVENT_ID = re.compile(r"[0-9a-f-]{36}")

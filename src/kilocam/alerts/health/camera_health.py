@@ -12,11 +12,15 @@ from dataclasses import dataclass, field, replace
 from typing import cast
 
 from kilocam.analysis.health.connection_check import ConnectionCheck
-from kilocam.api.endpoints.cameras.cameras import CameraStatusSource
 from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase
-from kilocam.core.types.reported_status import CameraFault, ReportedCameraStatus, offline_reason
+from kilocam.core.types.reported_status import (
+    CameraFault,
+    CameraStatusSource,
+    ReportedCameraStatus,
+    offline_reason,
+)
 from kilocam.events import CameraFaultStore
 from kilocam.events.kinds.reported_events import FaultLabel, FaultVerdict
 from kilocam.fleet.watched_cameras import load_watched_cameras

@@ -1,0 +1,1 @@
+"""Alerts and notifications for the cameras of regions."""
