@@ -1,4 +1,4 @@
-"""Checks of input that all endpoints have: query parameters, characters, and the order of times.
+"""Checks of input that all endpoints have: query parameters and characters.
 
 If a misspelt filter were ignored, the answer would look right and be wrong. Some names that
 released programs and pages add are allowed.
@@ -16,7 +16,7 @@ from pydantic_core import CoreSchema
 from kilocam.api.catalogue import Endpoint
 from kilocam.api.problems import validation_problem
 from kilocam.api.text_limits import MAX_LONG_TEXT_LENGTH, Schema, check_text_lengths
-from kilocam.core import ConfigError, format_time, parse_duration
+from kilocam.core import ConfigError, parse_duration
 from kilocam.fleet import InvalidField
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
@@ -98,17 +98,6 @@ def check_storable_text(values: Mapping[str, object]) -> None:
                     f"{field}: character {found.start() + 1} is U+{ord(found[0]):04X}, which no "
                     "text can hold: leave it out",
                 )
-
-
-def check_time_order(from_us: int | None, to_us: int | None) -> None:
-    """Raise 422 if a range ends before it starts."""
-    if from_us is not None and to_us is not None and to_us <= from_us:
-        raise Problem(
-            422,
-            "invalid",
-            f"'to' is not after 'from': {format_time(to_us)} is not after {format_time(from_us)}; "
-            "swap or correct them",
-        )
 
 
 def parse_duration_field(field: str, text: str) -> int:

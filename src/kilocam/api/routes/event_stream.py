@@ -22,12 +22,7 @@ from starlette.websockets import WebSocket
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.catalogue import REGION_FIELD, NarrowToRegion
-from kilocam.api.endpoints.events.events import (
-    FollowEvents,
-    Restricted,
-    event_filter,
-    permitted_cameras,
-)
+from kilocam.api.endpoints.events.events import FollowEvents, Restricted, event_filter
 from kilocam.api.input_checks import check_storable_text, read_query
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.routes.websocket import (
@@ -50,7 +45,7 @@ from kilocam.events import (
     EventsUnavailable,
 )
 from kilocam.events.public_event import event_out
-from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import FleetUnavailable, Role
 from kilocam.fleet.access.caller import Reach
 from kilocam.sites.calls.region_calls import Regions

@@ -327,3 +327,30 @@ def _shows_blurred_digits(event: Event, hidden: Redactions) -> bool:
     if not any(each in _HIDE_DIGITS for each in hidden):
         return False
     return bool(event.plate) or any(map(str.isdigit, "".join((event.text, *event.tags))))
+
+
+async def permitted_cameras(
+    known: CameraLookup, caller: Caller, cameras: Sequence[str]
+) -> tuple[str, ...]:
+    """The filter for these cameras, or for all of the caller; raises 404 for unknown ones.
+
+    Removed cameras with events are known. Cameras that the caller may not see are not.
+    """
+    hidden = [each for each in cameras if not caller.principal.sees(each)]
+    refuse_unknown_cameras(
+        caller.tenant, hidden or await known.find_unknown(caller.tenant, cameras)
+    )
+    return caller.narrow(cameras)
+
+
+def refuse_unknown_cameras(tenant: str, cameras: Sequence[str]) -> None:
+    """Raise 404 if there are any: an empty answer would say that nothing happened."""
+    if cameras:
+        many = len(cameras) > 1
+        raise Problem(
+            404,
+            "not-found",
+            f"{'cameras' if many else 'camera'} {', '.join(map(repr, cameras))} "
+            f"{'do' if many else 'does'} not exist in tenant {tenant!r}: "
+            "GET /v1/cameras lists those that do",
+        )

@@ -6,7 +6,7 @@ for people. Some types have more members, such as `errors` for input or `gaps` f
 
 from collections.abc import Mapping
 
-from kilocam.core import KilocamError
+from kilocam.core import KilocamError, format_time
 
 _RETRY_S = 5
 """Default for `Retry-After`."""
@@ -44,3 +44,14 @@ class Problem(KilocamError):
 def unauthenticated_problem(detail: str) -> Problem:
     """401 with the challenge that RFC 9110 section 11.6.1 asks for."""
     return Problem(401, "unauthenticated", detail, headers={"WWW-Authenticate": "Bearer"})
+
+
+def check_time_order(from_us: int | None, to_us: int | None) -> None:
+    """Raise 422 if a range ends before it starts."""
+    if from_us is not None and to_us is not None and to_us <= from_us:
+        raise Problem(
+            422,
+            "invalid",
+            f"'to' is not after 'from': {format_time(to_us)} is not after {format_time(from_us)}; "
+            "swap or correct them",
+        )

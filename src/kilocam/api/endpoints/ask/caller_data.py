@@ -19,7 +19,6 @@ from kilocam.api.catalogue import Endpoint
 from kilocam.api.endpoints.alerts.notification_rules import PreviewNotificationRule, RulePreviewOut
 from kilocam.api.endpoints.ask.reads import AnswerSources, LocalReads
 from kilocam.api.endpoints.search.similarity import RouteOf, SimilarTo
-from kilocam.api.input_checks import check_time_order
 from kilocam.api.problems import ProblemTranslator
 from kilocam.ask import (
     PAGE_SIZE,
@@ -67,6 +66,7 @@ from kilocam.events.visual_search.picture_checks.types import (
 )
 from kilocam.fleet import Camera, Role
 from kilocam.fleet.access.caller import Caller, role_allows
+from kilocam.fleet.access.problem import check_time_order
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.rules import CameraZone
 from kilocam.sites.regions.zones import AllZones

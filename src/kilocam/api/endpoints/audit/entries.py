@@ -21,13 +21,13 @@ from kilocam.api.endpoints.audit.wording import (
 )
 from kilocam.api.endpoints.cameras.cameras import Limit
 from kilocam.api.endpoints.footage.footage import Moment
-from kilocam.api.input_checks import check_time_order
 from kilocam.core import format_time
 from kilocam.core.languages import use_language
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import AuditEntry, AuditLog, DocumentStore, Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import check_time_order
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.people.types import KnownPerson
 from kilocam.fleet.types import ListPage

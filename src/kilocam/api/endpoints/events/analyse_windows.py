@@ -6,17 +6,16 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import Catalogue, Endpoint
-from kilocam.api.endpoints.events.events import refuse_unknown_cameras
 from kilocam.api.endpoints.footage.footage import Moment
-from kilocam.api.input_checks import check_time_order
 from kilocam.core import SITE_SCHEME, now_us, url_scheme
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US
+from kilocam.events.visibility.camera_lookup import refuse_unknown_cameras
 from kilocam.fleet import Camera, Fleet, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.long_calls import LongCalls, OperationStatus
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.problem import Problem, check_time_order
 from kilocam.fleet.pagination import read_all_pages
 
 _MAX_DAYS = 31

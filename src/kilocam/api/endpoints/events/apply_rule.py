@@ -6,7 +6,6 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.footage.footage import RangeIn
-from kilocam.api.input_checks import check_time_order
 from kilocam.core import format_time
 from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 from kilocam.core.types.api_model import ApiModel
@@ -15,7 +14,7 @@ from kilocam.events import RuleHitStore
 from kilocam.fleet import Fleet, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.long_calls import LongCalls
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.problem import Problem, check_time_order
 from kilocam.fleet.rules import load_rule_titles
 
 _KIND = "apply_rule"

@@ -5,10 +5,8 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.events.events import refuse_unknown_cameras
 from kilocam.api.endpoints.events.rules import check_classes
 from kilocam.api.endpoints.footage.footage import Moment
-from kilocam.api.input_checks import check_time_order
 from kilocam.api.long_requests import IdempotencyKey
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
@@ -19,10 +17,10 @@ from kilocam.events import (
     BackfillScope,
     labels_of_class,
 )
-from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup, refuse_unknown_cameras
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.problem import Problem, check_time_order
 
 Kind = Annotated[Literal["look_again"], Field(description="Kind of the operation: a back-fill.")]
 

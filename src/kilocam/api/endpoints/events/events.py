@@ -11,7 +11,7 @@ from pydantic import Field
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.name_filters import narrow_to_faces, narrow_to_name
 from kilocam.api.endpoints.footage.footage import Moment
-from kilocam.api.input_checks import REPEATABLE, check_time_order
+from kilocam.api.input_checks import REPEATABLE
 from kilocam.core import KilocamError, format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.plates import PlateFilter, plate_key
@@ -38,10 +38,13 @@ from kilocam.events.public_event import (
     box_out,
     event_out,
 )
-from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import (
+    CameraLookup,
+    permitted_cameras,
+)
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.problem import Problem, check_time_order
 from kilocam.fleet.plates.lists import ANY_LIST, NO_LIST
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.event_feed import MAX_WAIT_S, RegionalFeed
@@ -310,33 +313,6 @@ def _attribute_filter(given: ListEvents) -> AttributeFilter:
         state_boxes=(box,) if box else (),
         states=(state,) if state else (),
     )
-
-
-async def permitted_cameras(
-    known: CameraLookup, caller: Caller, cameras: Sequence[str]
-) -> tuple[str, ...]:
-    """The filter for these cameras, or for all of the caller; raises 404 for unknown ones.
-
-    Removed cameras with events are known. Cameras that the caller may not see are not.
-    """
-    hidden = [each for each in cameras if not caller.principal.sees(each)]
-    refuse_unknown_cameras(
-        caller.tenant, hidden or await known.find_unknown(caller.tenant, cameras)
-    )
-    return caller.narrow(cameras)
-
-
-def refuse_unknown_cameras(tenant: str, cameras: Sequence[str]) -> None:
-    """Raise 404 if there are any: an empty answer would say that nothing happened."""
-    if cameras:
-        many = len(cameras) > 1
-        raise Problem(
-            404,
-            "not-found",
-            f"{'cameras' if many else 'camera'} {', '.join(map(repr, cameras))} "
-            f"{'do' if many else 'does'} not exist in tenant {tenant!r}: "
-            "GET /v1/cameras lists those that do",
-        )
 
 
 async def event_filter(known: CameraLookup, caller: Caller, wanted: Restricted) -> EventFilter:

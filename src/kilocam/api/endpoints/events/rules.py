@@ -9,18 +9,17 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraId
-from kilocam.api.endpoints.events.events import Limit, refuse_unknown_cameras
+from kilocam.api.endpoints.events.events import Limit
 from kilocam.api.endpoints.footage.footage import Moment, RangeIn
-from kilocam.api.input_checks import check_time_order
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import IGNORE_KIND
 from kilocam.core.types.object_classes import PACKAGE
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class
-from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup, refuse_unknown_cameras
 from kilocam.fleet import Fleet, OptionalName, Role, StoredRule
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.problem import Problem, check_time_order
 from kilocam.fleet.rules import RuleTitle, load_rule_titles
 
 Name = Annotated[str, Field(description="Name of the rule, unique for its camera.")]

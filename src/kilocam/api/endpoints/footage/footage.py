@@ -13,7 +13,6 @@ from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.footage.exports import EXPORT, ExportAnswer, ExportEndpoints
 from kilocam.api.endpoints.footage.stored_files import while_masks_hold
-from kilocam.api.input_checks import check_time_order
 from kilocam.api.view_params import FisheyeParams, ViewParams
 from kilocam.core import CameraKey, ConfigError, Gap, Span, format_time, now_us, parse_time
 from kilocam.core.operations import NewOperation
@@ -26,7 +25,7 @@ from kilocam.fleet import Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.long_calls import OperationStatus
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.problem import Problem, check_time_order
 from kilocam.recording.playback import (
     CONTENT_TYPE,
     Busy,

@@ -7,12 +7,11 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
-from kilocam.api.endpoints.events.events import permitted_cameras
 from kilocam.api.endpoints.people.site_copies import SitePeople
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import current_language, translate, use_language
 from kilocam.core.types.api_model import ApiModel
-from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import Fleet, FleetConflict, InvalidField, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.people.types import OWN_SETTINGS, FaceSettings

@@ -8,7 +8,6 @@ from pydantic import Field
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import SightOut
 from kilocam.api.endpoints.footage.footage import RangeIn
-from kilocam.api.input_checks import check_time_order
 from kilocam.core import Span, format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import Redactions
@@ -21,7 +20,7 @@ from kilocam.events.store.window_pictures import ANALYSED, StoredWindow
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.problem import Problem, check_time_order
 
 _MAX_MINUTES = 2
 REMOVED = "removed"

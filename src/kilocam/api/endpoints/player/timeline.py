@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
-from kilocam.api.endpoints.events.events import Limit, Restricted, event_filter, permitted_cameras
+from kilocam.api.endpoints.events.events import Limit, Restricted, event_filter
 from kilocam.api.endpoints.footage.footage import (
     MAX_FOOTAGE_US,
     Moment,
@@ -22,7 +22,7 @@ from kilocam.core.types.geometry import overlaps
 from kilocam.events import EventFilter
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.events.reports.timeline.event_timeline import EventTimeline
-from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
 from kilocam.fleet.access.problem import Problem

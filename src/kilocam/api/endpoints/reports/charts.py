@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, tzinfo
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.events.events import check_labels, permitted_cameras, split_names
+from kilocam.api.endpoints.events.events import check_labels, split_names
 from kilocam.api.endpoints.reports.chart_schemas import (
     ChartFilter,
     CountByHour,
@@ -26,7 +26,7 @@ from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.events.reports.charts.hours import ChartHour, add_hours
 from kilocam.events.reports.charts.service import ChartScope, ChartService
 from kilocam.events.search.lexicon import CYCLIST
-from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import Fleet, FleetNotFound, InvalidField, Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach

@@ -9,13 +9,7 @@ from uuid import uuid4
 from zoneinfo import ZoneInfo
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.events.events import (
-    EventList,
-    event_filter,
-    permitted_cameras,
-    refuse_unknown_cameras,
-    split_names,
-)
+from kilocam.api.endpoints.events.events import EventList, event_filter, split_names
 from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.api.endpoints.review.notes import ReviewDigests, blind_times_out
 from kilocam.api.endpoints.review.regional import (
@@ -65,7 +59,11 @@ from kilocam.events.reports.story.public_story import story_out
 from kilocam.events.reports.story.sentences import tell_story
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import ResultPage
-from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import (
+    CameraLookup,
+    permitted_cameras,
+    refuse_unknown_cameras,
+)
 from kilocam.fleet import Fleet, InvalidField, Role
 from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
 from kilocam.fleet.access.problem import Problem

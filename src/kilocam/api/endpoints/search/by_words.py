@@ -8,10 +8,7 @@ from datetime import UTC, tzinfo
 from functools import partial
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.events.events import (
-    check_labels,
-    permitted_cameras,
-)
+from kilocam.api.endpoints.events.events import check_labels
 from kilocam.api.endpoints.search.picture_matches import (
     describe_picture_matches,
     progress_out,
@@ -26,7 +23,6 @@ from kilocam.api.endpoints.search.word_schemas import (
     Search,
 )
 from kilocam.api.endpoints.typed_times import ZoneOf
-from kilocam.api.input_checks import check_time_order
 from kilocam.ask import describe_search_limits, describe_unapplied
 from kilocam.ask.question_language import translate_question
 from kilocam.ask.text_format import join_parts
@@ -70,9 +66,10 @@ from kilocam.events.search.near_speech import (
 )
 from kilocam.events.search.silent_regions import describe_silent_regions
 from kilocam.events.search.vocabulary import COLOURS
-from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
+from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter, permitted_cameras
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import check_time_order
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.questions.descriptions import SharedDescriptions
 from kilocam.sites.regions.questions.inquiries import Inquiry, InquirySubject

@@ -12,13 +12,7 @@ from uuid import UUID
 from pydantic import Field
 
 from kilocam.api.catalogue import Body, EndpointSet, RegionalAnswer, endpoint
-from kilocam.api.endpoints.events.events import (
-    Limit,
-    Restricted,
-    event_filter,
-    permitted_cameras,
-    split_names,
-)
+from kilocam.api.endpoints.events.events import Limit, Restricted, event_filter, split_names
 from kilocam.api.endpoints.footage.footage import Moment, parse_picture_part
 from kilocam.api.endpoints.search.picture_matches import (
     DEFAULT_WAIT_S,
@@ -26,7 +20,7 @@ from kilocam.api.endpoints.search.picture_matches import (
     Wait,
     progress_out,
 )
-from kilocam.api.input_checks import REPEATABLE, check_time_order
+from kilocam.api.input_checks import REPEATABLE
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.geometry import WHOLE_PICTURE
@@ -43,12 +37,12 @@ from kilocam.events import (
 )
 from kilocam.events.errors import NoVectorSupport
 from kilocam.events.public_event import EventOut, event_out
-from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
+from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter, permitted_cameras
 from kilocam.events.visual_search.embeddings.routes import Reason, Sighting, choose_sightings
 from kilocam.events.visual_search.embeddings.same_object import SameObjects, SameObjectSearch
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.problem import Problem, check_time_order
 from kilocam.fleet.documents import DocumentStore
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.questions.inquiries import Inquiry, InquirySubject

@@ -8,7 +8,7 @@ from pydantic import BeforeValidator, Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.cameras.cameras import CameraId
-from kilocam.api.endpoints.events.events import permitted_cameras, split_names
+from kilocam.api.endpoints.events.events import split_names
 from kilocam.api.endpoints.states.schemas import BOX_PATH, BOXES_PATH, OneStateBox, StateBoxRange
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.core import CameraKey, format_time, now_us
@@ -20,7 +20,7 @@ from kilocam.events import EventQueries
 from kilocam.events.kinds.state_boxes import UNKNOWN_STATE, BoxState, StateBox
 from kilocam.events.public_event import box_out
 from kilocam.events.state_boxes.history import load_history
-from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import DisplayName, Fleet, InvalidField, OptionalName, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem

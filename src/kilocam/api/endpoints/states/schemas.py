@@ -6,11 +6,11 @@ from pydantic import Field
 
 from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.footage.footage import Moment
-from kilocam.api.input_checks import check_time_order
 from kilocam.core import now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US
 from kilocam.fleet import InvalidField
+from kilocam.fleet.access.problem import check_time_order
 
 BOXES_PATH = "/v1/cameras/{id}/state-boxes"
 BOX_PATH = BOXES_PATH + "/{box_id}"

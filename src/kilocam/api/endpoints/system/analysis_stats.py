@@ -8,7 +8,7 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.ask.reads import read_analysis
-from kilocam.api.endpoints.events.events import permitted_cameras, split_names
+from kilocam.api.endpoints.events.events import split_names
 from kilocam.api.endpoints.footage.footage import Moment, SpanOut, span_out
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.ask import AnalysisCoverage
@@ -25,7 +25,7 @@ from kilocam.events import (
     total_stages,
 )
 from kilocam.events.kinds.analysis_results import StageCount
-from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.sites.calls.region_calls import Regions
