@@ -16,8 +16,6 @@ from pydantic_core import CoreSchema
 from kilocam.api.catalogue import Endpoint
 from kilocam.api.problems import validation_problem
 from kilocam.api.text_limits import MAX_LONG_TEXT_LENGTH, Schema, check_text_lengths
-from kilocam.core import ConfigError, parse_duration
-from kilocam.fleet import InvalidField
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 
@@ -98,14 +96,6 @@ def check_storable_text(values: Mapping[str, object]) -> None:
                     f"{field}: character {found.start() + 1} is U+{ord(found[0]):04X}, which no "
                     "text can hold: leave it out",
                 )
-
-
-def parse_duration_field(field: str, text: str) -> int:
-    """Microseconds of a duration; an error names the field."""
-    try:
-        return parse_duration(text)
-    except ConfigError as error:
-        raise InvalidField(field, str(error)) from None
 
 
 async def call_endpoint(

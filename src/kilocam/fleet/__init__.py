@@ -30,6 +30,7 @@ from kilocam.fleet.errors import (
     InvalidField,
     InvalidFleetRequest,
     Unauthenticated,
+    parse_duration_field,
 )
 from kilocam.fleet.event_sourcing import tenant_transaction
 from kilocam.fleet.fleet import Fleet, load_camera_classes, load_camera_weights
@@ -113,6 +114,7 @@ __all__ = [
     "load_camera_weights",
     "load_zone_names",
     "missing_document",
+    "parse_duration_field",
     "random_id",
     "read_camera_csv",
     "share_login",

@@ -15,7 +15,7 @@ KilocamError
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from kilocam.core import ConfigError, KilocamError, database
+from kilocam.core import ConfigError, KilocamError, database, parse_duration
 
 
 class FleetError(KilocamError):
@@ -70,3 +70,11 @@ def map_fleet_errors() -> Iterator[None]:
         ) from error
     except ConfigError as error:
         raise InvalidFleetRequest(str(error)) from error
+
+
+def parse_duration_field(field: str, text: str) -> int:
+    """Microseconds of a duration; an error names the field."""
+    try:
+        return parse_duration(text)
+    except ConfigError as error:
+        raise InvalidField(field, str(error)) from None

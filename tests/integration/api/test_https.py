@@ -13,8 +13,8 @@ from pydantic import ValidationError
 from testlib.ports import free_port
 
 from kilocam.api.endpoints.accounts.https import HttpsEndpoints, SetHttps
-from kilocam.api.https.certificates import PEM, ensure_certificate, list_hosts, read_chain
 from kilocam.api.https.listener import HttpsListener
+from kilocam.core.network.certificates import PEM, ensure_certificate, list_hosts, read_chain
 from kilocam.core.settings.http import HttpSettings, split_address
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import InvalidField, Principal, Role

@@ -14,10 +14,10 @@ from tests.fakes.http_proxy import LOGIN, http_proxy, relay
 from tests.fakes.linked_sites import linked_sites, until
 from tests.fakes.listening import listening
 
-from kilocam.api.https.certificates import PEM, ensure_certificate, read_chain
 from kilocam.cli.doctor_site import examine_link
 from kilocam.core import SystemClock, now_us
 from kilocam.core.failures import current_failures
+from kilocam.core.network.certificates import PEM, ensure_certificate, read_chain
 from kilocam.core.settings import EdgeSettings
 from kilocam.core.units import HOUR_US
 from kilocam.sites import link_health

@@ -13,15 +13,15 @@ from urllib.parse import urlsplit
 
 from cryptography import x509
 
-from kilocam.api.https.certificates import (
+from kilocam.core import ConfigError
+from kilocam.core.failures import task_failure
+from kilocam.core.files import write_atomic
+from kilocam.core.network.certificates import (
     ensure_certificate,
     find_own_address,
     list_hosts,
     read_chain,
 )
-from kilocam.core import ConfigError
-from kilocam.core.failures import task_failure
-from kilocam.core.files import write_atomic
 from kilocam.core.settings.http import HttpSettings, split_address
 
 _CHECK_EVERY_S = 5.0

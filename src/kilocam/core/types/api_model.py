@@ -2,13 +2,31 @@
 
 from typing import Annotated
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
+
+from kilocam.core import ConfigError, parse_time
 
 Ids = Annotated[str, Field(max_length=63)]
 Micro = Annotated[
     int, Field(ge=0, lt=32_503_680_000_000_000, description="Microseconds since 1970 UTC.")
 ]
 """Before the year 3000: later times cannot be shown or stored."""
+
+
+def _moment(value: object) -> object:
+    """Microseconds of an RFC 3339 time."""
+    if not isinstance(value, str):  # a Unix time: in seconds, milliseconds or microseconds?
+        raise ValueError("write the time as text, such as 2026-11-23T21:40:14Z")  # noqa: TRY004 - pydantic
+    try:
+        return parse_time(value)
+    except ConfigError as error:
+        raise ValueError(str(error)) from None
+
+
+Moment = Annotated[
+    int, BeforeValidator(_moment), WithJsonSchema({"type": "string", "format": "date-time"})
+]
+CameraId = Annotated[str, Field(description="Id of the camera, unique in its tenant.")]
 
 
 class ApiModel(BaseModel):

@@ -12,11 +12,11 @@ from tests.fakes.llm_server import model_server
 
 from kilocam.alerts.outputs import OutgoingEvent, OutputUnavailable
 from kilocam.alerts.outputs.webhook import WebhookOutput
-from kilocam.api.https.certificates import ensure_certificate
 from kilocam.core import SystemClock
 from kilocam.core.llm import LlmError, llm_endpoint
 from kilocam.core.llm.client import LanguageModel
 from kilocam.core.llm.rewording import REWORDING
+from kilocam.core.network.certificates import ensure_certificate
 from kilocam.core.settings import LlmSettings, StreamSettings
 
 pytestmark = pytest.mark.asyncio

@@ -10,10 +10,10 @@ from tests.fakes.whole_api import PASSWORD, SPAN, ok
 from tools.api_description import describe_api
 
 import kilocam.api
-from kilocam.api.endpoints.audit.sentences import SENTENCES
 from kilocam.core import format_time, now_us
 from kilocam.fleet import AuditEntry, Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer
+from kilocam.fleet.audit_text.sentences import SENTENCES
 
 
 def test_every_action_has_a_sentence():

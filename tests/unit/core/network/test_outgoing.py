@@ -9,8 +9,8 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kilocam.api.https.certificates import ensure_certificate, read_chain
 from kilocam.core import ConfigError
+from kilocam.core.network.certificates import ensure_certificate, read_chain
 from kilocam.core.network.outgoing import create_client_context, describe_proxy, normalise_proxy
 
 

@@ -6,9 +6,9 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.https.certificates import PEM, format_fingerprint
 from kilocam.api.https.listener import HttpsListener
 from kilocam.core import ConfigError
+from kilocam.core.network.certificates import PEM, format_fingerprint
 from kilocam.core.settings.http import TlsAddress
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import InvalidField, Role

@@ -7,9 +7,8 @@ from pydantic import Field
 from kilocam.alerts.notifications.muted_cameras import NO_END_US, load_muted_cameras, set_muted
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import OneCamera
-from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.core import format_time, now_us
-from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.core.types.api_model import ApiModel, Moment, Nothing
 from kilocam.fleet import Fleet, InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
 

@@ -26,10 +26,9 @@ from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets, check_places
 from kilocam.api.endpoints.alerts.rule_actions import ActionChanges, RuleActions
 from kilocam.api.endpoints.cameras.layouts import ChosenId
-from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import ENGLISH, language_codes, use_language
-from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.core.types.api_model import ApiModel, Moment, Nothing
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Principal, Role, missing_document
 from kilocam.fleet.access.caller import Caller, Reach

@@ -20,7 +20,6 @@ from kilocam.api.endpoints.ask.caller_data import PermittedData
 from kilocam.api.endpoints.ask.reads import AnswerSources
 from kilocam.api.endpoints.ask.regional_reads import RegionalReads
 from kilocam.api.endpoints.ask.shared_reads import SharedReads
-from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.endpoints.typed_times import TypedTimes, ZoneOf
 from kilocam.api.problems import ProblemTranslator
 from kilocam.ask import (
@@ -39,7 +38,7 @@ from kilocam.ask import (
 from kilocam.ask.plan import TEXT_CLASSES
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, parse_language, use_language
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.events.reports.story.public_story import StoryOut, story_out
 from kilocam.events.search.back_translation import translate_back
 from kilocam.fleet import Role

@@ -9,11 +9,10 @@ from pydantic import AfterValidator, Field
 
 from kilocam.alerts.notifications.muted_cameras import set_muted
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.input_checks import parse_duration_field
 from kilocam.cameras.setup.brands import brand_url
 from kilocam.core import CameraKey, format_duration, format_time
 from kilocam.core.settings import MAX_WEIGHT, MIN_WEIGHT
-from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.core.types.api_model import ApiModel, CameraId, Nothing
 from kilocam.core.types.camera_options import CameraOptions, Transport
 from kilocam.core.types.reported_status import (
     IMPORTED_REASON,
@@ -39,6 +38,7 @@ from kilocam.fleet import (
     Role,
     Tags,
     id_from_name,
+    parse_duration_field,
     share_login,
     with_login,
 )
@@ -47,7 +47,6 @@ from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.sites.regions.imported_times import ImportedTimes
 
-CameraId = Annotated[str, Field(description="Id of the camera, unique in its tenant.")]
 DetectUrl = Annotated[
     str,
     Field(

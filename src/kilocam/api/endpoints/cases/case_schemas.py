@@ -9,9 +9,8 @@ from pydantic import Field
 from kilocam.api.catalogue import RegionalAnswer
 from kilocam.api.endpoints.accounts.account import Secret
 from kilocam.api.endpoints.alerts.notification_rules import Language
-from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.core import format_time
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.fleet import DisplayName, OptionalName
 from kilocam.recording.evidence import Case, KeptClip
 

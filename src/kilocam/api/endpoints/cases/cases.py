@@ -28,7 +28,6 @@ from kilocam.api.endpoints.footage.stored_files import (
     may_open,
     stored_answer,
 )
-from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.core import format_time, now_us
 from kilocam.core.operations import NewOperation
@@ -42,6 +41,7 @@ from kilocam.fleet import (
     InvalidField,
     Role,
     hash_secret,
+    parse_duration_field,
     random_id,
 )
 from kilocam.fleet.access.binary_answer import BinaryAnswer

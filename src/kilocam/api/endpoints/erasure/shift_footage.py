@@ -12,9 +12,7 @@ from typing import Annotated
 from pydantic import BaseModel, Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.erasure.schemas import ErasureOrder, list_cases, refuse_if_held
-from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.endpoints.footage.import_footage import (
     FOLLOW_S,
     STORING_SHARE,
@@ -35,7 +33,7 @@ from kilocam.core.operations import (
     OperationKind,
     OperationRun,
 )
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, CameraId, Moment
 from kilocam.core.types.operation_kinds import IMPORT_KIND, SHIFT_KIND
 from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
 from kilocam.events.backfill.import_orders import ImportAnalysisOrders

@@ -6,10 +6,9 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import Catalogue, Endpoint
-from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.core import SITE_SCHEME, now_us, url_scheme
 from kilocam.core.operations import NewOperation
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.core.units import DAY_US
 from kilocam.events.visibility.camera_lookup import refuse_unknown_cameras
 from kilocam.fleet import Camera, Fleet, Role

@@ -6,10 +6,9 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.rules import check_classes
-from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.long_requests import IdempotencyKey
 from kilocam.core import format_time
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.events import (
     Backfill,
     BackfillEstimate,

@@ -10,10 +10,9 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.name_filters import narrow_to_faces, narrow_to_name
-from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.core import KilocamError, format_time
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.core.types.plates import PlateFilter, plate_key
 from kilocam.events import (
     CYCLIST,
@@ -32,16 +31,8 @@ from kilocam.events.kinds.event_attributes import STATE
 from kilocam.events.kinds.faces import FaceRefused
 from kilocam.events.kinds.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events.kinds.sounds import SOUNDS, expand_sounds
-from kilocam.events.public_event import (
-    Box,
-    EventOut,
-    box_out,
-    event_out,
-)
-from kilocam.events.visibility.camera_lookup import (
-    CameraLookup,
-    permitted_cameras,
-)
+from kilocam.events.public_event import Box, EventOut, box_out, event_out
+from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem, check_time_order

@@ -6,17 +6,16 @@ from contextlib import aclosing, asynccontextmanager
 from datetime import UTC, datetime, tzinfo
 from typing import Annotated, TypeVar
 
-from pydantic import BeforeValidator, Field, WithJsonSchema
+from pydantic import Field
 
 from kilocam.api.access_log import MEDIA_PATH
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.footage.exports import EXPORT, ExportAnswer, ExportEndpoints
 from kilocam.api.endpoints.footage.stored_files import while_masks_hold
 from kilocam.api.view_params import FisheyeParams, ViewParams
-from kilocam.core import CameraKey, ConfigError, Gap, Span, format_time, now_us, parse_time
+from kilocam.core import CameraKey, Gap, Span, format_time, now_us
 from kilocam.core.operations import NewOperation
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, CameraId, Moment
 from kilocam.core.units import HOUR_US
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.mask_access import redact_urls_for
@@ -48,21 +47,6 @@ _HEADER_CHARACTERS = 1000
 _PRIVATE = {"Cache-Control": "private, no-store"}
 _CACHED = {"Cache-Control": "private, max-age=300", "Vary": "Cookie, Authorization"}
 """The next user of the same browser may have other masks."""
-
-
-def _moment(value: object) -> object:
-    """Microseconds of an RFC 3339 time."""
-    if not isinstance(value, str):  # a Unix time: in seconds, milliseconds or microseconds?
-        raise ValueError("write the time as text, such as 2026-11-23T21:40:14Z")  # noqa: TRY004 - pydantic
-    try:
-        return parse_time(value)
-    except ConfigError as error:
-        raise ValueError(str(error)) from None
-
-
-Moment = Annotated[
-    int, BeforeValidator(_moment), WithJsonSchema({"type": "string", "format": "date-time"})
-]
 
 
 class RangeIn(ApiModel):

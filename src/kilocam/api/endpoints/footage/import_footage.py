@@ -5,7 +5,6 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.endpoints.footage.uploads import MAX_IMPORT_FILES, UploadId
 from kilocam.cameras.importing.client import ImportClient
 from kilocam.cameras.importing.errors import ImportingError, NoRoomForImport, VideoRefused
@@ -22,7 +21,7 @@ from kilocam.core.operations import (
     OperationState,
     OperationStore,
 )
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.core.types.operation_kinds import IMPORT_KIND, SHIFT_KIND
 from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ImportAnalysisOrders

@@ -13,7 +13,6 @@ from kilocam.alerts.outputs.output_config import RESTRICTABLE_KINDS
 from kilocam.alerts.outputs.stored_outputs import StoredOutput, parquet_folder, shown_target
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.outputs.outputs import StreamOut, stream_out
-from kilocam.api.input_checks import parse_duration_field
 from kilocam.core import ConfigError, format_duration
 from kilocam.core.data_dir import DataDir
 from kilocam.core.network.network_rule import AddressClosed
@@ -21,7 +20,7 @@ from kilocam.core.settings import StreamSettings
 from kilocam.core.settings.outputs import SaslMechanism
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.units import DAY_US, SECOND_US
-from kilocam.fleet import AddressCipher, Fleet, InvalidField, Keyring, Role
+from kilocam.fleet import AddressCipher, Fleet, InvalidField, Keyring, Role, parse_duration_field
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.tenant_reach import NetworkGuard
 from kilocam.fleet.errors import DecryptionFailed

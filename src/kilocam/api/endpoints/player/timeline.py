@@ -9,7 +9,6 @@ from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import Limit, Restricted, event_filter
 from kilocam.api.endpoints.footage.footage import (
     MAX_FOOTAGE_US,
-    Moment,
     RangeIn,
     check_picture_part,
     check_range,
@@ -17,7 +16,7 @@ from kilocam.api.endpoints.footage.footage import (
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.core import Span, format_time
 from kilocam.core.languages import translate
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.core.types.geometry import overlaps
 from kilocam.events import EventFilter
 from kilocam.events.public_event import EventOut, event_out

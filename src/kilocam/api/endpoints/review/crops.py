@@ -6,11 +6,10 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.cameras.cameras import CameraId
-from kilocam.api.endpoints.footage.footage import Moment, parse_picture_part
+from kilocam.api.endpoints.footage.footage import parse_picture_part
 from kilocam.core import now_us
 from kilocam.core.cache import Cache
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, CameraId, Moment
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.stream_choice import STORED_AFTER_US
 from kilocam.fleet import InvalidField, Role

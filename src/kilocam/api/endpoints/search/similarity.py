@@ -13,7 +13,7 @@ from pydantic import Field
 
 from kilocam.api.catalogue import Body, EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import Limit, Restricted, event_filter, split_names
-from kilocam.api.endpoints.footage.footage import Moment, parse_picture_part
+from kilocam.api.endpoints.footage.footage import parse_picture_part
 from kilocam.api.endpoints.search.picture_matches import (
     DEFAULT_WAIT_S,
     ProgressOut,
@@ -22,7 +22,7 @@ from kilocam.api.endpoints.search.picture_matches import (
 )
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.core import format_time
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.types.plates import PlateFilter
 from kilocam.core.units import HOUR_US

@@ -9,14 +9,13 @@ from kilocam.api.endpoints.events.events import (
     MAX_NAMES,
     Limit,
 )
-from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.endpoints.search.picture_matches import (
     DEFAULT_WAIT_S,
     ProgressOut,
     Wait,
 )
 from kilocam.api.endpoints.typed_times import TypedTimes
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.events.public_event import (
     AttributesOut,
     Box,

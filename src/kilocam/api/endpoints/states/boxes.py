@@ -7,12 +7,11 @@ from typing import Annotated
 from pydantic import BeforeValidator, Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
-from kilocam.api.endpoints.cameras.cameras import CameraId
 from kilocam.api.endpoints.events.events import split_names
 from kilocam.api.endpoints.states.schemas import BOX_PATH, BOXES_PATH, OneStateBox, StateBoxRange
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.core import CameraKey, format_time, now_us
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, CameraId
 from kilocam.core.types.camera_rules import touches_mask
 from kilocam.core.types.geometry import Box
 from kilocam.core.units import SECOND_US

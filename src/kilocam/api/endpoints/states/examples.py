@@ -5,11 +5,10 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.api.endpoints.states.past import StatePastEndpoints, StatePastOut
 from kilocam.api.endpoints.states.schemas import BOX_PATH, OneStateBox, StateBoxRange
 from kilocam.core import CameraKey, format_time
-from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.core.types.api_model import ApiModel, Moment, Nothing
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.events.kinds.state_boxes import UNKNOWN_STATE
 from kilocam.events.visual_search.state_teaching.service import StateTeaching

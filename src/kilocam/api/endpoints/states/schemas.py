@@ -4,10 +4,8 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.endpoints.cameras.cameras import CameraId
-from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.core import now_us
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, CameraId, Moment
 from kilocam.core.units import DAY_US
 from kilocam.fleet import InvalidField
 from kilocam.fleet.access.problem import check_time_order

@@ -8,7 +8,6 @@ from pydantic import Field
 from typing_extensions import override
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.input_checks import parse_duration_field
 from kilocam.core import SITE_SCHEME, format_duration
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.api_model import ApiModel, Nothing
@@ -31,6 +30,7 @@ from kilocam.fleet import (
     InvalidField,
     OptionalName,
     Role,
+    parse_duration_field,
 )
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.reports import ReportReader

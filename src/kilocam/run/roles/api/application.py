@@ -21,7 +21,6 @@ from kilocam.api.endpoints.accounts.https import HttpsEndpoints
 from kilocam.api.endpoints.accounts.site_list import SiteListEndpoints
 from kilocam.api.endpoints.accounts.users import UserEndpoints
 from kilocam.api.endpoints.alerts.muted_cameras import MutedCameraEndpoints
-from kilocam.api.endpoints.audit.entries import AuditEndpoints
 from kilocam.api.endpoints.cameras.camera_card import CameraCardEndpoints
 from kilocam.api.endpoints.cameras.camera_controls import CameraControlEndpoints
 from kilocam.api.endpoints.cameras.camera_device import CameraDeviceEndpoints
@@ -37,6 +36,7 @@ from kilocam.api.endpoints.health.overview import HealthEndpoints
 from kilocam.api.endpoints.outputs.output_settings import OutputSettingEndpoints
 from kilocam.api.endpoints.people.site_copies import SitePeople
 from kilocam.api.endpoints.system.api_servers import ApiServerEndpoints
+from kilocam.api.endpoints.system.audit_entries import AuditEndpoints
 from kilocam.api.endpoints.system.machines import MachineEndpoints
 from kilocam.api.endpoints.system.model_catalogue import ModelCatalogueEndpoints
 from kilocam.api.forwarding.cases import forward_cases_and_operations

@@ -1,10 +1,7 @@
 """Endpoints that list and export the audit log."""
 
-import csv
-import io
-import re
-from collections.abc import AsyncIterator, Iterable, Sequence
-from datetime import datetime
+from collections.abc import AsyncIterator, Sequence
+from dataclasses import dataclass
 from typing import Annotated
 
 from pydantic import Field
@@ -12,30 +9,26 @@ from pydantic import Field
 from kilocam.alerts.notifications import NotificationRule
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.alerts.notification_rules import Language
-from kilocam.api.endpoints.audit.wording import (
-    AuditWording,
-    find_actions,
-    merge_views,
-    name_actor,
-    read_fields,
-)
 from kilocam.api.endpoints.cameras.cameras import Limit
-from kilocam.api.endpoints.footage.footage import Moment
 from kilocam.core import format_time
 from kilocam.core.languages import use_language
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.fleet import AuditEntry, AuditLog, DocumentStore, Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import check_time_order
 from kilocam.fleet.accounts import UserDirectory
+from kilocam.fleet.audit_text.wording import (
+    CSV_COLUMNS,
+    AuditWording,
+    find_actions,
+    merge_views,
+    read_fields,
+    write_csv_rows,
+)
 from kilocam.fleet.people.types import KnownPerson
 from kilocam.fleet.types import ListPage
 from kilocam.recording.evidence import Case
-
-_COLUMNS = ("time", "who", "sentence", "facts", "camera", "address", "actor", "action", "detail")
-_FORMULA_START = re.compile(r'(^|[;\t\r\n])(?=[\s"]*[=+\-@\uff1d\uff0b\uff0d\uff20])')
-"""Spreadsheets of some countries begin a new cell at a semicolon, even inside these quotes."""
 
 
 class AuditFilter(ApiModel):
@@ -78,13 +71,13 @@ class AuditList(ApiModel):
     next_cursor: str | None
 
 
+@dataclass(eq=False, repr=False)
 class AuditEndpoints(EndpointSet):
     """The endpoints on the audit log."""
 
-    def __init__(self, log: AuditLog, users: UserDirectory, documents: DocumentStore) -> None:
-        self._log = log
-        self._users = users
-        self._documents = documents
+    log: AuditLog
+    users: UserDirectory
+    documents: DocumentStore
 
     @endpoint(
         name="list_audit_entries",
@@ -115,10 +108,10 @@ class AuditEndpoints(EndpointSet):
 
         async def chunks() -> AsyncIterator[bytes]:
             page, wording = first
-            yield _write_rows([_COLUMNS]).encode("utf-8-sig")
+            yield write_csv_rows([CSV_COLUMNS]).encode("utf-8-sig")
             while True:
                 with use_language(given.language):
-                    text = _write_rows(_row(each, wording) for each in page.items)
+                    text = write_csv_rows(map(wording.make_row, page.items))
                 yield text.encode()
                 if page.next_cursor is None:
                     return
@@ -136,7 +129,7 @@ class AuditEndpoints(EndpointSet):
         check_time_order(given.start, given.end)
         with use_language(given.language):
             actions = find_actions(given.text) if given.language and given.text else []
-        page = await self._log.entries(
+        page = await self.log.entries(
             tenant,
             text=given.text,
             actions=actions,
@@ -147,11 +140,11 @@ class AuditEndpoints(EndpointSet):
         fields = [(each.action, read_fields(each)) for each in page.items]
         ids = [id_ for _, e in fields if (id_ := str(e.get("id", ""))) and id_.isprintable()]
         names = {str(e.get("id")): str(e.get("name")) for a, e in fields if a == "remove_case"}
-        names |= {e.id: e.name for e in await self._documents.list(tenant, NotificationRule, ids)}
-        names |= {e.id: e.name for e in await self._documents.list(tenant, Case, ids)}
-        names |= {e.id: e.name for e in await self._documents.list(tenant, KnownPerson) if e.name}
-        cameras = {id_: each.name for id_, each in self._users.cameras(tenant).items()}
-        return page, AuditWording(cameras, names, self._users.zone(tenant))
+        names |= {e.id: e.name for e in await self.documents.list(tenant, NotificationRule, ids)}
+        names |= {e.id: e.name for e in await self.documents.list(tenant, Case, ids)}
+        names |= {e.id: e.name for e in await self.documents.list(tenant, KnownPerson) if e.name}
+        cameras = {id_: each.name for id_, each in self.users.cameras(tenant).items()}
+        return page, AuditWording(cameras, names, self.users.zone(tenant))
 
 
 def _entry_out(line: Sequence[AuditEntry], wording: AuditWording) -> AuditEntryOut:
@@ -167,25 +160,3 @@ def _entry_out(line: Sequence[AuditEntry], wording: AuditWording) -> AuditEntryO
         sentence=sentence,
         facts=facts,
     )
-
-
-def _row(entry: AuditEntry, wording: AuditWording) -> Sequence[str]:
-    sentence, facts = wording.describe([entry])
-    at = datetime.fromtimestamp(entry.at_us // 1_000_000, wording.zone).isoformat(" ")
-    return (
-        at,
-        name_actor(entry),
-        sentence,
-        " · ".join(facts),
-        wording.name_camera(entry.camera),
-        entry.address,
-        entry.actor,
-        entry.action,
-        entry.detail,
-    )
-
-
-def _write_rows(rows: Iterable[Sequence[str]]) -> str:
-    text = io.StringIO()
-    csv.writer(text).writerows([_FORMULA_START.sub(r"\1'", cell) for cell in row] for row in rows)
-    return text.getvalue()

@@ -1,16 +1,18 @@
 """Puts entries of the audit log into words, in the current language."""
 
+import csv
+import io
 import json
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, tzinfo
 
 from pydantic import JsonValue
 
-from kilocam.api.endpoints.audit.sentences import SENTENCES
 from kilocam.core.languages import translatable, translate
 from kilocam.fleet import AuditEntry
+from kilocam.fleet.audit_text.sentences import SENTENCES
 
 _FIELDS = {
     "name": translatable("Name"),
@@ -80,6 +82,9 @@ _PLAYING = frozenset({"get_playlist", "get_shared_clip", "acknowledge_notificati
 _MERGE_US = 60_000_000
 _MAX_NAMED = 3
 _FIELD = re.compile(r"(\w+)=(\d{4}-\d\d-\d\dT[\d:.]+Z)?")
+CSV_COLUMNS = ("time", "who", "sentence", "facts", "camera", "address", "actor", "action", "detail")
+_FORMULA_START = re.compile(r'(^|[;\t\r\n])(?=[\s"]*[=+\-@\uff1d\uff0b\uff0d\uff20])')
+"""Spreadsheets of some countries begin a new cell at a semicolon, even inside these quotes."""
 
 
 def merge_views(entries: Sequence[AuditEntry]) -> list[list[AuditEntry]]:
@@ -107,7 +112,7 @@ def find_actions(text: str) -> list[str]:
 
 
 def read_fields(entry: AuditEntry) -> dict[str, JsonValue]:
-    """The values that `Operation.audit` has written into `detail`, up to where it was cut off."""
+    """The values that `Endpoint.audit` has written into `detail`, up to where it was cut off."""
     if entry.actor.startswith("share/"):
         return {"name": entry.detail}
     if entry.action.startswith("sign_in"):
@@ -174,6 +179,22 @@ class AuditWording:
         name = fields.get("title") or title or name or subject
         return translate(sentence, who=who, camera=named, name=name, subject=subject), facts
 
+    def make_row(self, entry: AuditEntry) -> Sequence[str]:
+        """The cells of `CSV_COLUMNS`."""
+        sentence, facts = self.describe([entry])
+        at = datetime.fromtimestamp(entry.at_us // 1_000_000, self.zone).isoformat(" ")
+        return (
+            at,
+            name_actor(entry),
+            sentence,
+            " · ".join(facts),
+            self.name_camera(entry.camera),
+            entry.address,
+            entry.actor,
+            entry.action,
+            entry.detail,
+        )
+
     def name_camera(self, id_: str) -> str:
         """A removed camera has only its id."""
         return self.cameras.get(id_) or id_
@@ -197,3 +218,10 @@ class AuditWording:
                 return translate(_VALUES[value])
         text = "" if value is None else str(value)
         return self.name_camera(text) if field in ("camera", "cameras") else text
+
+
+def write_csv_rows(rows: Iterable[Sequence[str]]) -> str:
+    """No cell can become a formula."""
+    text = io.StringIO()
+    csv.writer(text).writerows([_FORMULA_START.sub(r"\1'", cell) for cell in row] for row in rows)
+    return text.getvalue()

@@ -1,1 +1,0 @@
-"""The audit log for readers: its entries as sentences, and their export."""

@@ -1,0 +1,1 @@
+"""The audit log for readers: its entries as sentences, and as rows of a CSV file."""
