@@ -74,6 +74,7 @@ from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts import ProviderFailed, UserDirectory
 from kilocam.fleet.accounts.sessions import SessionManager
+from kilocam.fleet.machines import MachineConflict, MachineError, MachineNotFound
 from kilocam.recording.evidence import ClipUnavailable
 from kilocam.recording.log import FootageAway, FootageLocked
 from kilocam.recording.playback import (
@@ -114,6 +115,9 @@ PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     PlaybackError: (503, "no-pictures"),
     ProviderFailed: (503, "unavailable"),
     ClipUnavailable: (507, "storage"),
+    MachineNotFound: (404, "not-found"),
+    MachineConflict: (409, "conflict"),
+    MachineError: (503, "unavailable"),
     OperationNotFound: (404, "not-found"),
     OperationRefused: (422, "invalid"),
     OperationConflict: (409, "conflict"),

@@ -1,14 +1,15 @@
 """The checks of a tenant's cameras, of their analysis, and of its database."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Iterator
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
 from kilocam.alerts.health.checks import STARTING_US, HealthCheck
 from kilocam.alerts.notifications.problems.findings import OFF, UNCHECKED, Audience, HealthFinding
-from kilocam.cameras.types.analysis_effort import EffortReports
-from kilocam.core import CameraKey, Clock
+from kilocam.cameras.types.analysis_effort import Effort, EffortCause, EffortReports
+from kilocam.core import CameraKey, Clock, KilocamError
 from kilocam.core.cache import Cache, SharedResults
 from kilocam.core.types.footage import NOT_STORED, GapCause
 from kilocam.core.types.reported_status import (
@@ -21,6 +22,7 @@ from kilocam.core.types.reported_status import (
 from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.events import CameraWindowCounts, EventQueries
 from kilocam.fleet import Fleet, FleetUnavailable
+from kilocam.fleet.access.caller import Caller
 
 _FRESH_US = 2 * SECOND_US
 _DATABASE_S = 4.0
@@ -30,13 +32,15 @@ _REGION_REPORTS_US = 2 * MINUTE_US
 _MIN_SKIPPED = 30
 """A minute of windows. A restart skips fewer."""
 _NEEDLESS = ("quiet", "camera")
-LACK_OF_TIME = ("overload", "too_old")
+_LACK_OF_TIME = ("overload", "too_old")
 _CAUSES = {"refused": "rejected"}
 """The cause `refused` means that a camera refuses connections."""
 _MAX_TENANTS = 10_000
 _UNREPORTED = HealthFinding(
     kind="offline", cause="unknown", detail=UNREPORTED, usual_for_us=STARTING_US
 )
+EffortGroup = tuple[Effort, EffortCause, list[str]]
+"""Cameras that are watched alike."""
 
 
 class CameraChecks:
@@ -54,7 +58,7 @@ class CameraChecks:
         is_analysis_off: Callable[[], Awaitable[bool]],
         clock: Clock,
         *,
-        efforts: EffortReports | None = None,
+        efforts: EffortReports,
     ) -> None:
         self.unanalysed_at_regions: Callable[[str], Collection[str]] = lambda _: ()
         self._fleet = fleet
@@ -62,7 +66,7 @@ class CameraChecks:
         self._events = events
         self._is_analysis_off = is_analysis_off
         self._clock = clock
-        self._efforts = efforts or EffortReports(clock)
+        self._efforts = efforts
         self._answers = SharedResults[bool](_MAX_TENANTS, clock)
         self._enabled = Cache[str, frozenset[str]](_MAX_TENANTS)
         """The enabled cameras, as the database last gave them."""
@@ -73,6 +77,34 @@ class CameraChecks:
             HealthCheck(area="cameras", find=self._check_cameras, lifetime_us=_FRESH_US),
             HealthCheck(area="analysis", find=self._check_analysis, lifetime_us=25 * SECOND_US),
             HealthCheck(area="database", find=self._check_database, lifetime_us=_FRESH_US),
+        ]
+
+    async def group_by_effort(
+        self, caller: Caller, findings: Sequence[HealthFinding]
+    ) -> list[EffortGroup]:
+        """The caller's cameras that record and have an analyst, the lowest step first.
+
+        A camera whose analysis fails is not watched at any step.
+        """
+        failing = {
+            each.camera
+            for each in findings
+            if each.kind == "not_analysed"
+            or (each.kind == "mostly_skipped" and each.cause not in _LACK_OF_TIME)
+        }
+        groups: dict[tuple[Effort, EffortCause], list[str]] = defaultdict(list)
+        try:
+            figures = await self._statuses.figures()
+        except (KilocamError, OSError):  # the check of the cameras reports it
+            return []
+        for key, status in figures.items():
+            is_visible = key.tenant == caller.tenant and caller.principal.sees(key.camera)
+            is_watched = status.state == "recording" and key.camera not in failing
+            if is_visible and is_watched and (found := self._efforts.effort_of(key)):
+                groups[found].append(key.camera)
+        return [
+            (effort, cause, sorted(groups[effort, cause]))
+            for effort, cause in sorted(groups, key=lambda each: (each[0].rank, each[1]))
         ]
 
     async def _has_database(self, tenant: str) -> bool:
@@ -137,7 +169,7 @@ class CameraChecks:
                 found.append(finding(kind="not_analysed", detail_audience=Audience.OPERATORS))
             elif (windows.last_look_us or 0) < recent_us:
                 # A camera that reconnects every few minutes is always new.
-                is_hopeless = skipped > _MIN_SKIPPED and reason not in (*LACK_OF_TIME, "away")
+                is_hopeless = skipped > _MIN_SKIPPED and reason not in (*_LACK_OF_TIME, "away")
                 kind = "not_analysed" if is_hopeless or status.since_us <= recent_us else UNCHECKED
                 found.append(finding(kind=kind, since_us=windows.last_look_us))
             elif skipped > max(windows.looked, _MIN_SKIPPED):

@@ -12,7 +12,7 @@ from tests.fakes.whole_api import GATE, T0, VAULT, YARD, S, ok
 from kilocam.alerts.outputs.cursors import OutputCursorStore
 from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge
 from kilocam.api.endpoints.health import wall
-from kilocam.api.endpoints.health.overview import HealthIn
+from kilocam.api.endpoints.health.overview import HealthEndpoints, HealthIn
 from kilocam.cameras.types.analysis_effort import Effort, EffortReport, EffortReports, FailingCamera
 from kilocam.core import format_time, now_us, parse_time
 from kilocam.core.ids import subpartitions_of
@@ -24,9 +24,9 @@ from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.machines import MachineState, MachineStates
+from kilocam.fleet.machines.admin import MachineAdmin
 from kilocam.run.installation.tenant_home import TenantHome
-from kilocam.run.roles.api.health_overview import health_endpoints
-from kilocam.run.roles.api.machine_admin import MachineAdmin
+from kilocam.run.roles.api.health_overview import build_health
 
 pytestmark = pytest.mark.asyncio
 
@@ -69,15 +69,20 @@ def report(api, cameras=None, *, warning="", roles=("recorder",), ready=True):
 
 def start_server(api, clock, model_problem="", machines=(), efforts=None):
     models = json.dumps({"items": [], "problem": model_problem})
-    return health_endpoints(
+    made = api.application
+    return build_health(
         api.installation,
         api.stores,
-        api.application.health,
+        SimpleNamespace(service=made.notifications, follower=made.follower, health=made.health),
         clock=clock,
-        efforts=efforts,
-        models=SimpleNamespace(machines=lambda: asyncio.sleep(0, machines)),
+        efforts=efforts or EffortReports(clock),
+        model_states=lambda: asyncio.sleep(0, machines),
         model_report=lambda: asyncio.sleep(0, models),
     )
+
+
+async def get_health(server, caller=OWNER):
+    return await HealthEndpoints(server).health(caller, HealthIn())
 
 
 async def test_each_user_sees_only_own_problems(api):
@@ -119,9 +124,9 @@ async def test_processes_and_cpu_load_are_those_of_all_machines(api, monkeypatch
     )
     monkeypatch.setattr(MachineAdmin, "states", lambda _: asyncio.sleep(0, states))
     server = start_server(api, clock)
-    await server.health(OWNER, HealthIn())
+    await get_health(server)
     clock.advance(300 * S)
-    found = await server.health(OWNER, HealthIn())
+    found = await get_health(server)
     down = sorted(each.subject for each in found.problems if each.kind == "process_down")
     assert (down, found.usage.cpu_share) == (["analyst-0, south", f"recorder-0, {own}"], 0.73)
 
@@ -133,7 +138,7 @@ async def test_health_says_how_closely_each_camera_is_watched(api):
     server = start_server(api, clock, efforts=efforts)
 
     async def shown(caller=OWNER):
-        found = (await server.health(caller, HealthIn())).effort
+        found = (await get_health(server, caller)).effort
         return [(each.effort, each.cause, each.cameras) for each in found]
 
     assert await shown() == []
@@ -142,7 +147,7 @@ async def test_health_says_how_closely_each_camera_is_watched(api):
     parts = subpartitions_of(YARD.partition)
     efforts.add(EffortReport(effort=Effort.LOW, highest=Effort.FULL, partitions=tuple(parts)))
     assert await shown() == [("low", "load", ["yard"]), ("high", "setting", ["gate"])]
-    assert "no time" in (await server.health(OWNER, HealthIn())).effort[0].text
+    assert "no time" in (await get_health(server)).effort[0].text
     viewer = replace(OWNER, principal=replace(OWNER.principal, cameras=frozenset({"gate"})))
     assert await shown(viewer) == [("high", "setting", ["gate"])]
     clock.advance(60 * S)
@@ -160,7 +165,7 @@ async def test_camera_whose_windows_fail_is_a_problem_and_not_watched(api):
         efforts.add(replace(full, failing=(FailingCamera(GATE, reason, T0 - 30 * S, "boom"),)))
         server = start_server(api, clock, efforts=efforts)
         for caller, detail in ((OWNER, "boom"), (viewer, "")):
-            health = await server.health(caller, HealthIn())
+            health = await get_health(server, caller)
             assert [(e.kind, e.camera, e.cause, e.detail, e.since) for e in health.problems] == [
                 ("not_analysed", "gate", cause, detail, format_time(T0 - 30 * S))
             ]
@@ -176,7 +181,7 @@ async def test_new_camera_with_an_unknown_codec_is_a_problem_after_a_minute(api,
     monkeypatch.setattr(
         api.stores.events, "window_counts", lambda *_, **__: asyncio.sleep(0, counts)
     )
-    (found,) = (await start_server(api, FakeClock(T0)).health(OWNER, HealthIn())).problems
+    (found,) = (await get_health(start_server(api, FakeClock(T0)))).problems
     assert (found.kind, found.camera, found.cause) == ("not_analysed", "gate", "codec")
 
 
@@ -189,7 +194,7 @@ async def test_retries_and_restarts_do_not_move_the_start_of_a_problem(api):
         report(api, {GATE: never_seen} if is_broken else {}, warning="full" * is_broken)
         await server.watch()
         clock.advance(60 * S)
-        return [each.since for each in (await server.health(OWNER, HealthIn())).problems]
+        return [each.since for each in (await get_health(server)).problems]
 
     first = [format_time(T0 + 60 * S)] * 2
     assert await starts(start_server(api, clock)) == first
@@ -212,7 +217,7 @@ async def test_failed_download_is_one_problem(api):
     failed = SimpleNamespace(name="b", state="failed", problem="b cannot be downloaded")
     for text, count in (("", 1), (f"a replaces b: {failed.problem}", 1), ("c is broken", 2)):
         server = start_server(api, FakeClock(T0), text, [SimpleNamespace(models=[failed])])
-        assert (await server.health(OWNER, HealthIn())).count == count
+        assert (await get_health(server)).count == count
 
 
 async def test_all_is_well_needs_every_report_and_recent_analysis(api):
@@ -220,7 +225,7 @@ async def test_all_is_well_needs_every_report_and_recent_analysis(api):
     notice = "a detects objects in place of b: it is not installed; run kilocam models add b"
 
     async def health(model_problem=notice):
-        return await start_server(api, clock, model_problem).health(OWNER, HealthIn())
+        return await get_health(start_server(api, clock, model_problem))
 
     report(api, roles=("recorder", "analyst"))
     assert (await health()).state == "unchecked"
@@ -238,9 +243,9 @@ async def test_all_is_well_needs_every_report_and_recent_analysis(api):
 async def test_process_that_starts_is_no_problem_until_that_lasts(api):
     server = start_server(api, clock := FakeClock(T0))
     report(api, ready=False)
-    assert (await server.health(OWNER, HealthIn())).state == "unchecked"
+    assert (await get_health(server)).state == "unchecked"
     clock.advance(31 * S)
-    (found,) = (await server.health(OWNER, HealthIn())).problems
+    (found,) = (await get_health(server)).problems
     assert (found.subject, found.since) == ("recorder-0", format_time(T0))
 
 

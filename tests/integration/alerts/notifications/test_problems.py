@@ -32,7 +32,7 @@ from kilocam.core import now_us
 from kilocam.fleet import FleetUnavailable
 from kilocam.fleet.accounts import user_id
 from kilocam.fleet.machines import MachineState, MachineStates
-from kilocam.run.roles.api.machine_admin import MachineAdmin
+from kilocam.fleet.machines.admin import MachineAdmin
 
 pytestmark = pytest.mark.asyncio
 STORE = HealthFinding(

@@ -1,6 +1,6 @@
 """Endpoints on the machines of the installation; only for its administrator."""
 
-from typing import Annotated, Protocol
+from typing import Annotated
 
 from pydantic import Field
 
@@ -11,27 +11,12 @@ from kilocam.fleet import SYSTEM, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.machines import (
-    MachineConflict,
-    MachineError,
-    MachineNotFound,
     MachineState,
-    MachineStates,
     OrderName,
     StateName,
     describe_loss,
 )
-
-
-class MachineSource(Protocol):
-    """Reads and changes the machines; its methods raise `MachineError`."""
-
-    async def states(self) -> MachineStates:
-        """The last known states."""
-        ...
-
-    async def order(self, name: str, order: OrderName, *, force: bool = False) -> None:
-        """Drain, resume or remove a machine; `force` gives up footage that only it has."""
-        ...
+from kilocam.fleet.machines.admin import MachineAdmin
 
 
 class MachineOut(ApiModel):
@@ -87,8 +72,8 @@ class RemoveMachine(MachineName):
 class MachineEndpoints(EndpointSet):
     """The endpoints on machines."""
 
-    def __init__(self, source: MachineSource) -> None:
-        self._source = source
+    def __init__(self, machines: MachineAdmin) -> None:
+        self._machines = machines
 
     @endpoint(
         name="list_machines",
@@ -98,14 +83,10 @@ class MachineEndpoints(EndpointSet):
         needs=Role.ADMIN,
         in_system=True,
     )
-    async def list(self, caller: Caller, given: Nothing) -> MachineList:
+    async def list(self, caller: Caller, _given: Nothing) -> MachineList:
         """All machines."""
-        del given
         _check_caller(caller)
-        try:
-            states = await self._source.states()
-        except MachineError as error:
-            raise _problem(error) from None
+        states = await self._machines.states()
         items = [_machine(each) for each in states.machines]
         return MachineList(items=items, problems=[*states.problems.values()])
 
@@ -152,10 +133,7 @@ class MachineEndpoints(EndpointSet):
         self, caller: Caller, name: str, order: OrderName, *, force: bool = False
     ) -> Nothing:
         _check_caller(caller)
-        try:
-            await self._source.order(name, order, force=force)
-        except MachineError as error:
-            raise _problem(error) from None
+        await self._machines.order(name, order, force=force)
         return Nothing()
 
 
@@ -167,14 +145,6 @@ def _check_caller(caller: Caller) -> None:
             "machines serve all tenants, so only the administrator of the installation sees them: "
             "use the token in admin-token, or sign in with `kilocam link`",
         )
-
-
-def _problem(error: MachineError) -> Problem:
-    if isinstance(error, MachineNotFound):
-        return Problem(404, "not-found", str(error))
-    if isinstance(error, MachineConflict):
-        return Problem(409, "conflict", str(error))
-    return Problem(503, "unavailable", str(error))
 
 
 def _machine(state: MachineState) -> MachineOut:

@@ -123,9 +123,8 @@ class ModelCatalogueEndpoints(EndpointSet):
         needs=Role.ADMIN,
         in_system=True,
     )
-    async def list(self, caller: Caller, given: Nothing) -> CatalogueModelList:
+    async def list(self, caller: Caller, _given: Nothing) -> CatalogueModelList:
         """All models of the catalogue; further tenants do not see machines."""
-        del given
         if not caller.is_owner:
             raise _forbidden()
         machines = await self._source.machines()

@@ -1,88 +1,12 @@
 """The endpoint that lists models, with the results of the canary."""
 
 from collections.abc import Awaitable, Callable
-from typing import Annotated, Literal
-
-from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller
-
-
-class AgreementOut(ApiModel):
-    """Agreement of two models about one kind of object; either may be wrong."""
-
-    known: Annotated[
-        int, Field(description="Objects that the model in use detects with a high score.")
-    ]
-    missed: Annotated[int, Field(description="Of these, objects that the canary does not detect.")]
-    found: Annotated[int, Field(description="Objects that the canary detects with a high score.")]
-    extra: Annotated[
-        int, Field(description="Of these, objects that the model in use does not detect.")
-    ]
-
-
-class TrialOut(ApiModel):
-    """The trial of a canary beside the model in use."""
-
-    beside: Annotated[str, Field(description="Model in use: NAME@VERSION.")]
-    verdict: Literal["undecided", "promoted", "rolled back"]
-    why: str
-    begun: str
-    decided: str | None
-    looks: Annotated[int, Field(description="Pictures that both models analysed.")]
-    failed: Annotated[int, Field(description="Pictures at which the canary crashed or hung.")]
-    kinds: dict[str, AgreementOut]
-    cost_us: Annotated[int, Field(description="CPU time of the model in use.")]
-    candidate_cost_us: int
-
-
-class ModelOut(ApiModel):
-    """A version of a model."""
-
-    name: str
-    version: str
-    sha256: str
-    licence: str
-    source: str
-    runtime: str
-    input: list[int]
-    classes: list[str]
-    role: Literal[
-        "current",
-        "canary",
-        "rolled back",
-        "promoted",
-        "replaced",
-        "reader",
-        "listener",
-        "likeness",
-        "idle",
-    ]
-    trial: TrialOut | None
-
-
-class ModelList(ApiModel):
-    """All models of the machine that runs the analysis."""
-
-    items: list[ModelOut]
-    next_cursor: str | None = None
-    problem: Annotated[
-        str,
-        Field(
-            description="Reason why nothing is analysed, or why a model cannot be used. Empty: no "
-            "problem."
-        ),
-    ] = ""
-    likeness_problem: Annotated[
-        str,
-        Field(
-            description="Reason why similarity search does not work. Empty: it works, or is "
-            "switched off."
-        ),
-    ] = ""
+from kilocam.fleet.model_report import ModelList
 
 
 class ModelEndpoints(EndpointSet):

@@ -26,7 +26,7 @@ def model_list(
     likeness_problem: str = "",
     speech_model: str = SPEECH_MODEL,
 ) -> dict[str, object]:
-    """The answer of `GET /v1/models`; see `kilocam.api.endpoints.system.models`."""
+    """The answer of `GET /v1/models`; see `kilocam.fleet.model_report`."""
     items = []
     for manifest in manifests:
         on_trial = _same(manifest, candidate)

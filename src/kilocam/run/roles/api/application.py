@@ -9,6 +9,7 @@ from functools import partial
 from kilocam.alerts.check_queue import CheckQueue
 from kilocam.alerts.checker import AlertChecker
 from kilocam.alerts.health.camera_health import CameraHealthMonitor
+from kilocam.alerts.health.service import HealthService
 from kilocam.alerts.notifications import (
     NotificationService,
 )
@@ -59,6 +60,7 @@ from kilocam.api.routes.user_sign_in import UserSignInRoutes
 from kilocam.api.web import page_directory
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.onvif.controls import CameraControls
+from kilocam.core import SystemClock
 from kilocam.core.metrics import Metrics
 from kilocam.events import Event
 from kilocam.events.kinds.model_states import VISION_MODEL
@@ -80,10 +82,9 @@ from kilocam.run.roles.api.endpoint_groups import (
     read_model_status,
 )
 from kilocam.run.roles.api.erasing import erasure_endpoints
-from kilocam.run.roles.api.health_overview import health_endpoints, wall_endpoints
+from kilocam.run.roles.api.health_overview import build_health, machine_admin, wall_endpoints
 from kilocam.run.roles.api.imports import import_endpoints
 from kilocam.run.roles.api.known_people import people_endpoints
-from kilocam.run.roles.api.machine_admin import MachineAdmin
 from kilocam.run.roles.api.notifying import build_notifying
 from kilocam.run.roles.api.server import ApiServer, open_clip_files
 from kilocam.run.roles.api.stores import ApiStores, media_url_keys
@@ -105,7 +106,7 @@ class ApiApplication:
     clips: ClipFiles
     health: CameraHealthMonitor
     alerts: AlertChecker
-    overview: HealthEndpoints
+    overview: HealthService
     follower: RegionFollower
     site_people: SitePeople
     site_erasures: SiteErasures
@@ -175,14 +176,14 @@ async def build_application(
         tenants=stores.fleet.tenant_ids,
         on_alert=notifications.wake,
     )
-    overview = health_endpoints(
+    overview = build_health(
         installation,
         stores,
-        health,
-        models=model_manager,
-        efforts=server.efforts,
+        notifying,
+        model_states=model_manager.machines,
         model_report=lambda: read_model_status(installation.data.run, server.models),
-        notifying=notifying,
+        efforts=server.efforts,
+        clock=SystemClock(),
     )
     on_people, site_people = await people_endpoints(
         installation.keyring, stores, notifications.rules, stack
@@ -199,7 +200,7 @@ async def build_application(
         CameraControlEndpoints(controls),
         LayoutEndpoints(documents),
         wall_endpoints(stores, health),
-        overview,
+        HealthEndpoints(overview),
         *_settings_endpoints(installation, stores, server, model_manager, networks),
         CaseEndpoints(
             documents=documents,
@@ -264,7 +265,7 @@ def _settings_endpoints(
     return (
         CameraDeviceEndpoints(stores.fleet, server.devices),
         CameraCardEndpoints(stores.fleet, server.devices),
-        MachineEndpoints(MachineAdmin(installation, documents)),
+        MachineEndpoints(machine_admin(installation, documents)),
         ModelCatalogueEndpoints(model_manager, stores.operations),
         MutedCameraEndpoints(stores.fleet),
         OutputSettingEndpoints(

@@ -40,10 +40,10 @@ from kilocam.analysis.errors import WorkerStartError
 from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.analysis.models.manifest import YOLOX_MODEL
 from kilocam.analysis.pictures import StoredPieces
-from kilocam.api.endpoints.system.models import ModelList
 from kilocam.core import CameraKey, SystemClock, Window, failures
 from kilocam.core.bus import Bus, BusUnavailable
 from kilocam.core.settings import AnalysisSettings
+from kilocam.fleet.model_report import ModelList
 from kilocam.run.roles.analyst import detector_selection
 from kilocam.run.roles.analyst.detector_selection import DetectorSelection
 

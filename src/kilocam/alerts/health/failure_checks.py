@@ -8,36 +8,27 @@ from kilocam.alerts.notifications.problems.findings import (
     Audience,
     HealthFinding,
 )
-from kilocam.api.endpoints.system.machines import MachineSource
 from kilocam.core import Clock
 from kilocam.core.cache import SharedResults
 from kilocam.core.failures import FailureReport
 from kilocam.core.units import SECOND_US
 from kilocam.fleet.machines import MachineError
+from kilocam.fleet.machines.admin import MachineAdmin
 
 _FRESH_US = 2 * SECOND_US
 _ByMachine = dict[str, Sequence[FailureReport]]
 
 
 class FailureChecks:
-    """Turns reported failures into findings.
-
-    Args:
-        read_local: those of this machine, which need no queue.
-        own_name: the name of this machine.
-        machines: None on a single machine.
-        clock: for the age of the last result.
-    """
+    """Turns reported failures into findings; `read_local` needs no queue."""
 
     def __init__(
         self,
         read_local: Callable[[], Awaitable[Sequence[FailureReport]]],
-        own_name: str,
-        machines: MachineSource | None,
+        machines: MachineAdmin,
         clock: Clock,
     ) -> None:
         self._read_local = read_local
-        self._own_name = own_name
         self._machines = machines
         self._results = SharedResults[_ByMachine](1, clock)
 
@@ -51,12 +42,12 @@ class FailureChecks:
         ]
 
     async def _read(self) -> _ByMachine:
-        if self._machines is None:
+        if not self._machines.is_shared:
             return {"": await self._read_local()}
         found: _ByMachine = {}
         with suppress(MachineError):  # the area of the machines is unchecked then
             found = {each.name: each.failures for each in (await self._machines.states()).machines}
-        return found | {self._own_name: await self._read_local()}
+        return found | {self._machines.own_name: await self._read_local()}
 
 
 def _finding(report: FailureReport, machine: str, tenant: str) -> HealthFinding:

@@ -1,25 +1,19 @@
-"""The machines for the API: their states from a file, and orders through the queue."""
+"""The machines for their administrator: states from a file, and orders through the queue."""
 
 import asyncio
 import json
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from dataclasses import dataclass, field
 
 from kilocam import __version__
 from kilocam.core.bus import Bus, BusError, BusTarget
-from kilocam.events.retention.storage_reports import forget_reports
+from kilocam.core.data_dir import DataDir
 from kilocam.fleet import FleetUnavailable
-from kilocam.fleet.documents import DocumentStore
-from kilocam.fleet.machines import (
-    MachineConflict,
-    MachineNotFound,
-    MachineRegistry,
-    MachineState,
-    MachineStates,
-    MachinesUnavailable,
-    OrderName,
-    give_order,
-)
-from kilocam.run.installation.installation import Installation
+from kilocam.fleet.machines.errors import MachineConflict, MachineNotFound, MachinesUnavailable
+from kilocam.fleet.machines.orders import OrderName, give_order
+from kilocam.fleet.machines.registry import MachineRegistry
+from kilocam.fleet.machines.states import MachineState, MachineStates
 
 _CONNECT_S = 5.0
 _VISIBLE_S = 2.0
@@ -27,16 +21,19 @@ _VISIBLE_S = 2.0
 _ROLES = ("recorder", "control", "analyst", "api", "streams", "edge")
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
 class MachineAdmin:
-    """Implements `MachineSource` of the API."""
+    """Raises `MachineError`. `forget_reports` deletes what a removed machine has reported."""
 
-    def __init__(self, installation: Installation, documents: DocumentStore) -> None:
-        self._installation = installation
-        self._documents = documents
+    own_name: str
+    data: DataDir
+    is_shared: bool
+    bus_url: str = field(repr=False)
+    forget_reports: Callable[[str], Awaitable[None]]
 
     async def states(self) -> MachineStates:
         """The last known states; a single machine lists itself."""
-        read = self._read_states if self._installation.is_shared else self._read_own_state
+        read = self._read_states if self.is_shared else self._read_own_state
         try:
             return await asyncio.to_thread(read)
         except (OSError, ValueError, KeyError):
@@ -49,12 +46,12 @@ class MachineAdmin:
         machine = await self._find(name)
         if machine is None:
             raise MachineNotFound(f"machine {name!r} does not exist: see `kilocam machine list`")
-        if not self._installation.is_shared:
+        if not self.is_shared:
             raise MachineConflict(
                 f"machine {name} is the only one: set database.url and bus.url to add others"
             )
         # Orders are rare, so each has a connection of its own.
-        bus = Bus(BusTarget(url=self._installation.settings.bus.url), (), name="machine order")
+        bus = Bus(BusTarget(url=self.bus_url), (), name="machine order")
         registry = MachineRegistry(bus)
         try:
             async with bus:
@@ -64,7 +61,7 @@ class MachineAdmin:
             raise MachinesUnavailable(f"machine {name} is unchanged: {error}") from None
         if order == "remove":
             with suppress(FleetUnavailable):  # then they become stale in a quarter of an hour
-                await forget_reports(self._documents, name)
+                await self.forget_reports(name)
         with suppress(TimeoutError):
             async with asyncio.timeout(_VISIBLE_S):
                 while not _shows(await self._find(name), order):  # noqa: ASYNC110 - a file
@@ -74,15 +71,14 @@ class MachineAdmin:
         return next((each for each in (await self.states()).machines if each.name == name), None)
 
     def _read_states(self) -> MachineStates:
-        return MachineStates.model_validate_json(self._installation.data.machine_states.read_text())
+        return MachineStates.model_validate_json(self.data.machine_states.read_text())
 
     def _read_own_state(self) -> MachineStates:
-        installation = self._installation
-        children = json.loads((installation.data.run / "status.json").read_text())["children"]
+        children = json.loads((self.data.run / "status.json").read_text())["children"]
         roles = {child["role"] for child in children}
         figures = [child["figures"] for child in children if child["role"] == "recorder"]
         own = MachineState(
-            name=installation.machine_name,
+            name=self.own_name,
             state="running",
             roles=tuple(role for role in _ROLES if role in roles),
             version=__version__,

@@ -1,4 +1,4 @@
-"""The checks of disks, outputs, machines and models, from the reports that exist of them."""
+"""The checks of shards, disks, outputs, machines and models, from their reports."""
 
 import asyncio
 import re
@@ -16,38 +16,52 @@ from kilocam.alerts.notifications.problems.findings import (
     Audience,
     HealthFinding,
 )
-from kilocam.alerts.outputs import OutputStatus
-from kilocam.api.endpoints.system.machines import MachineSource
-from kilocam.api.endpoints.system.model_catalogue import ModelSource
-from kilocam.api.endpoints.system.models import ModelList
+from kilocam.alerts.outputs import OutputStatus, OutputStatusReader, cursor_name
+from kilocam.alerts.outputs.stored_outputs import StoredOutput
+from kilocam.core.database import TenantDatabase
+from kilocam.core.database.shard_health import shard_problem
+from kilocam.core.settings import StreamSettings
+from kilocam.core.types.api_model import ApiModel
+from kilocam.events.kinds.model_states import MachineModels
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.events.retention.store_reports import StoreReport
+from kilocam.fleet import DocumentStore
 from kilocam.fleet.machines import MachineError
+from kilocam.fleet.machines.admin import MachineAdmin
+from kilocam.fleet.model_report import ModelList
 from kilocam.fleet.reports import ReportReader
 
 _BUILT_IN_DETECTOR = re.compile(r"\S+ detects objects in place of \S+ it is not installed;[^;]*")
 """The notice for an owner who has not added the larger detector. That is a choice, not a fault."""
 
 
+class HealthUsageOut(ApiModel):
+    """The processor of the busiest machine, and the space for footage on all machines."""
+
+    cpu_share: float
+    used_bytes: int
+    capacity_bytes: int
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SystemChecks:
-    """Each has the audience of the operation that shows its report."""
+    """Each has the audience of the endpoint that shows its report."""
 
     storage: ReportReader[StorageReport]
     copies: ReportReader[StoreReport] | None
-    outputs: Callable[[str], Awaitable[Sequence[OutputStatus]]]
-    """The outputs of a tenant that should run."""
-    machines: MachineSource
-    is_shared: bool
-    own_name: str
+    database: TenantDatabase
+    configured_outputs: Sequence[StreamSettings]
+    machines: MachineAdmin
     readiness: Callable[[], Awaitable[Mapping[str, bool]]]
     model_report: Callable[[], Awaitable[str | None]]
-    model_catalogue: ModelSource
+    model_states: Callable[[], Awaitable[Sequence[MachineModels]]]
 
     def checks(self) -> list[HealthCheck]:
         """All of them."""
         common, owners = partial(HealthCheck, is_for_tenant=False), Audience.OWNING_ADMINISTRATORS
+        shards = common(area="shards", find=self._check_shards, audience=owners)
         return [
+            *([shards] if self.database.shard_names[1:] else []),
             common(area="disks", find=self._check_disks, audience=Audience.OPERATORS),
             HealthCheck(area="outputs", find=self._check_outputs, audience=Audience.ADMINISTRATORS),
             common(area="machines", find=self._check_machines, audience=owners),
@@ -56,14 +70,23 @@ class SystemChecks:
 
     async def is_analysis_off(self) -> bool:
         """Whether the only machine was started without the role `analyst`."""
-        if self.is_shared:
+        if self.machines.is_shared:
             return False
         try:
             return all("analyst" not in e.roles for e in (await self.machines.states()).machines)
         except MachineError:
             return False
 
-    async def measure_cpu(self) -> float:
+    async def measure_usage(self) -> HealthUsageOut:
+        """That of all machines."""
+        reports = await self.storage.current()
+        return HealthUsageOut(
+            cpu_share=round(await self._measure_cpu(), 2),
+            used_bytes=sum(each.used_bytes for each in reports),
+            capacity_bytes=sum(each.capacity_bytes for each in reports),
+        )
+
+    async def _measure_cpu(self) -> float:
         """The load of the busiest machine, from 0 to 1."""
         with suppress(MachineError):
             if shares := [
@@ -71,6 +94,17 @@ class SystemChecks:
             ]:
                 return max(shares)
         return await asyncio.to_thread(psutil.cpu_percent, 0.2) / 100
+
+    async def _check_shards(self, _tenant: str) -> list[HealthFinding]:
+        return [
+            HealthFinding(
+                kind="shard_problem" if each.is_reachable else "shard_away",
+                subject=each.name,
+                detail=problem if each.is_reachable else "",  # it names the server
+            )
+            for each in await self.database.survey()
+            if (problem := shard_problem(each))
+        ]
 
     async def _check_disks(self, _tenant: str) -> list[HealthFinding]:
         reports, owners = await self.storage.current(), Audience.OWNING_OPERATORS
@@ -90,7 +124,7 @@ class SystemChecks:
         ]
 
     async def _check_outputs(self, tenant: str) -> list[HealthFinding]:
-        if not (outputs := await self.outputs(tenant)):
+        if not (outputs := await self._wanted_outputs(tenant)):
             return [HealthFinding(kind=OFF)]
         return [
             HealthFinding(
@@ -102,6 +136,19 @@ class SystemChecks:
             for each in outputs
             if each.state in ("failing", "stopped")
         ]
+
+    async def _wanted_outputs(self, tenant: str) -> list[OutputStatus]:
+        """A removed output stays in the database as `stopped`, and is no problem.
+
+        One that has never begun is not there, and counts as stopped.
+        """
+        configured, documents = self.configured_outputs, DocumentStore(self.database)
+        names = {cursor_name(each) for each in configured if each.tenant == tenant}
+        names |= {each.status_name for each in await documents.list(tenant, StoredOutput)}
+        found = await OutputStatusReader(self.database, configured).statuses(tenant)
+        wanted = {e: OutputStatus(name=e, delivered=0, letters=0, updated_us=0) for e in names}
+        wanted |= {each.name: each for each in found if each.state != "stopped"}
+        return [wanted[name] for name in sorted(wanted)]
 
     async def _check_machines(self, _tenant: str) -> list[HealthFinding]:
         states = await self.machines.states()
@@ -122,8 +169,8 @@ class SystemChecks:
                 finding(kind="machine_problem", detail="; ".join(states.problems.values()))
             )
         waiting = [name for name, is_ready in (await self.readiness()).items() if not is_ready]
-        if others := [each for each in states.machines if each.name != self.own_name]:
-            waiting = [f"{name}, {self.own_name}" for name in waiting]
+        if others := [each for each in states.machines if each.name != self.machines.own_name]:
+            waiting = [f"{name}, {self.machines.own_name}" for name in waiting]
             waiting += [f"{name}, {each.name}" for each in others for name in each.not_ready]
         return found + [
             HealthFinding(kind="process_down", subject=name, usual_for_us=STARTING_US)
@@ -131,7 +178,7 @@ class SystemChecks:
         ]
 
     async def _check_models(self, _tenant: str) -> list[HealthFinding]:
-        machines = await self.model_catalogue.machines()
+        machines = await self.model_states()
         found = [
             HealthFinding(
                 kind="model_not_added",

@@ -1,19 +1,18 @@
 """The check of the sites that have a tunnel: whether they answer, and what their Health says."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Annotated
 
 from pydantic import BaseModel, Field
 
 from kilocam.alerts.health.checks import HealthCheck
+from kilocam.alerts.health.service import HealthService
 from kilocam.alerts.notifications.problems.findings import (
     OFF,
     Audience,
     HealthFinding,
 )
-from kilocam.api.endpoints.health.overview import HealthIn, HealthOut
 from kilocam.core import KilocamError
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Principal, Role
@@ -28,13 +27,11 @@ class _SiteProblems(BaseModel):
     kinds: Annotated[set[Annotated[str, Field(pattern="^[a-z_]{1,40}$")]], Field(max_length=50)]
 
 
-def site_check(
-    regions: Regions, own_health: Callable[[Caller, HealthIn], Awaitable[HealthOut]]
-) -> HealthCheck:
-    """The check; `own_health` answers if this server is a site itself."""
+def site_check(regions: Regions, health: HealthService) -> HealthCheck:
+    """The check; `health` answers if this server is a site itself."""
 
     async def own_problems(caller: Caller, _: Nothing) -> _SiteProblems:
-        problems = (await own_health(caller, HealthIn())).problems
+        problems = (await health.overview(caller)).problems
         return _SiteProblems(kinds={each.kind for each in problems if each.area != "cameras"})
 
     call = regions.share("list_problems", Nothing, _SiteProblems, own_problems, longest_s=_ANSWER_S)
