@@ -61,11 +61,10 @@ def _describe_api(api: WholeApi) -> dict[str, dict[str, Any]]:
         calls[f"{name} answer"] = describe_message(call.gives) | {"closed": []}
     for each in api.application.catalogue:
         name = f"{each.method} {each.path}"
-        handler = getattr(each.call, "func", each.call).__module__
         if each.needs is Role.SITE:
             uplink[f"{name} request"] = describe_message(each.takes)
             uplink[f"{name} answer"] = describe_message(each.gives)
-        elif each.gives is not BinaryAnswer and handler.startswith("kilocam.api.forwarding"):
+        elif each.gives is not BinaryAnswer and each.runs != "here":
             # Requests have only what the user has sent; `surface.py` guards them.
             forwarded[f"{name} answer"] = describe_message(each.gives) | {"closed": []}
     tunnel = {f"{PROTOCOL} {TUNNEL_PATH} {CALLER_HEADER}": describe_message(CentralCaller)}

@@ -11,8 +11,8 @@ from typing import TextIO
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from kilocam.core.metrics import Metrics
+from kilocam.recording.playback.signed_urls import MEDIA_PATH
 
-MEDIA_PATH = "/v1/media/"
 MEDIA_CHECK_PATH = "/v1/media/check"
 HOOK_PATH = "/v1/hook"
 _HOOK_SECRET = re.compile(r"(v1/+hook).+", re.IGNORECASE | re.DOTALL)

@@ -27,7 +27,6 @@ from kilocam.api.endpoints.events.events import EVENT_PROBLEMS
 from kilocam.api.endpoints.footage.uploads import IMPORT_PROBLEMS
 from kilocam.api.endpoints.outputs.outputs import OUTPUT_PROBLEMS
 from kilocam.api.endpoints.sites.sites import SITE_PROBLEMS
-from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.lazy_route import LazyRoute
 from kilocam.api.mcp_endpoint import McpEndpoint
 from kilocam.api.media_links import MediaLinks
@@ -89,6 +88,7 @@ from kilocam.recording.playback import (
     PlaybackError,
 )
 from kilocam.sites.calls.region_calls import CALL_PATH
+from kilocam.sites.forwarding.site_calls import SiteCalls
 
 _log = logging.getLogger(__name__)
 WebApp = FastAPI
@@ -234,8 +234,8 @@ def make_app(services: ApiServices, sites: SiteCalls | None = None) -> FastAPI:
     mount_sign_in(
         app, services.tokens, services.sessions, identity, services.limit, zone_of=services.zone_of
     )
-    services.media_links.name_viewers(services.catalogue)
-    mount_endpoints(app, services.catalogue, identity, services.narrow)
+    endpoints = map(services.media_links.name_viewers, services.catalogue)
+    mount_endpoints(app, endpoints, identity, services.narrow)
     McpEndpoint(services.catalogue, identity, translator).mount(app)
     services.media_links.mount(app, services.playback)
     LiveWebSocket(services.playback, services.cameras, identity, translator, sites=sites).mount(app)

@@ -14,7 +14,7 @@ from collections.abc import (
     Mapping,
     Sequence,
 )
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Annotated, Any, Generic, Required, TypedDict, TypeVar, Unpack, get_type_hints
 
 from pydantic import BaseModel, Field
@@ -28,7 +28,7 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.sites.forwarding.dispatcher import Runs
+from kilocam.sites.forwarding.dispatcher import Dispatcher, Runs
 
 MAX_BODY_BYTES = 1 << 20
 """Enough for JSON; endpoints that accept media have their own limit."""
@@ -192,20 +192,19 @@ class Endpoint(Generic[In, Out]):
 
 
 class Catalogue:
-    """All endpoints, by name."""
+    """All endpoints, by name. Without a dispatcher, each runs here."""
 
-    def __init__(self) -> None:
+    def __init__(self, dispatcher: Dispatcher | None = None) -> None:
+        self._dispatcher = dispatcher
         self._endpoints: dict[str, Endpoint[BaseModel, object]] = {}
 
-    def add(self, endpoint: Endpoint[In, Out]) -> None:
-        """Add an endpoint, whose name must be new."""
+    def add(self, endpoint: Endpoint[Any, Any]) -> None:
+        """Add an endpoint, whose name must be new. `Any`: its types are erased here."""
         if endpoint.name in self._endpoints:
-            raise ValueError(f"operation {endpoint.name} is in the catalogue already")
-        self._endpoints[endpoint.name] = endpoint  # type: ignore[assignment]  # erased
-
-    def replace(self, endpoint: Endpoint[In, Out]) -> None:
-        """Put an endpoint in the place of the one with its name, before the routes are made."""
-        self._endpoints[endpoint.name] = endpoint  # type: ignore[assignment]  # erased
+            raise ValueError(f"endpoint {endpoint.name} is in the catalogue already")
+        if self._dispatcher:
+            endpoint = replace(endpoint, **self._dispatcher.route(endpoint, endpoint.runs))
+        self._endpoints[endpoint.name] = endpoint
 
     def __getitem__(self, name: str) -> Endpoint[BaseModel, object]:
         return self._endpoints[name]

@@ -15,9 +15,9 @@ from fastapi import FastAPI, Header
 from starlette.requests import Request
 from starlette.responses import Response
 
-from kilocam.api.access_log import MEDIA_CHECK_PATH, MEDIA_PATH
+from kilocam.api.access_log import MEDIA_CHECK_PATH
 from kilocam.api.authentication import FORWARDED_PRINCIPAL, CallerAuthenticator, client_address
-from kilocam.api.catalogue import Catalogue, Endpoint
+from kilocam.api.catalogue import Endpoint
 from kilocam.core import CameraKey, now_us
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal, Role, Unauthenticated
@@ -25,8 +25,9 @@ from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts.sessions import SessionManager
-from kilocam.recording.playback import MediaUrlRefused, NoSuchSegment, Playback
+from kilocam.recording.playback import CONTENT_TYPE, MediaUrlRefused, NoSuchSegment, Playback
 from kilocam.recording.playback.signed_urls import (
+    MEDIA_PATH,
     decode_base64url,
     encode_base64url,
     media_url_end_us,
@@ -49,10 +50,10 @@ class MediaLinks:
     cameras: CameraLookup
     limit: RateLimit
 
-    def name_viewers(self, catalogue: Catalogue) -> None:
-        """Change the playlists of a complete catalogue, so also those that come from sites."""
-        for own in [each for each in catalogue if each.name == "get_playlist"]:
-            catalogue.replace(replace(own, call=partial(self._playlist, own)))
+    def name_viewers(self, own: Endpoint[Any, Any]) -> Endpoint[Any, Any]:
+        """The endpoint for REST. Its playlists, also those of sites, name their viewer."""
+        is_playlist = own.media_type == CONTENT_TYPE
+        return replace(own, call=partial(self._playlist, own)) if is_playlist else own
 
     async def _playlist(self, own: Endpoint[Any, Any], caller: Caller, given: Any) -> object:
         """`Any`: the catalogue has erased the endpoint's types."""

@@ -4,7 +4,7 @@ import asyncio
 import inspect
 import logging
 import string
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from functools import partial
 from typing import Annotated, Any
 
@@ -19,7 +19,7 @@ from typing_extensions import override
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.byte_ranges import choose_part, wait_for_body
-from kilocam.api.catalogue import REGION_FIELD, Catalogue, Endpoint, NarrowToRegion, close_body
+from kilocam.api.catalogue import REGION_FIELD, Endpoint, NarrowToRegion, close_body
 from kilocam.api.catalogue import Body as ReadBody
 from kilocam.api.input_checks import REPEATABLE, check_storable_text, read_query
 from kilocam.api.lazy_route import EndpointFactory, LazyRoute
@@ -44,7 +44,7 @@ from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.long_calls import OperationStatus
 from kilocam.fleet.access.problem import Problem
 
-_Op = Endpoint[BaseModel, object]
+_Endpoint = Endpoint[BaseModel, object]
 _AccessCheck = Callable[[], Awaitable[None]]
 """Raises when the caller's access has ended."""
 _log = logging.getLogger(__name__)
@@ -61,13 +61,13 @@ class _AnyText(PathConvertor):
 
 def mount_endpoints(
     app: FastAPI,
-    catalogue: Catalogue,
+    endpoints: Iterable[_Endpoint],
     identity: CallerAuthenticator,
     narrow: NarrowToRegion | None = None,
 ) -> None:
     """Add a route for each endpoint; `identity` authenticates the callers."""
     register_url_convertor("text", _AnyText())
-    for endpoint in catalogue:
+    for endpoint in endpoints:
         binary = endpoint.gives is BinaryAnswer
         as_json = StatusResponse if endpoint.gives is OperationStatus else JSONResponse
         to_region = narrow if endpoint.takes_region else None
@@ -86,7 +86,7 @@ def mount_endpoints(
         )
 
 
-def _other_responses(endpoint: _Op) -> dict[int | str, dict[str, Any]]:
+def _other_responses(endpoint: _Endpoint) -> dict[int | str, dict[str, Any]]:
     """OpenAPI description of all answers beside the usual JSON."""
     found = _other_content(endpoint)
     if endpoint.gives_status:
@@ -97,7 +97,7 @@ def _other_responses(endpoint: _Op) -> dict[int | str, dict[str, Any]]:
     return found
 
 
-def _other_content(endpoint: _Op) -> dict[int | str, dict[str, Any]]:
+def _other_content(endpoint: _Endpoint) -> dict[int | str, dict[str, Any]]:
     """OpenAPI description of answers that are not JSON."""
     if endpoint.gives is BinaryAnswer:
         file = {"type": "string"}
@@ -109,7 +109,7 @@ def _other_content(endpoint: _Op) -> dict[int | str, dict[str, Any]]:
     return {}
 
 
-def _other_body(endpoint: _Op) -> dict[str, Any] | None:
+def _other_body(endpoint: _Endpoint) -> dict[str, Any] | None:
     """OpenAPI description of a request body that is not JSON."""
     if not endpoint.accepts:
         return None
@@ -118,7 +118,7 @@ def _other_body(endpoint: _Op) -> dict[str, Any] | None:
 
 
 def _handler(
-    endpoint: _Op, identity: CallerAuthenticator, narrow: NarrowToRegion | None
+    endpoint: _Endpoint, identity: CallerAuthenticator, narrow: NarrowToRegion | None
 ) -> Callable[..., Awaitable[Any]]:
     fields = endpoint.takes.model_fields
     named = {name for _, name, _, _ in string.Formatter().parse(endpoint.path) if name}
@@ -170,7 +170,7 @@ def _handler(
     return handle
 
 
-def _input(endpoint: _Op, request: Request, given: dict[str, Any]) -> BaseModel:
+def _input(endpoint: _Endpoint, request: Request, given: dict[str, Any]) -> BaseModel:
     """The input of an endpoint, from values that FastAPI has checked."""
     sent: BaseModel | None = given.pop("body", None)
     fields_set = set(given)
@@ -187,7 +187,11 @@ def _input(endpoint: _Op, request: Request, given: dict[str, Any]) -> BaseModel:
 
 
 async def _respond(
-    endpoint: _Op, caller: Caller, taken: BaseModel, request: Request, check_access: _AccessCheck
+    endpoint: _Endpoint,
+    caller: Caller,
+    taken: BaseModel,
+    request: Request,
+    check_access: _AccessCheck,
 ) -> object:
     """Call an endpoint; return its response.
 
@@ -281,13 +285,13 @@ def _keyword(
     )
 
 
-def _body_model(endpoint: _Op, others: dict[str, FieldInfo]) -> type[BaseModel]:
+def _body_model(endpoint: _Endpoint, others: dict[str, FieldInfo]) -> type[BaseModel]:
     fields: dict[str, Any] = {name: (field.annotation, field) for name, field in others.items()}
     name = "".join(part.title() for part in endpoint.name.split("_")) + "Body"
     return create_model(name, __config__=endpoint.takes.model_config, **fields)
 
 
-def _answer(endpoint: _Op, result: object) -> object:
+def _answer(endpoint: _Endpoint, result: object) -> object:
     if endpoint.status == 204:
         return Response(status_code=204)
     if not isinstance(result, BaseModel):

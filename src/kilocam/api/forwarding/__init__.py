@@ -1,1 +1,1 @@
-"""The central server's side of requests for the cameras of sites."""
+"""The special ways to sites and regions, which need the schemas of endpoints."""

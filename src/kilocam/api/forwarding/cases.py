@@ -1,15 +1,12 @@
 """A case with the cameras of a region is stored and signed there. This server only shows it."""
 
-from dataclasses import replace
+from collections.abc import Sequence
 from functools import partial
 
 from pydantic import BaseModel
 
-from kilocam.api.catalogue import Catalogue
 from kilocam.api.endpoints.cases.case_schemas import CaseList, CaseOut, KeepFootage, ShareCase
-from kilocam.api.endpoints.footage.exports import ExportEndpoints
-from kilocam.api.forwarding.long_operations import RegionOperations, key_header
-from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
+from kilocam.api.endpoints.system.operation_states import ListOperations, OperationStatusList
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
@@ -17,52 +14,43 @@ from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.sites.calls.region_ids import central_id, locate
+from kilocam.sites.forwarding.dispatcher import Functions
+from kilocam.sites.forwarding.operations import begin_operation, central_status, key_header
+from kilocam.sites.forwarding.site_calls import AnyEndpoint, SiteCalls
 
-_OF_ONE_CASE = (
-    "keep_footage", "remove_case", "add_case_note", "get_kept_clip", "get_kept_picture",
-    "export_case", "share_case", "revoke_share_link",
-)  # fmt: skip
-
-
-def forward_cases_and_operations(
-    catalogue: Catalogue, calls: SiteCalls, regions: Regions, exports: ExportEndpoints
-) -> None:
-    """Change the operations of a complete catalogue, after `forward_to_sites`."""
-    exports.read_through("clip", catalogue["get_clip"])
-    exports.read_through("timelapse", catalogue["get_timelapse"])
-    long = RegionOperations(catalogue, calls, regions)
-    long.install()
-    listing: AnyEndpoint = catalogue["list_cases"]
-    cases = _RegionCases(calls, regions, long, listing)
-    catalogue.replace(replace(listing, call=cases.list))
-    for own in (catalogue[name] for name in _OF_ONE_CASE):
-        begin = partial(cases.begin, own) if own.begin else None
-        catalogue.replace(replace(own, call=partial(cases.call, own), begin=begin))
+_LISTED_KINDS = frozenset({"keep_footage", "export", "apply_rule"})
+"""Of the operations that a region runs for this server."""
 
 
-class _RegionCases:
-    """Methods get this server's `own` operation."""
+class RegionCases:
+    """The ways of cases, and of the list of operations. `own` is this server's endpoint."""
 
-    def __init__(
-        self, calls: SiteCalls, regions: Regions, long: RegionOperations, listing: AnyEndpoint
-    ) -> None:
+    def __init__(self, calls: SiteCalls, regions: Regions) -> None:
         self._calls = calls
         self._regions = regions
-        self._long = long
-        # A viewer gets no case, so a region that only allows `view` does not count as silent.
-        self._listing = regions.share(listing.name, Nothing, CaseList, listing.call)
 
-    async def list(self, caller: Caller, given: Nothing) -> CaseList:
-        answers = await self._listing.gather(caller, given)
-        here = answers.pop(CENTRAL)
-        there = [_central_case(region, e) for region, found in answers.items() for e in found.items]
-        return CaseList(
-            items=sorted([*here.items, *there], key=lambda each: each.created, reverse=True),
-            fingerprints=here.fingerprints,
-            region_fingerprints={region: found.fingerprints for region, found in answers.items()},
+    def one(self, own: AnyEndpoint) -> Functions:
+        """The region is in the id of the case, or is that of its cameras."""
+        return {"call": partial(self._call, own), "begin": own.begin and partial(self._begin, own)}
+
+    def case_list(self, own: AnyEndpoint) -> Functions:
+        """A viewer gets no case, so a region that only allows `view` does not count as silent."""
+        shared = self._regions.share(own.name, Nothing, CaseList, own.call, merge=_merge_cases)
+        return {"call": shared.ask}
+
+    def operation_list(self, own: AnyEndpoint) -> Functions:
+        """Regions are asked only for the kinds that they run."""
+        shared = self._regions.share(
+            own.name, ListOperations, OperationStatusList, own.call, merge=_merge_operations
         )
 
-    async def call(self, own: AnyEndpoint, caller: Caller, given: BaseModel) -> object:
+        async def call(caller: Caller, given: ListOperations) -> object:
+            is_shared = given.kind in {"all", *_LISTED_KINDS}
+            return await (shared.ask if is_shared else own.call)(caller, given)
+
+        return {"call": call}
+
+    async def _call(self, own: AnyEndpoint, caller: Caller, given: BaseModel) -> object:
         site, given = await self._locate(caller, given)
         if site is None:
             return await own.call(caller, given)
@@ -76,8 +64,8 @@ class _RegionCases:
         answer = await self._calls.call(caller, site, own, given, headers=key_header(caller))
         return _central_case(site.name, answer) if isinstance(answer, CaseOut) else answer
 
-    async def begin(self, own: AnyEndpoint, caller: Caller, given: BaseModel) -> BaseModel:
-        return await self._long.begin(own, caller, *await self._locate(caller, given))
+    async def _begin(self, own: AnyEndpoint, caller: Caller, given: BaseModel) -> BaseModel:
+        return await begin_operation(self._calls, own, caller, *await self._locate(caller, given))
 
     async def _locate(
         self, caller: Caller, given: BaseModel
@@ -104,3 +92,26 @@ class _RegionCases:
 
 def _central_case(region: str, case: CaseOut) -> CaseOut:
     return case.model_copy(update={"id": central_id(region, case.id)})
+
+
+def _merge_cases(answers: dict[str, CaseList], _sites: Sequence[LinkedSite]) -> CaseList:
+    here = answers.pop(CENTRAL)
+    there = [_central_case(region, e) for region, found in answers.items() for e in found.items]
+    return CaseList(
+        items=sorted([*here.items, *there], key=lambda each: each.created, reverse=True),
+        fingerprints=here.fingerprints,
+        region_fingerprints={region: found.fingerprints for region, found in answers.items()},
+    )
+
+
+def _merge_operations(
+    answers: dict[str, OperationStatusList], sites: Sequence[LinkedSite]
+) -> OperationStatusList:
+    items = answers[CENTRAL].items + [
+        central_status(site, each)
+        for site in sites
+        if site.name in answers
+        for each in answers[site.name].items
+        if each.kind in _LISTED_KINDS
+    ]
+    return OperationStatusList(items=sorted(items, key=lambda e: e.created, reverse=True))

@@ -14,16 +14,16 @@ from kilocam.api.endpoints.player.analysis_details import (
     AnalysisDetailsOut,
     redact_details,
 )
-from kilocam.api.forwarding.segments import SiteSegments
-from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
 from kilocam.core import KilocamError, Span, now_us, parse_time
 from kilocam.core.spans import merge_spans
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
-from kilocam.recording.playback import CONTENT_TYPE
+from kilocam.recording.playback import CONTENT_TYPE, MediaUrlKeys
 from kilocam.sites.calls.links import LinkedSite, SiteSilent
+from kilocam.sites.forwarding.playlists import rewrite_playlist
+from kilocam.sites.forwarding.site_calls import AnyEndpoint, SiteCalls
 
 _MISSING_AT_SITE = frozenset({404, 503})
 """The site's retention has ended, or it is away."""
@@ -32,10 +32,10 @@ _MISSING_AT_SITE = frozenset({404, 503})
 class SiteFootage:
     """Each method gets this server's own endpoint. `Any`: inputs of several endpoints."""
 
-    def __init__(self, calls: SiteCalls, cameras: CameraLookup, segments: SiteSegments) -> None:
+    def __init__(self, calls: SiteCalls, cameras: CameraLookup, keys: MediaUrlKeys) -> None:
         self._calls = calls
         self._cameras = cameras
-        self._segments = segments
+        self._keys = keys
 
     async def ranges(
         self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: RangeIn
@@ -105,7 +105,7 @@ class SiteFootage:
         answer: BinaryAnswer = await self._calls.call(caller, site, endpoint, given)
         await self._cameras.check_view(caller, key, view)
         if isinstance(answer.body, bytes) and answer.content_type == CONTENT_TYPE:
-            rewrite = partial(self._segments.rewrite, answer.body, site, key, view.masks)
+            rewrite = partial(rewrite_playlist, self._keys, answer.body, site, key, view.masks)
             return replace(answer, body=await asyncio.to_thread(rewrite))
         if not isinstance(answer.body, AsyncGenerator):
             return answer

@@ -4,7 +4,7 @@ Masks can be at both places. This server has its own ones, and copies of the sit
 area is at both, because only the site has the pictures.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 from zlib import crc32
 
@@ -16,26 +16,25 @@ from kilocam.api.endpoints.events.rules import (
     RuleOut,
     RulesOfCamera,
 )
-from kilocam.api.forwarding.setup import need_admin
-from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls
 from kilocam.core.types.object_classes import PACKAGE
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.rules import RuleTitle
 from kilocam.fleet.site_cameras import SITE_MASK_NAME
 from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.forwarding.dispatcher import need_admin
+from kilocam.sites.forwarding.site_calls import AnyEndpoint, SiteCalls
 
 _HIDING = frozenset({"mask", "blur"})
 _NamedRule: TypeAlias = OneRule | PutRule
 
 
 class SiteRules:
-    """Methods get this server's endpoint; the others are `list_rules` and `remove_rule`."""
+    """Methods get this server's endpoint; `own` has all of those."""
 
-    def __init__(self, calls: SiteCalls, listing: AnyEndpoint, removal: AnyEndpoint) -> None:
+    def __init__(self, calls: SiteCalls, own: Mapping[str, AnyEndpoint]) -> None:
         self._calls = calls
-        self._listing = listing
-        self._removal = removal
+        self._own = own
 
     async def list(
         self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: RulesOfCamera
@@ -74,7 +73,9 @@ class SiteRules:
     ) -> None:
         """The rule is the copy of a site's mask: do the same to that mask."""
         copies = [_shape(e) for e in await self._here(caller, given.id) if e.name == given.name]
-        there = await self._calls.call(caller, site, self._listing, RulesOfCamera(id=given.id))
+        there = await self._calls.call(
+            caller, site, self._own["list_rules"], RulesOfCamera(id=given.id)
+        )
         for rule in there.items:
             if _shape(rule) in copies:
                 names = {"name": rule.name} | ({"title": ""} if isinstance(given, PutRule) else {})
@@ -92,13 +93,15 @@ class SiteRules:
             e.name == given.name and _is_package_zone(e) for e in await self._here(caller, given.id)
         ):
             try:
-                await self._calls.call(caller, site, self._removal, OneRule(id=given.id, name=name))
+                await self._calls.call(
+                    caller, site, self._own["remove_rule"], OneRule(id=given.id, name=name)
+                )
             except Problem as problem:
                 if problem.status != 404:
                     raise
 
     async def _here(self, caller: Caller, camera: str) -> Sequence[RuleOut]:
-        found: RuleList = await self._listing.call(caller, RulesOfCamera(id=camera))
+        found: RuleList = await self._own["list_rules"].call(caller, RulesOfCamera(id=camera))
         return found.items
 
     async def _own_masks(self, caller: Caller, camera: str) -> dict[str, RuleOut]:

@@ -4,10 +4,10 @@ Name, groups and labels belong to this server, as its permissions depend on them
 are the site's.
 """
 
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
-from kilocam.api.catalogue import Catalogue
 from kilocam.api.endpoints.camera_setup.camera_discovery import DiscoveryOut
 from kilocam.api.endpoints.cameras.cameras import (
     AddCamera,
@@ -18,35 +18,27 @@ from kilocam.api.endpoints.cameras.cameras import (
     OneCamera,
     RestoreCamera,
 )
-from kilocam.api.forwarding.site_calls import AnyEndpoint, SiteCalls, site_deadline
 from kilocam.core import SITE_SCHEME, url_scheme
 from kilocam.fleet import FleetNotFound, InvalidField, SiteCameras, id_from_name
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.forwarding.dispatcher import need_admin
+from kilocam.sites.forwarding.site_calls import AnyEndpoint, SiteCalls, site_deadline
 
 _OWN_FIELDS = frozenset({"name", "groups", "labels"})
 _SETTINGS_WAIT_S = 5.0
 
 
 class SiteCameraSetup:
-    """Each method gets this server's own endpoint; `catalogue` must not forward yet."""
+    """Each method gets this server's own endpoint; `own` has all of those."""
 
-    def __init__(self, calls: SiteCalls, cameras: SiteCameras, catalogue: Catalogue) -> None:
+    def __init__(
+        self, calls: SiteCalls, cameras: SiteCameras, own: Mapping[str, AnyEndpoint]
+    ) -> None:
         self._calls = calls
         self._cameras = cameras
-        self._change: AnyEndpoint = catalogue["change_camera"]
-        self._get: AnyEndpoint = catalogue["get_camera"]
-
-    async def named_site(self, caller: Caller, name: str) -> LinkedSite:
-        """The site in the field `site`; raises unless it allows set-up."""
-        sites = () if caller.is_forwarded else await self._calls.links.sites(caller.tenant)
-        for site in sites:
-            if site.name == name:
-                need_admin(site)
-                return site
-        text = f"site {name!r} has never connected: check its name, and `edge.allow` at the site"
-        raise InvalidField("site", text)
+        self._own = own
 
     async def list(self, endpoint: AnyEndpoint, caller: Caller, given: ListCameras) -> CameraList:
         """The cameras as this server has them, with what their sites allow."""
@@ -94,7 +86,7 @@ class SiteCameraSetup:
         own = ChangeCamera.model_construct(
             id=id_, name=given.name, groups=groups, labels=given.labels
         )
-        return _joined(site, await self._change.call(caller, own), there)
+        return _joined(site, await self._own["change_camera"].call(caller, own), there)
 
     async def change(
         self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: ChangeCamera
@@ -108,14 +100,14 @@ class SiteCameraSetup:
             there = await self._calls.call(caller, site, endpoint, _only(given, sent))
         if changed & own:
             await endpoint.call(caller, _only(given, changed & own))
-        here = await self._get.call(caller, OneCamera(id=given.id))
+        here = await self._own["get_camera"].call(caller, OneCamera(id=given.id))
         return _joined(site, here, there or here)
 
     async def remove(
         self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: OneCamera
     ) -> object:
         """Without `admin`, only a camera that the site no longer has can be removed."""
-        asked = endpoint if site.allow == "admin" else self._get
+        asked = endpoint if site.allow == "admin" else self._own["get_camera"]
         try:
             await self._calls.call(caller, site, asked, given)
             need_admin(site)
@@ -135,21 +127,13 @@ class SiteCameraSetup:
         (await self._cameras.camera_names(caller.tenant, site.name)).local_id(camera)
         there = await self._calls.call(caller, site, endpoint, given)
         await self._adopt(caller, site, camera)
-        return _joined(site, await self._get.call(caller, OneCamera(id=given.id)), there)
+        return _joined(
+            site, await self._own["get_camera"].call(caller, OneCamera(id=given.id)), there
+        )
 
     async def _adopt(self, caller: Caller, site: LinkedSite, camera: str) -> None:
         await self._cameras.add_camera(caller.tenant, site.name, camera, actor=caller.actor)
         await self._calls.links.directory.reload(caller.tenant)
-
-
-def need_admin(site: LinkedSite) -> None:
-    """Raise 403 unless the site allows set-up."""
-    if site.allow != "admin":
-        raise Problem(
-            403,
-            "forbidden",
-            f'site {site.name} allows no set-up from here: set edge.allow = "admin" at the site',
-        )
 
 
 def _only(given: ChangeCamera, fields: set[str]) -> ChangeCamera:

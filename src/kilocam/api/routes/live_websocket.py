@@ -17,8 +17,6 @@ from starlette.requests import HTTPConnection, Request
 from starlette.websockets import WebSocket
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.forwarding.live import LiveAdmission, SiteLiveStreams
-from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.input_checks import parse_input
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.routes.websocket import (
@@ -35,6 +33,8 @@ from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.recording.playback import AccessCheck, LiveInit, LiveMessage, Playback, ViewOptions
+from kilocam.sites.forwarding.live import LiveAdmission, SiteLiveStreams
+from kilocam.sites.forwarding.site_calls import SiteCalls
 
 MAX_VIEWERS = 500
 

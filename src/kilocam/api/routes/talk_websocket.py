@@ -14,8 +14,6 @@ from fastapi import FastAPI
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.forwarding.site_calls import SiteCalls
-from kilocam.api.forwarding.talk import SiteSpeaker, open_site_speaker
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.routes.websocket import RECHECK_S, close_socket, close_with_problem
 from kilocam.cameras.onvif.controls import CameraControls
@@ -25,6 +23,8 @@ from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.forwarding.site_calls import SiteCalls
+from kilocam.sites.forwarding.talk import SiteSpeaker, open_site_speaker
 
 MAX_TALK_S = 120.0
 """A stuck key must not leave a microphone on."""

@@ -17,13 +17,13 @@ from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.routes.live_websocket import authorise_viewer
 from kilocam.core import CameraKey
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.access.problem import Problem
 from kilocam.recording.playback import NoSuchSession, Playback
+from kilocam.sites.forwarding.site_calls import SiteCalls
 
 SDP = "application/sdp"
 _PATH = "/v1/cameras/{id}/whep"

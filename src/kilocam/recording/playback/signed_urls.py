@@ -14,6 +14,7 @@ from kilocam.core import format_time
 from kilocam.core.units import HOUR_US
 from kilocam.recording.playback.errors import MediaUrlRefused
 
+MEDIA_PATH = "/v1/media/"
 PERIOD_US = 6 * HOUR_US
 _MAC_BYTES = 16
 _PURPOSE = b"kilocam media capability 1"

@@ -34,6 +34,8 @@ _FIRST_US, _LAST_US = -2_208_988_800_000_000, 253_402_214_400_000_000
 _log = logging.getLogger(__name__)
 In = TypeVar("In")
 Out = TypeVar("Out")
+Merge = Callable[[dict[str, Out], Sequence[LinkedSite]], Out]
+"""Makes one answer of those by region. It also gets the asked regions, of which some are silent."""
 
 
 class _RegionProblem(BaseModel):
@@ -64,13 +66,17 @@ class Regions:
         *,
         needs: Role = Role.VIEWER,
         longest_s: float = 10.0,
+        merge: Merge[Out] | None = None,
     ) -> "RegionCall[In, Out]":
         """Offer a function to the central server, and return the way to call it at regions.
 
         `function` works on local data only, and applies the caller's cameras and masks. Name and
         types belong to the protocol between releases: add only fields that have a default.
+        `merge` is for `RegionCall.ask`; `regions/merges.py` has the usual ones.
         """
-        call = self.calls[name] = RegionCall(self, name, takes, gives, function, needs, longest_s)
+        call = self.calls[name] = RegionCall(
+            self, name, takes, gives, function, needs, longest_s, merge
+        )
         return call
 
     async def concerned(
@@ -106,6 +112,7 @@ class RegionCall(Generic[In, Out]):
     function: Callable[[Caller, In], Awaitable[Out]]
     needs: Role
     longest_s: float
+    merge: Merge[Out] | None
 
     @cached_property
     def input_type(self) -> TypeAdapter[In]:
@@ -116,6 +123,14 @@ class RegionCall(Generic[In, Out]):
     def output_type(self) -> TypeAdapter[Out]:
         """The same for answers."""
         return TypeAdapter(self.gives)
+
+    async def ask(
+        self, caller: Caller, value: In | Callable[[str], In], cameras: Collection[str] = ()
+    ) -> Out:
+        """The answers of `gather` as one, by the call's `merge`."""
+        assert self.merge is not None
+        sites = await self.regions.concerned(caller, cameras)
+        return self.merge(await self.gather(caller, value, cameras), sites)
 
     async def gather(
         self, caller: Caller, value: In | Callable[[str], In], cameras: Collection[str] = ()

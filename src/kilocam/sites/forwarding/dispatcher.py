@@ -1,6 +1,22 @@
-"""Where an endpoint runs."""
+"""Sends each call of an endpoint to the server that its `runs` names.
 
-from typing import Literal
+Only the functions of an endpoint are replaced. So REST, MCP and questions authorise and audit here
+as for any camera, and the site does both again.
+"""
+
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import Any, Literal, TypeAlias
+
+from pydantic import BaseModel
+
+from kilocam.fleet import InvalidField
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.problem import Problem
+from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.forwarding.operations import begin_operation
+from kilocam.sites.forwarding.site_calls import AnyEndpoint, SiteCalls
 
 Runs = Literal[
     "here",
@@ -26,3 +42,79 @@ Runs = Literal[
     "operation",
     "operation_list",
 ]
+Functions: TypeAlias = dict[str, Any]
+"""Those of `call`, `begin` and `stream` that take the place of an endpoint's own; `Any`: each
+has its own signature."""
+Way: TypeAlias = Callable[[AnyEndpoint], Functions]
+_Handler: TypeAlias = Callable[[AnyEndpoint, Caller, LinkedSite, Any], Awaitable[object]]
+"""Answers for the camera of a site. `Any`, here and below: the endpoint's input."""
+
+
+class Dispatcher:
+    """Knows the general ways; the API adds those that need its schemas to `ways`."""
+
+    def __init__(self, calls: SiteCalls, regions: Regions) -> None:
+        self._calls = calls
+        self._regions = regions
+        self.own: dict[str, AnyEndpoint] = {}
+        """The endpoints by name, as this server answers them."""
+        self.ways: dict[Runs, Way] = {
+            "here": lambda _own: {},
+            "at_site": self._there_if(lambda _site: True),
+            "at_region": self._there_if(lambda site: site.events == "stay"),
+            # A site that only lets users watch keeps its event; then the copy here is corrected.
+            "at_analysis": self._there_if(lambda e: e.events == "stay" or e.allow != "view"),
+        }
+
+    def route(self, own: AnyEndpoint, runs: Runs) -> Functions:
+        """The functions with which an endpoint runs where it has declared."""
+        self.own[own.name] = own
+        return self.ways[runs](own)
+
+    def by_camera(self, handler: _Handler) -> Way:
+        """The way for an input that names a camera or a site. Only a region runs operations."""
+        return lambda own: {
+            "call": partial(self._call, handler, own),
+            "begin": own.begin and partial(self._begin, own),
+        }
+
+    def _there_if(self, is_there: Callable[[LinkedSite], bool]) -> Way:
+        async def answer(own: AnyEndpoint, caller: Caller, site: LinkedSite, given: Any) -> object:
+            if is_there(site):
+                return await self._calls.call(caller, site, own, given)
+            return await own.call(caller, given)
+
+        return self.by_camera(answer)
+
+    async def _call(
+        self, handler: _Handler, own: AnyEndpoint, caller: Caller, given: Any
+    ) -> object:
+        if name := getattr(given, "site", ""):
+            return await handler(own, caller, await self._named_site(caller, name), given)
+        if "{id}" in own.path and (site := await self._calls.site_of(caller, given.id)):
+            return await handler(own, caller, site, given)
+        return await own.call(caller, given)
+
+    async def _begin(self, own: AnyEndpoint, caller: Caller, given: Any) -> BaseModel:
+        region = await self._regions.of_camera(caller, given.id)
+        return await begin_operation(self._calls, own, caller, region, given)
+
+    async def _named_site(self, caller: Caller, name: str) -> LinkedSite:
+        """The site in the field `site`; raises unless it allows set-up."""
+        sites = () if caller.is_forwarded else await self._calls.links.sites(caller.tenant)
+        for site in sites:
+            if site.name == name:
+                need_admin(site)
+                return site
+        text = f"site {name!r} has never connected: check its name, and `edge.allow` at the site"
+        raise InvalidField("site", text)
+
+
+def need_admin(site: LinkedSite) -> None:
+    """Raise 403 unless the site allows set-up."""
+    if site.allow != "admin":
+        raise Problem(
+            403,
+            "forbidden",
+            f'site {site.name} allows no set-up from here: set edge.allow = "admin" at the site',
+        )

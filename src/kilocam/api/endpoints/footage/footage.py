@@ -8,7 +8,6 @@ from typing import Annotated, TypeVar
 
 from pydantic import Field
 
-from kilocam.api.access_log import MEDIA_PATH
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.footage.exports import EXPORT, ExportAnswer, ExportEndpoints
 from kilocam.api.endpoints.footage.stored_files import while_masks_hold
@@ -36,6 +35,7 @@ from kilocam.recording.playback import (
     PlaybackError,
     ViewOptions,
 )
+from kilocam.recording.playback.signed_urls import MEDIA_PATH
 
 MAX_FOOTAGE_US = 7 * 24 * HOUR_US
 """The operation reads every piece of the range, two per second."""

@@ -40,10 +40,7 @@ from kilocam.api.endpoints.system.api_servers import ApiServerEndpoints
 from kilocam.api.endpoints.system.audit_entries import AuditEndpoints
 from kilocam.api.endpoints.system.machines import MachineEndpoints
 from kilocam.api.endpoints.system.model_catalogue import ModelCatalogueEndpoints
-from kilocam.api.forwarding.cases import forward_cases_and_operations
-from kilocam.api.forwarding.endpoints import forward_to_sites
-from kilocam.api.forwarding.segments import SiteSegments
-from kilocam.api.forwarding.site_calls import SiteCalls
+from kilocam.api.forwarding.ways import make_dispatcher
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.problems import ProblemTranslator
@@ -54,6 +51,7 @@ from kilocam.api.routes.event_stream import EventStreamRoutes
 from kilocam.api.routes.operation_socket import OperationSocket
 from kilocam.api.routes.region_route import mount_region_calls
 from kilocam.api.routes.share_links import ShareLinkRoutes
+from kilocam.api.routes.site_media import SiteSegments
 from kilocam.api.routes.talk_websocket import TalkWebSocket
 from kilocam.api.routes.tunnel_route import TunnelRoute
 from kilocam.api.routes.user_sign_in import UserSignInRoutes
@@ -90,6 +88,7 @@ from kilocam.run.roles.api.server import ApiServer, open_clip_files
 from kilocam.run.roles.api.stores import ApiStores, media_url_keys
 from kilocam.run.supervisor.status import read_readiness
 from kilocam.sites.calls.region_choice import narrow_to_region
+from kilocam.sites.forwarding.site_calls import SiteCalls
 from kilocam.sites.regions.alerts.notification_feed import RegionFollower
 
 
@@ -289,9 +288,8 @@ def _make_routes(
     catalogue, identity, errors = services.catalogue, services.identity, ProblemTranslator(PROBLEMS)
     cameras, regions, site_calls = stores.cameras, stores.regions, SiteCalls(stores.site_links)
     segments = SiteSegments(site_calls, cameras, media_url_keys(installation.keyring))
-    sites = SiteCameras(stores.database, stores.fleet)
-    forward_to_sites(catalogue, site_calls, cameras, sites, segments)
-    forward_cases_and_operations(catalogue, site_calls, regions, exports)
+    exports.read_through("clip", catalogue["get_clip"])
+    exports.read_through("timelapse", catalogue["get_timelapse"])
     app = make_app(services, site_calls)
     segments.mount(app, services.media_links)
     if installation.settings.tracing.endpoint:
@@ -309,8 +307,9 @@ def _make_routes(
 
 
 def _services(installation: Installation, stores: ApiStores, metrics: Metrics) -> ApiServices:
+    sites, keys = SiteCameras(stores.database, stores.fleet), media_url_keys(installation.keyring)
     return ApiServices(
-        catalogue=Catalogue(),
+        catalogue=Catalogue(make_dispatcher(stores.regions, stores.cameras, sites, keys)),
         tokens=stores.fleet.tokens,
         sessions=stores.sessions,
         limit=RateLimit(),

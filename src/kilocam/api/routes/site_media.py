@@ -1,75 +1,36 @@
-"""Playlists and segments of sites.
-
-A site signs the links of its segments. This server signs each again, with the camera and the
-viewer's masks here. So nobody uses a site's connection without a playlist from this server.
-"""
-
-import re
+"""Serves the segments of sites, by the links that `rewrite_playlist` has made."""
 
 from fastapi import FastAPI
 from starlette.requests import Request
 from starlette.responses import Response
 
-from kilocam.api.access_log import MEDIA_PATH
 from kilocam.api.authentication import client_address
-from kilocam.api.forwarding.site_answers import SAFE_HEADERS, invalid_answer
-from kilocam.api.forwarding.site_calls import SiteCalls, SiteRequest
 from kilocam.api.media_links import MediaLinks
 from kilocam.api.rest import binary_response
 from kilocam.core import CameraKey, now_us
-from kilocam.core.units import DAY_US
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
 from kilocam.recording.playback import UNMASKED_VIEW, MediaUrlKeys, MediaUrlRefused, NoSuchSegment
 from kilocam.recording.playback.signed_urls import (
-    PERIOD_US,
-    media_url_end_us,
-    sign_media_url,
+    MEDIA_PATH,
     verify_media_url,
 )
-from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.forwarding.site_answers import SAFE_HEADERS
+from kilocam.sites.forwarding.site_calls import SiteCalls, SiteRequest
 
 _MAX_SEGMENT_BYTES = 256 << 20
 _HEADERS = SAFE_HEADERS | {"Cache-Control": "private, max-age=300"}
-_LINK = re.compile(
-    rf'(?P<map>#EXT-X-MAP:URI=")?{MEDIA_PATH}(?P<token>\w+\.\d{{1,12}}\.[\w-]+)'
-    r'/(?P<rest>[\w-]+/[\w-]+(\.sub)?/\w[\w.,~-]+)(?(map)")',
-    re.ASCII,
-)
-_TAG = re.compile(
-    r"#EXT(M3U|INF|-X-(VERSION|TARGETDURATION|MEDIA-SEQUENCE|PLAYLIST-TYPE|INDEPENDENT-SEGMENTS"
-    r"|START|ENDLIST|DISCONTINUITY|PROGRAM-DATE-TIME))(:[0-9A-Z:.,=+-]+)?"
-)
-"""The tags that Kilocam writes. Others could make a player ask any address."""
 
 
 class SiteSegments:
-    """Rewrites the playlists of sites, and serves their links."""
+    """Checks a link, and passes the segment on."""
 
     def __init__(self, calls: SiteCalls, cameras: CameraLookup, keys: MediaUrlKeys) -> None:
         self._calls = calls
         self._cameras = cameras
         self._keys = keys
-
-    def rewrite(self, playlist: bytes, site: LinkedSite, key: CameraKey, masks: str) -> bytes:
-        """The playlist with links to this server; blocking."""
-        latest_us = now_us() + DAY_US + PERIOD_US
-
-        def rewritten(line: str) -> str:
-            if _TAG.fullmatch(line):
-                return line
-            if (found := _LINK.fullmatch(line)) is None:
-                raise invalid_answer(site)
-            # It ends with the site's link, so it does not change while the playlist grows.
-            signed_us = min(latest_us, media_url_end_us(found["token"]) - 2 * PERIOD_US)
-            resource = f"{found['token']}~{masks}/{key.tenant}/{key.camera}/site/{found['rest']}"
-            link = f"{MEDIA_PATH}{sign_media_url(self._keys, resource, signed_us)}~{resource}"
-            return f'{found["map"]}{link}"' if found["map"] else link
-
-        lines = playlist.decode(errors="replace").splitlines()
-        return "".join(f"{rewritten(line)}\n" for line in lines).encode()
 
     def mount(self, app: FastAPI, links: MediaLinks) -> None:
         """Add the route. Both tokens are in the part of its path that the access log hides."""

@@ -5,11 +5,11 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 
-from kilocam.api.forwarding.site_answers import parse_problem
-from kilocam.api.forwarding.site_calls import SiteCalls, site_deadline
 from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.camera_ids import site_camera_id
 from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.forwarding.site_answers import parse_problem
+from kilocam.sites.forwarding.site_calls import SiteCalls, site_deadline
 
 _READY_S = 20.0
 _BYTES_PER_S = 32_000

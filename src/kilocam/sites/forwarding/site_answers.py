@@ -10,7 +10,6 @@ from typing import Annotated, TypeVar
 
 from pydantic import BaseModel, Field
 
-from kilocam.api.endpoints.footage.footage import GapOut
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.camera_ids import from_site
 from kilocam.sites.calls.links import LinkedSite
@@ -35,12 +34,19 @@ class _FieldError(BaseModel):
     message: str
 
 
+class _Gap(BaseModel):
+    start: str
+    end: str
+    cause: str
+    detail: str
+
+
 class _SiteProblem(BaseModel):
     status: Annotated[int, Field(ge=402, le=599)]  # 401 would end the session at this server
     type: Annotated[str, Field(pattern=r"^urn:kilocam:problem:[a-z-]{1,40}$")]
     detail: str
     errors: list[_FieldError] | None = None
-    gaps: list[GapOut] | None = None
+    gaps: list[_Gap] | None = None
 
 
 def invalid_answer(site: LinkedSite) -> Problem:

@@ -2,10 +2,10 @@
 
 import asyncio
 import re
-from collections.abc import AsyncGenerator, AsyncIterator, Mapping
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass, field, replace
-from typing import Any, TypeAlias
+from typing import Any, Protocol
 from urllib.parse import quote
 
 from pydantic import BaseModel
@@ -13,13 +13,6 @@ from pydantic_core import to_json
 from websockets.asyncio.client import ClientConnection
 from websockets.exceptions import ConnectionClosed
 
-from kilocam.api.catalogue import Endpoint
-from kilocam.api.forwarding.site_answers import (
-    invalid_answer,
-    parse_answer,
-    parse_problem,
-    passed_headers,
-)
 from kilocam.core import format_time
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
@@ -27,8 +20,13 @@ from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.camera_ids import site_camera_id, to_site
 from kilocam.sites.calls.links import LinkedSite, SiteLinks, SiteSilent
+from kilocam.sites.forwarding.site_answers import (
+    invalid_answer,
+    parse_answer,
+    parse_problem,
+    passed_headers,
+)
 
-AnyEndpoint: TypeAlias = Endpoint[Any, Any]  # `Any`: each has its own types
 MAX_ANSWER_BYTES = 16 << 20
 """Of JSON, pictures and playlists, which are held in memory."""
 _MAX_FILE_BYTES = 1 << 40
@@ -40,6 +38,21 @@ _MOMENTS = frozenset({"from", "to", "at"})
 _PATH_FIELD = re.compile(r"\{(\w+)(?::text)?\}")
 _FIRST_BYTE = re.compile(r"bytes 0-0/([0-9]{1,12})")
 _ETAG = re.compile(r'"[!#-~]{1,200}"')
+
+
+@dataclass(frozen=True, match_args=False)
+class AnyEndpoint(Protocol):
+    """What forwarding needs of an endpoint of the API. `Any`: each has its own types."""
+
+    name: str
+    method: str
+    path: str
+    gives: type[Any]
+    status: int
+    media_type: str
+    call: Callable[[Caller, Any], Awaitable[Any]]
+    begin: Callable[[Caller, Any], Awaitable[BaseModel]] | None
+    stream: Callable[[Caller, Any], AsyncGenerator[tuple[str, str], None]] | None
 
 
 @dataclass(frozen=True, slots=True)

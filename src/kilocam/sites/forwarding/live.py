@@ -12,8 +12,6 @@ from urllib.parse import urlencode
 
 from pydantic import BaseModel, Field
 
-from kilocam.api.forwarding.site_answers import parse_answer, parse_problem
-from kilocam.api.forwarding.site_calls import SiteCalls, SiteRequest, site_deadline
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller
@@ -21,6 +19,8 @@ from kilocam.recording.playback import LiveFragment, LiveInit, LiveMessage, View
 from kilocam.recording.playback.live_broadcaster import IDLE_S, ViewerGroup, ViewerQueue
 from kilocam.sites.calls.camera_ids import site_camera_id
 from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.forwarding.site_answers import parse_answer, parse_problem
+from kilocam.sites.forwarding.site_calls import SiteCalls, SiteRequest, site_deadline
 
 _ADMISSION_S = 10.0
 

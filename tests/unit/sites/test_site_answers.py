@@ -8,14 +8,14 @@ import httpx2
 import pytest
 
 from kilocam.api.catalogue import Endpoint
-from kilocam.api.forwarding.segments import SiteSegments
-from kilocam.api.forwarding.site_calls import MAX_ANSWER_BYTES, SiteCalls
 from kilocam.core import CameraKey
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.links import LinkedSite
+from kilocam.sites.forwarding.playlists import rewrite_playlist
+from kilocam.sites.forwarding.site_calls import MAX_ANSWER_BYTES, SiteCalls
 
 NORTH = LinkedSite(tenant="default", name="north", allow="view")
 JPEG = {"Content-Type": "image/jpeg"}
@@ -27,7 +27,7 @@ async def forward(media_type, status, headers, body=b""):
     async def request(*_, **__):
         yield httpx2.Response(status, headers=headers, stream=httpx2.ByteStream(body))
 
-    operation = Endpoint(
+    endpoint = Endpoint(
         name="get",
         summary="",
         method="GET",
@@ -38,7 +38,7 @@ async def forward(media_type, status, headers, body=b""):
         call=None,
         media_type=media_type,
     )
-    return await SiteCalls(SimpleNamespace(request=request)).call(None, NORTH, operation, Nothing())
+    return await SiteCalls(SimpleNamespace(request=request)).call(None, NORTH, endpoint, Nothing())
 
 
 @pytest.mark.asyncio
@@ -73,4 +73,4 @@ async def test_only_listed_headers_pass():
 )
 def test_playlist_with_another_link_is_refused(line):
     with pytest.raises(Problem, match="not valid"):
-        SiteSegments(None, None, None).rewrite(line, NORTH, CameraKey("default", "north-gate"), "")
+        rewrite_playlist(None, line, NORTH, CameraKey("default", "north-gate"), "")
