@@ -23,11 +23,17 @@ from unittest.mock import patch
 import numpy as np
 
 from kilocam.analysis.detection.detector import Pixels
-from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask, WindowAnalyser
+
+# Benchmarks load this in earlier releases, too: these names are at the same place in all of them.
+from kilocam.analysis.detection.pipeline import (
+    AnalysisOutcome,
+    AnalysisTask,
+    StageCount,
+    WindowAnalyser,
+)
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.workers import ipc, worker
 from kilocam.core import Detection
-from kilocam.events.kinds.analysis_results import StageCount
 
 NAME = "stand-in"
 RELEASE_SETTINGS = f'[analysis]\ndetector = "{NAME}"\nlikeness = ""\n'

@@ -3,7 +3,7 @@
 A test depends on the modules that it imports, directly or through others. It also depends on the
 modules that declare an HTTP path which it names. Wiring imports everything, so a change does not
 spread through it. Almost every module reaches the API at last, so a slow test is chosen only if it
-uses the changed package, or a module that imports the changed code directly.
+uses the changed part, or a module that imports the changed code directly.
 """
 
 import argparse
@@ -13,15 +13,17 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path, PurePosixPath
 
+from tools.import_levels import part_of
+
 _WIRING = re.compile(
-    r"src/kilocam/(roles/(\w+/main|api/\w+)|api/app|cli/main|installation/installation)\.py"
+    r"src/kilocam/(run/roles/(\w+/main|api/\w+)|api/app|cli/main|run/installation/installation)\.py"
 )
 _WHOLE_PRODUCT = ("tests/acceptance/", "tests/chaos/", "tests/released/")
 _SLOW = ("tests/integration/", *_WHOLE_PRODUCT)
 _AFFECTS_ALL = re.compile(r"pyproject\.toml|hatch_build\.py|test|requirements/.*|.*/migrations/.*")
 _PAGE = "src/kilocam/api/web/page/"
 _IMPORT = re.compile(
-    r"^ *(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))|\"((?:kilocam|bench)(?:\.\w+)+)\"",
+    r"^ *(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))|\"((?:kilocam|bench|testlib)(?:\.\w+)+)\"",
     re.MULTILINE,
 )
 _HTTP_PATH = re.compile(r"/v1/[\w.-]+(?:/[^/\s\"'?]+/[a-z][\w.-]*)?")
@@ -29,6 +31,11 @@ _HTTP_PATH = re.compile(r"/v1/[\w.-]+(?:/[^/\s\"'?]+/[a-z][\w.-]*)?")
 
 def module_name(file: str) -> str:
     return file.removeprefix("src/").removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+
+
+def _part(file: str) -> str:
+    """The part of the import rules that has a file; outside the source, its first folders."""
+    return part_of(module_name(file)) or "/".join(PurePosixPath(file).parent.parts[:3])
 
 
 def _is_test(file: str) -> bool:
@@ -84,8 +91,8 @@ class Dependencies:
     def find_tests(self, changed: Iterable[str]) -> set[str]:
         """The test files that the changed files can affect."""
         starts = {each for file in changed for each in self._readers(file)}
-        packages = tuple({"/".join(file.split("/")[:3]) + "/" for file in starts})
-        near = self._spread(starts, lambda file: file.startswith(packages))
+        parts = set(map(_part, starts))
+        near = self._spread(starts, lambda file: _part(file) in parts)
         found = near | self._spread(
             set(filter(_has_logic, near)), lambda file: not file.startswith("src/")
         )
@@ -121,7 +128,7 @@ class Dependencies:
             return self._containing("playwright", "web/page", "tests.acceptance.page")
         if path.suffix == ".md":
             return [each for each in self._containing('.md"') if not each.startswith("src/")]
-        if not file.startswith(("src/", "tests/", "bench/")):
+        if not file.startswith(("src/", "tests/", "testlib/", "bench/")):
             return self._containing(f'"{path.parts[0]}', path.name)
         for folder in path.parents:  # SQL, C and data belong to the modules beside them
             if beside := [each for each in self._texts if PurePosixPath(each).parent == folder]:

@@ -20,7 +20,9 @@ from fastapi.routing import APIRoute
 from pydantic import BaseModel
 from starlette.routing import WebSocketRoute
 from tools.api_description import describe_api
+from tools.changed_tests import module_name
 from tools.compatibility import address_row, section, sorted_brands
+from tools.import_levels import part_of
 
 from kilocam.api.openapi import OPEN_OPERATIONS
 from kilocam.cli.main import cli
@@ -200,8 +202,8 @@ def metrics() -> str:
     known = {room for asked in rooms.values() for room in asked}
     rows = []
     for file, calls in called.items():
-        package = file.relative_to(ROOT / "src/kilocam").parts[0]
-        room = (rooms[file] or [package])[0]
+        part = part_of(module_name(file.relative_to(ROOT).as_posix()))
+        room = (rooms[file] or [part.rpartition(".")[2]])[0]
         for method, args in calls:
             if method in _METRICS and room in known:
                 kind, (name, text, *others) = _METRICS[method], args

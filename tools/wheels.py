@@ -99,7 +99,7 @@ def check_contents(wheel: Path) -> None:
     """
     with zipfile.ZipFile(wheel) as opened:
         names = set(opened.namelist())
-    wanted = {"kilocam/web/static/index.html"}
+    wanted = {"kilocam/api/web/static/index.html"}
     if not wheel.name.endswith("-none-any.whl"):
         wanted |= {name.removesuffix(".c") + ".abi3.so" for name in names if name.endswith(".c")}
     if missing := wanted - names:

@@ -44,7 +44,9 @@ def test_links_of_a_page_lead_somewhere(page: Path) -> None:
 
 def test_pages_that_the_code_names_exist() -> None:
     files = [
-        file for folder in ("src", "tests", "tools") for file in ROOT.glob(f"{folder}/**/*.py")
+        file
+        for folder in ("src", "tests", "testlib", "tools")
+        for file in ROOT.glob(f"{folder}/**/*.py")
     ]
     named = {
         (page, file) for file in files for page in re.findall(r"docs/[\w/-]+\.md", file.read_text())

@@ -7,6 +7,7 @@ from functools import cache
 from pathlib import Path
 
 import pytest
+from testlib.source_files import source_files
 
 ROOT = Path(__file__).parents[2]
 PAGE = ROOT / "docs/how-to/troubleshooting.md"
@@ -37,8 +38,7 @@ def messages(source: str) -> str:
 
 @pytest.fixture(scope="module")
 def has_message() -> Callable[[str], bool]:
-    # Not the page's folder, `web`: its packages are thousands of files.
-    files = [*(ROOT / "src/kilocam").glob("[!w]*/**/*.py"), ROOT / "tools/platform_check.py"]
+    files = [*source_files(), ROOT / "tools/platform_check.py"]
     modules = [file.read_text() for file in files]
     page = "\n".join(e.read_text() for e in (ROOT / "src/kilocam/api/web/page/src").rglob("*.tsx"))
 

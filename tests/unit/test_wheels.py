@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from tools.wheels import ROOT, ReleaseError, check_contents, check_sources
 
-PAGE, SOURCE, MODULE = "kilocam/web/static/index.html", "kilocam/_a.c", "kilocam/_a.abi3.so"
+PAGE, SOURCE, MODULE = "kilocam/api/web/static/index.html", "kilocam/_a.c", "kilocam/_a.abi3.so"
 COMPILED, PURE = "k-1-cp311-abi3-manylinux_2_28_aarch64.whl", "k-1-py3-none-any.whl"
 
 
@@ -26,7 +26,7 @@ def test_complete_wheels_pass(tmp_path: Path) -> None:
     ("wheel", "names", "keyword"),
     [
         (COMPILED, [PAGE, SOURCE], "lacks kilocam/_a.abi3.so"),
-        (COMPILED, [SOURCE, MODULE], "lacks kilocam/web"),
+        (COMPILED, [SOURCE, MODULE], "lacks kilocam/api/web"),
         (PURE, [PAGE, SOURCE, MODULE], "must not"),
     ],
 )

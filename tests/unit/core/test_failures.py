@@ -5,12 +5,11 @@ import json
 import logging
 import re
 from dataclasses import asdict
-from pathlib import Path
 
 import pytest
 from testlib.clock import FakeClock
+from testlib.source_files import source_files
 
-import kilocam
 from kilocam.core import KilocamError, RetryDelay, failures
 from kilocam.core.failures import MAX_FAILURES, LastingFailure, current_failures
 from kilocam.core.problem_kinds import PROBLEM_KINDS
@@ -85,8 +84,7 @@ def test_each_kind_that_the_source_reports_has_words():
     reported = re.compile(
         r'(?:LastingFailure\(\s*|(?:[fF]inding|FailureReport)[(,]\s*kind=)"(\w+)"'
     )
-    source = Path(kilocam.__file__).parent
-    files = (each for each in source.rglob("*.py") if "node_modules" not in each.parts)
+    files = source_files()
     texts = [
         text for each in files if re.search("HealthFinding|core.failures", text := each.read_text())
     ]

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from testlib.nats import Server
 from testlib.sample_windows import GATE, T0, S, make_contribution, window_at
+from testlib.source_files import source_files
 from tests.fakes.erasing import (
     ASYNC,
     WORD,
@@ -79,7 +80,7 @@ def document_kinds(kind=Document):
 async def test_every_table_and_document_is_classified(api):
     """If a new one holds something from footage, erase it in `retention/erased_rows`."""
     root = Path(kilocam.__file__).parent
-    for file in (each for room in root.glob("[!w]*") for each in room.rglob("*.py")):
+    for file in source_files():
         if "\n    KIND" in file.read_text():
             __import__(".".join(file.relative_to(root.parent).with_suffix("").parts))
     async with all_rows(api) as transaction:

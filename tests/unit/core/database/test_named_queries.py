@@ -42,7 +42,7 @@ def test_an_unknown_fragment_is_refused() -> None:
         insert_fragments("select {{colums}}", {"columns": "id"})
 
 
-@pytest.mark.parametrize("room", ["database", "fleet"])
+@pytest.mark.parametrize("room", ["core.database", "fleet"])
 def test_migrations_and_queries_of_all_packages_are_valid(room: str) -> None:
     migrations = MigrationPackage(room).migrations()
     assert [migration.number for migration in migrations] == list(range(1, len(migrations) + 1))
