@@ -5,7 +5,7 @@
 Each process runs several times at once, on the same cameras: twice with all modules, and once
 without each. The difference between the first two is the error of the measurement. The
 cameras show the demo's street: 3 % with people, the others empty with sensor noise. Half of them
-have a strictly constant bit rate. `harness/compiled_workloads.py` describes the work of each
+have a strictly constant bit rate. `testlib/compiled_workloads.py` describes the work of each
 process.
 
 The gain is the share of the CPU time without the module that the module saves. The table shows the

@@ -64,7 +64,7 @@ def measure_wall(browser: Browser, it: RunningKilocam) -> list[Check]:
 
 
 def measure_screen(tab: Any, it: RunningKilocam, minutes: int, faster: int) -> list[Check]:
-    """`tab` is a Chromium of `harness/browsers.py`; Playwright would hold each answer in memory."""
+    """`tab` is a Chromium of `testlib/browsers.py`; Playwright would hold each answer in memory."""
     with Client(it.url, it.token) as client:
         client.put_layout(id="four", name="Four", cameras=list(it.names[:4]), shared=True)
         link = client.invite_user(name="Hall", kind="screen", role="viewer")["link"]

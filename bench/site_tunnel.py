@@ -2,7 +2,7 @@
 
     python -m bench.site_tunnel [--seconds 20]
 
-The sites drop inbound connections, and have a round trip of 100 ms (`harness/site_network.py`).
+The sites drop inbound connections, and have a round trip of 100 ms (`testlib/site_network.py`).
 North sends its events and has no `edge.rate`. South is a region with `edge.rate = 1000`. The
 central server is one machine at first. Then a second one with two API processes joins. HAProxy has
 `balance source`. A picture's delay is counted from its arrival at the site's recorder.

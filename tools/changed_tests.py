@@ -23,7 +23,8 @@ _SLOW = ("tests/integration/", *_WHOLE_PRODUCT)
 _AFFECTS_ALL = re.compile(r"pyproject\.toml|hatch_build\.py|test|requirements/.*|.*/migrations/.*")
 _PAGE = "src/kilocam/api/web/page/"
 _IMPORT = re.compile(
-    r"^ *(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))|\"((?:kilocam|bench|testlib)(?:\.\w+)+)\"",
+    r"^ *(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))"
+    r"|\"((?:kilocam|bench|testlib)(?:\.\w+)+)\"",
     re.MULTILINE,
 )
 _HTTP_PATH = re.compile(r"/v1/[\w.-]+(?:/[^/\s\"'?]+/[a-z][\w.-]*)?")
