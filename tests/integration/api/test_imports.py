@@ -10,7 +10,6 @@ import pytest
 from tests.fakes import ordinary_worker
 from tests.fakes.whole_api import ok
 
-from kilocam.api.endpoints.erasure.schemas import ErasureOrder
 from kilocam.cameras.importing.client import ImportClient
 from kilocam.core import CameraKey, Span, format_time, now_us, parse_time
 from kilocam.core.background import cancel_tasks
@@ -19,6 +18,7 @@ from kilocam.core.operations import Finished, NewOperation, OperationKind
 from kilocam.core.types.operation_kinds import ERASE_KIND, IMPORT_KIND, SHIFT_KIND
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND
 from kilocam.events.imported_ranges import ImportedRanges
+from kilocam.events.retention.erasure_orders import ErasureOrder
 from kilocam.events.retention.rule_file import rules_file
 from kilocam.events.retention.rule_store import RetentionRuleSet
 from kilocam.fleet import SiteCameras

@@ -5,9 +5,10 @@ from functools import partial
 
 from pydantic import BaseModel
 
-from kilocam.api.endpoints.cases.case_schemas import CaseList, CaseOut, KeepFootage, ShareCase
+from kilocam.api.endpoints.cases.case_schemas import CaseList, CaseOut, ShareCase
 from kilocam.api.endpoints.system.operation_states import ListOperations, OperationStatusList
 from kilocam.core.types.api_model import Nothing
+from kilocam.events.cases.keep_footage import KeepFootage
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem

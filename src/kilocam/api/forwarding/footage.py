@@ -8,7 +8,6 @@ from functools import partial
 from typing import Any
 
 from kilocam.api.endpoints.footage.footage import FootageOut, GapOut, RangeIn, SpanOut, span_out
-from kilocam.api.endpoints.footage.stored_files import while_masks_hold
 from kilocam.api.endpoints.player.analysis_details import (
     AnalysisDetailsIn,
     AnalysisDetailsOut,
@@ -16,6 +15,7 @@ from kilocam.api.endpoints.player.analysis_details import (
 )
 from kilocam.core import KilocamError, Span, now_us, parse_time
 from kilocam.core.spans import merge_spans
+from kilocam.events.cases.exports import while_masks_hold
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
 from kilocam.fleet.access.caller import Caller

@@ -19,12 +19,11 @@ from kilocam.api.endpoints.accounts.account import Secret
 from kilocam.api.endpoints.alerts.notification_rules import Language
 from kilocam.api.endpoints.cases.case_schemas import KeptClipOut, clip_out
 from kilocam.api.endpoints.cases.cases import clip_answer, zip_answer
-from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.rest import binary_response
 from kilocam.core import Clock, SystemClock, format_time
 from kilocam.core.types.api_model import ApiModel
+from kilocam.events.cases.store import CaseStore
 from kilocam.fleet import (
-    DocumentStore,
     FleetNotFound,
     InvalidField,
     InvalidFleetRequest,
@@ -36,7 +35,7 @@ from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.rate_limit import GuessLimit
 from kilocam.fleet.accounts import verify_password
 from kilocam.fleet.accounts.sessions import SessionManager
-from kilocam.recording.evidence import Case, CaseExporter, ClipFiles, Handover, ShareLink
+from kilocam.recording.evidence import Case, CaseExporter, Handover, ShareLink
 
 _PATH = "/v1/shared"
 _COOKIE = "kilocam_share"
@@ -76,9 +75,7 @@ class _Shared:
 class ShareLinkRoutes:
     """The routes; the audit log gets each of their requests."""
 
-    documents: DocumentStore
-    authors: LinkAuthors
-    files: ClipFiles
+    cases: CaseStore
     exporter: CaseExporter
     sessions: SessionManager
     identity: CallerAuthenticator
@@ -137,7 +134,7 @@ class ShareLinkRoutes:
     async def get_shared_clip(self, link: str, clip: str, request: Request) -> Response:
         """Get a clip of an opened link."""
         shared = await self._opened(request, link)
-        answer = clip_answer(self.files, shared.tenant, shared.case, clip)
+        answer = clip_answer(self.cases.files, shared.tenant, shared.case, clip)
         camera = next(each.camera for each in shared.case.clips if each.id == clip)
         self._audit(request, shared, "get_shared_clip", camera)
         return await self._send(request, link, answer)
@@ -177,13 +174,13 @@ class ShareLinkRoutes:
     async def _find(self, text: str) -> _Shared:
         try:
             tenant, case_id, secret = text.split(".")
-            case = await self.documents.get(tenant, Case, case_id)
+            case = await self.cases.documents.get(tenant, Case, case_id)
         except (ValueError, FleetNotFound, InvalidFleetRequest):
             raise Unauthenticated(_ENDED) from None
         link = case.find_link(secret)
         if link is None or link.expires_us <= self.clock.wall_us():
             raise Unauthenticated(_ENDED)
-        if not await self.authors.may_share(case, link):
+        if not await self.cases.may_share(case, link):
             raise Unauthenticated(_ENDED)
         clips = [each for each in case.clips if each.id in link.clips]
         return _Shared(tenant, case.replace(clips=clips, notes=(), events=()), link)

@@ -9,7 +9,7 @@ from kilocam.run.installation.installation import Installation
 def machines(monkeypatch):
     listed = []
     monkeypatch.setattr(Installation, "footage_machines", lambda _: listed)
-    monkeypatch.setattr("kilocam.api.endpoints.erasure.steps._POLL_S", 0.02)
+    monkeypatch.setattr("kilocam.sites.erasure.steps._POLL_S", 0.02)
     monkeypatch.setattr("kilocam.core.operations.worker.POLL_S", 0.02)
     monkeypatch.setattr("kilocam.sites.calls.region_calls.SILENT_S", 60)
     return listed

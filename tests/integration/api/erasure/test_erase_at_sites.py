@@ -21,7 +21,7 @@ pytestmark = pytest.mark.asyncio
 @pytest.fixture
 def link(postgres, tmp_path, ten_seconds, monkeypatch):
     monkeypatch.setattr("kilocam.sites.erasure_deliveries.DELIVER_EVERY_S", 0.05)
-    monkeypatch.setattr("kilocam.api.endpoints.erasure.site_erasures.DELIVER_EVERY_S", 0.02)
+    monkeypatch.setattr("kilocam.sites.erasure.site_erasures.DELIVER_EVERY_S", 0.02)
 
     @asynccontextmanager
     async def open_link(**edge):

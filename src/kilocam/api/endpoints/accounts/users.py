@@ -7,9 +7,9 @@ from pydantic import Field
 
 from kilocam.alerts.notifications import Inbox
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.link_authors import LinkAuthors
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.events.cases.store import CaseStore
 from kilocam.fleet import DEFAULT_TENANT, DisplayName, FleetConflict, InvalidField, Role, random_id
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.accounts import Credentials, Grant, User, UserDirectory, UserRole, user_id
@@ -87,7 +87,7 @@ class UserEndpoints(EndpointSet):
     users: UserDirectory
     credentials: Credentials
     inbox: Inbox
-    authors: LinkAuthors
+    cases: CaseStore
 
     @endpoint(
         name="list_users",
@@ -176,7 +176,7 @@ class UserEndpoints(EndpointSet):
     async def remove(self, caller: Caller, given: OneUser) -> UserOut:
         """Remove a user; the result is for the audit log."""
         _refuse_self(caller, given.id)
-        await self.authors.remove_links(caller.tenant, f"user/{given.id}")
+        await self.cases.remove_links(caller.tenant, f"user/{given.id}")
         user = await self.users.remove(caller.tenant, given.id)
         await self.inbox.clear(caller.tenant, f"user/{given.id}")
         return user_out(user)

@@ -2,7 +2,6 @@
 
 from collections.abc import Collection
 from typing import Annotated
-from uuid import UUID
 
 from pydantic import Field
 
@@ -10,22 +9,9 @@ from kilocam.api.catalogue import RegionalAnswer
 from kilocam.api.endpoints.accounts.account import Secret
 from kilocam.api.endpoints.alerts.notification_rules import Language
 from kilocam.core import format_time
-from kilocam.core.types.api_model import ApiModel, Moment
-from kilocam.fleet import DisplayName, OptionalName
+from kilocam.core.types.api_model import ApiModel
+from kilocam.fleet import DisplayName
 from kilocam.recording.evidence import Case, KeptClip
-
-
-class KeepFootage(ApiModel):
-    """Up to an hour of up to nine cameras, for a new or an existing case."""
-
-    cameras: Annotated[tuple[str, ...], Field(min_length=1, max_length=9)]
-    start: Annotated[Moment, Field(alias="from")]
-    end: Annotated[Moment, Field(alias="to")]
-    name: Annotated[OptionalName, Field(description="Name of a new case.")] = ""
-    id: Annotated[str, Field(description="An existing case, instead of `name`.")] = ""
-    note: Annotated[str, Field(max_length=4000)] = ""
-    event: Annotated[UUID | None, Field(description="An event of these cameras to add.")] = None
-    masked: Annotated[bool, Field(description="Apply masks and blur, as for viewers.")] = False
 
 
 class OneCase(ApiModel):

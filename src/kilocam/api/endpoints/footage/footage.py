@@ -9,13 +9,12 @@ from typing import Annotated, TypeVar
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.footage.exports import EXPORT, ExportAnswer, ExportEndpoints
-from kilocam.api.endpoints.footage.stored_files import while_masks_hold
 from kilocam.api.view_params import FisheyeParams, ViewParams
 from kilocam.core import CameraKey, Gap, Span, format_time, now_us
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel, CameraId, Moment
 from kilocam.core.units import HOUR_US
+from kilocam.events.cases.exports import EXPORT, ExportAnswer, Exports, while_masks_hold
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.events.visibility.stream_choice import StreamParams, StreamRequest
@@ -164,7 +163,7 @@ class FootageEndpoints(EndpointSet):
         playback: Playback,
         cameras: CameraLookup,
         zone_of: Callable[[str], tzinfo] = lambda _tenant: UTC,
-        exports: ExportEndpoints | None = None,
+        exports: Exports | None = None,
     ) -> None:
         self._exports = exports
         self._playback = playback

@@ -1,44 +1,47 @@
-"""Kept clips and exports as answers, and who may read them."""
+"""Kept clips and exports as answers."""
 
 import unicodedata
 from collections.abc import AsyncGenerator, Callable
-from contextlib import aclosing
+from dataclasses import dataclass, replace
 from urllib.parse import quote
 
 from kilocam.api.byte_ranges import choose_part
-from kilocam.core import CameraKey
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.fleet import missing_document
+from kilocam.api.catalogue import EndpointSet, endpoint
+from kilocam.core.types.api_model import ApiModel
+from kilocam.events.cases.exports import Exports
+from kilocam.fleet import Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
-from kilocam.fleet.access.caller import Caller
-from kilocam.recording.evidence import Case, StoredFile
-from kilocam.recording.playback import ViewOptions
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.recording.evidence import StoredFile
 
 
-def may_open(caller: Caller, case: Case) -> bool:
-    """Clips show masked areas, so the caller must be operator of all cameras."""
-    return all(caller.operates(clip.camera) for clip in case.clips)
+class OneExport(ApiModel):
+    """An operation of the kind `export`."""
+
+    id: str
 
 
-def check_case(caller: Caller, case: Case) -> Case:
-    """The case; one that the caller may not open does not exist."""
-    if not may_open(caller, case):
-        raise missing_document(Case, case.id)
-    return case
+@dataclass(eq=False, repr=False)
+class ExportEndpoints(EndpointSet):
+    """The endpoint that serves exports."""
 
+    exports: Exports
 
-async def while_masks_hold(
-    cameras: CameraLookup,
-    caller: Caller,
-    key: CameraKey,
-    view: ViewOptions,
-    chunks: AsyncGenerator[bytes, None],
-) -> AsyncGenerator[bytes, None]:
-    """Stop when the masks change: a download may take hours."""
-    async with aclosing(chunks):
-        async for chunk in chunks:
-            await cameras.check_view(caller, key, view)
-            yield chunk
+    @endpoint(
+        name="get_export",
+        summary="Get the file that an export has made.",
+        method="GET",
+        path="/v1/operations/{id}/file",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        runs="operation",
+        media_type="application/octet-stream",
+    )
+    async def download(self, caller: Caller, given: OneExport) -> BinaryAnswer:
+        """The file, with byte ranges."""
+        file, read, name, content_type = await self.exports.open(caller, given.id)
+        answer = stored_answer(file, read, download_headers("attachment", name))
+        return replace(answer, content_type=content_type, name=name)
 
 
 def stored_answer(

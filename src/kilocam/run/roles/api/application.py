@@ -10,9 +10,7 @@ from kilocam.alerts.check_queue import CheckQueue
 from kilocam.alerts.checker import AlertChecker
 from kilocam.alerts.health.camera_health import CameraHealthMonitor
 from kilocam.alerts.health.service import HealthService
-from kilocam.alerts.notifications import (
-    NotificationService,
-)
+from kilocam.alerts.notifications import NotificationService
 from kilocam.alerts.outputs import OutputStatusReader
 from kilocam.api import ApiServices, Catalogue, HealthSources, make_app
 from kilocam.api.app import PROBLEMS, WebApp
@@ -27,12 +25,8 @@ from kilocam.api.endpoints.cameras.camera_controls import CameraControlEndpoints
 from kilocam.api.endpoints.cameras.camera_device import CameraDeviceEndpoints
 from kilocam.api.endpoints.cameras.layouts import LayoutEndpoints
 from kilocam.api.endpoints.cases.cases import CaseEndpoints
-from kilocam.api.endpoints.erasure.site_erasures import SiteErasures
-from kilocam.api.endpoints.erasure.steps import ErasureSteps
 from kilocam.api.endpoints.events.event_addresses import EventAddressEndpoints
 from kilocam.api.endpoints.events.plate_lists import PlateListEndpoints
-from kilocam.api.endpoints.footage.exports import ExportEndpoints
-from kilocam.api.endpoints.footage.keep_footage import KeepSteps
 from kilocam.api.endpoints.health.overview import HealthEndpoints
 from kilocam.api.endpoints.outputs.output_settings import OutputSettingEndpoints
 from kilocam.api.endpoints.people.site_copies import SitePeople
@@ -42,7 +36,6 @@ from kilocam.api.endpoints.system.machines import MachineEndpoints
 from kilocam.api.endpoints.system.model_catalogue import ModelCatalogueEndpoints
 from kilocam.api.forwarding.ways import make_dispatcher
 from kilocam.api.https.listener import HttpsListener
-from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.request_tracing import TracingMiddleware
 from kilocam.api.routes.alert_stream import AlertStreamRoute
@@ -61,11 +54,11 @@ from kilocam.cameras.onvif.controls import CameraControls
 from kilocam.core import SystemClock
 from kilocam.core.metrics import Metrics
 from kilocam.events import Event
+from kilocam.events.cases.exports import Exports
+from kilocam.events.cases.keep_footage import KeepSteps
+from kilocam.events.cases.store import CaseStore
 from kilocam.events.kinds.model_states import VISION_MODEL
-from kilocam.fleet import (
-    AddressCipher,
-    SiteCameras,
-)
+from kilocam.fleet import AddressCipher, SiteCameras
 from kilocam.fleet.access.rate_limit import GuessLimit, RateLimit
 from kilocam.fleet.accounts import Credentials, OidcClient, Passkeys
 from kilocam.fleet.event_addresses import EventAddressStore
@@ -88,6 +81,8 @@ from kilocam.run.roles.api.server import ApiServer, open_clip_files
 from kilocam.run.roles.api.stores import ApiStores, media_url_keys
 from kilocam.run.supervisor.status import read_readiness
 from kilocam.sites.calls.region_choice import narrow_to_region
+from kilocam.sites.erasure.site_erasures import SiteErasures
+from kilocam.sites.erasure.steps import ErasureSteps
 from kilocam.sites.forwarding.site_calls import SiteCalls
 from kilocam.sites.regions.alerts.notification_feed import RegionFollower
 
@@ -137,17 +132,17 @@ async def build_application(
     notifications, health = notifying.service, notifying.health
     clips = open_clip_files(installation, stores.database)
     written, sites = OperationFiles(clips), SiteCameras(stores.database, stores.fleet)
+    cases = CaseStore(documents, clips, stores.users, stores.fleet.tokens)
     keeping = KeepSteps(
-        stores.operations, written, stores.playback, stores.cameras, sites, stores.users
+        stores.operations, written, stores.playback, stores.cameras, sites, cases, stores.events
     )
-    exports = ExportEndpoints(stores.operations, written, stores.cameras, documents)
+    exports = Exports(stores.operations, written, stores.cameras, cases)
     exporter = CaseExporter(clips, installation.keyring, installation.settings.site.language)
     controls = open_camera_controls(installation, stores, peers, networks, stack)
     has_several = installation.limits.api_processes > 1
     https = HttpsListener(
         installation.settings.http, installation.data.https, shares_port=has_several
     )
-    authors = LinkAuthors(documents, stores.users, stores.fleet.tokens)
     model_manager = await stack.enter_async_context(
         ModelManager(installation.machine_name, documents, server.model_group)
     )
@@ -191,8 +186,8 @@ async def build_application(
     subjects: Sequence[EndpointGroup] = (
         *camera_endpoints(installation, stores, health, networks),
         *on_events,
-        *import_endpoints(installation, stores, server.bus, stack),
-        UserEndpoints(stores.users, sign_in.credentials, notifications.inbox, authors),
+        import_endpoints(installation, stores, server.bus, stack),
+        UserEndpoints(stores.users, sign_in.credentials, notifications.inbox, cases),
         AuditEndpoints(stores.audit_log, stores.users, documents),
         AccountEndpoints(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
         HttpsEndpoints(https, is_shared=installation.is_shared),
@@ -201,16 +196,7 @@ async def build_application(
         wall_endpoints(stores, health),
         HealthEndpoints(overview),
         *_settings_endpoints(installation, stores, server, model_manager, networks),
-        CaseEndpoints(
-            documents=documents,
-            files=clips,
-            keeping=keeping,
-            exports=exports,
-            events=stores.events,
-            users=stores.users,
-            authors=authors,
-            exporter=exporter,
-        ),
+        CaseEndpoints(cases, exporter, keeping, exports),
         *notifying.operations,
         EventAddressEndpoints(stores.fleet),
         PlateListEndpoints(documents, stores.cameras.plates, stores.users.zone, stores.searches),
@@ -218,7 +204,6 @@ async def build_application(
         servers,
         SiteListEndpoints(stores.site_links),
         erasing,
-        site_erasures,
     )
     for operations in subjects:
         operations.register(catalogue)
@@ -226,11 +211,9 @@ async def build_application(
     TunnelRoute(stores.site_links, identity, servers.process_count).mount(app)
     sign_in.mount(app)
     ShareLinkRoutes(
-        documents=documents,
-        files=clips,
+        cases=cases,
         sessions=stores.sessions,
         identity=identity,
-        authors=authors,
         guesses=sign_in.guesses,
         zone_of=stores.users.zone,
         exporter=exporter,
@@ -281,15 +264,15 @@ def _make_routes(
     installation: Installation,
     stores: ApiStores,
     services: ApiServices,
-    exports: ExportEndpoints,
+    exports: Exports,
     controls: CameraControls,
 ) -> WebApp:
     """The routes of a complete catalogue, and the streams; all of them reach sites, too."""
     catalogue, identity, errors = services.catalogue, services.identity, ProblemTranslator(PROBLEMS)
     cameras, regions, site_calls = stores.cameras, stores.regions, SiteCalls(stores.site_links)
     segments = SiteSegments(site_calls, cameras, media_url_keys(installation.keyring))
-    exports.read_through("clip", catalogue["get_clip"])
-    exports.read_through("timelapse", catalogue["get_timelapse"])
+    exports.set_call("clip", catalogue["get_clip"].takes, catalogue["get_clip"].call)
+    exports.set_call("timelapse", catalogue["get_timelapse"].takes, catalogue["get_timelapse"].call)
     app = make_app(services, site_calls)
     segments.mount(app, services.media_links)
     if installation.settings.tracing.endpoint:

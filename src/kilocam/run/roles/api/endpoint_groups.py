@@ -33,9 +33,9 @@ from kilocam.api.endpoints.events.apply_rule import RuleEvaluation
 from kilocam.api.endpoints.events.backfill import BackfillEndpoints
 from kilocam.api.endpoints.events.events import EventEndpoints
 from kilocam.api.endpoints.events.rules import RuleEndpoints
-from kilocam.api.endpoints.footage.exports import ExportEndpoints
 from kilocam.api.endpoints.footage.fetch_footage import FetchEndpoints
 from kilocam.api.endpoints.footage.footage import FootageEndpoints
+from kilocam.api.endpoints.footage.stored_files import ExportEndpoints
 from kilocam.api.endpoints.outputs.outputs import OutputEndpoints
 from kilocam.api.endpoints.player.analysis_details import AnalysisDetailEndpoints
 from kilocam.api.endpoints.player.timeline import TimelineEndpoints
@@ -61,6 +61,7 @@ from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.setup.discovery import discover_cameras, own_networks
 from kilocam.core import SystemClock
 from kilocam.events import BackfillRequestStore, ReportedEventStore, RuleHitStore, SiteEventStore
+from kilocam.events.cases.exports import Exports
 from kilocam.events.corrections.store import CorrectionStore
 from kilocam.events.reports.charts.service import ChartService
 from kilocam.events.reports.digest.daily_digest import DigestService
@@ -150,7 +151,7 @@ async def event_endpoints(
     notifications: NotificationService,
     conditions: RegionConditions,
     health: CameraHealthMonitor,
-    exports: ExportEndpoints,
+    exports: Exports,
 ) -> tuple[Sequence[EndpointGroup], EventJudge]:
     """Endpoints on footage and events in the order for clients, and their picture check."""
     settings, zone = installation.settings, installation.settings.site.zone
@@ -199,7 +200,7 @@ async def event_endpoints(
     return (
         SignInLinkEndpoints(stores.sessions),
         FootageEndpoints(stores.playback, cameras, zone_of, exports),
-        exports,
+        ExportEndpoints(exports),
         TimelineEndpoints(EventTimeline(database), cameras, stores.regions),
         AnalysisDetailEndpoints(EventTimeline(database), cameras),
         StreamEndpoints(fleet, stores.statuses, stores.streams, installation.settings.rtsp),

@@ -1,10 +1,7 @@
 """Builds the endpoints that erase footage and all that was derived from it."""
 
 from kilocam.alerts.outputs import OutputStatusReader
-from kilocam.api.endpoints.erasure.erase import ErasureEndpoints
-from kilocam.api.endpoints.erasure.preview import LocalPreview
-from kilocam.api.endpoints.erasure.site_erasures import SiteErasures
-from kilocam.api.endpoints.erasure.steps import ErasureSteps
+from kilocam.api.endpoints.events.erasure import ErasureEndpoints
 from kilocam.core.bus import Bus
 from kilocam.events.retention.erased_rows.tables import RowEraser
 from kilocam.fleet import SiteCameras
@@ -12,6 +9,9 @@ from kilocam.fleet.people.store import PeopleStore
 from kilocam.recording.evidence import ClipFiles
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.stores import ApiStores
+from kilocam.sites.erasure.preview import LocalPreview
+from kilocam.sites.erasure.site_erasures import SiteErasures
+from kilocam.sites.erasure.steps import ErasureSteps
 from kilocam.sites.regions.event_lookup import EventLookup
 
 

@@ -2,9 +2,9 @@
 
 from contextlib import AsyncExitStack
 
-from kilocam.api.endpoints.erasure.shift_footage import ShiftEndpoints
-from kilocam.api.endpoints.footage.import_footage import ImportEndpoints
-from kilocam.api.endpoints.footage.uploads import UploadEndpoints
+from kilocam.api.endpoints.footage.imports import ImportEndpoints
+from kilocam.cameras.importing.operations.import_footage import FootageImporter
+from kilocam.cameras.importing.operations.shift_footage import FootageShifter
 from kilocam.core.bus import Bus
 from kilocam.events.backfill.import_orders import ImportAnalysisOrders
 from kilocam.events.imported_ranges import ImportedRanges
@@ -15,12 +15,11 @@ from kilocam.run.roles.api.stores import ApiStores
 
 def import_endpoints(
     installation: Installation, stores: ApiStores, bus: Bus | None, stack: AsyncExitStack
-) -> tuple[UploadEndpoints, ImportEndpoints, ShiftEndpoints]:
+) -> ImportEndpoints:
     """Their workers end when `stack` closes."""
     client, long = open_import_client(installation, stack), stores.operations
     ranges, orders = ImportedRanges(stores.database), ImportAnalysisOrders(long.store, bus)
-    return (
-        UploadEndpoints(client, stores.users.zone),
-        ImportEndpoints(long, stores.fleet, stores.users, client, ranges, orders=orders),
-        ShiftEndpoints(long, stores.fleet, stores.users, client, ranges, orders, stores.playback),
+    return ImportEndpoints(
+        FootageImporter(long, stores.fleet, stores.users, client, ranges, orders),
+        FootageShifter(long, stores.fleet, stores.users, client, ranges, orders, stores.playback),
     )

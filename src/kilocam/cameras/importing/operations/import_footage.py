@@ -1,11 +1,10 @@
 """Imports uploads into a camera: an operation stores them, and follows their analysis."""
 
+from dataclasses import dataclass
 from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.footage.uploads import MAX_IMPORT_FILES, UploadId
 from kilocam.cameras.importing.client import ImportClient
 from kilocam.cameras.importing.errors import ImportingError, NoRoomForImport, VideoRefused
 from kilocam.cameras.importing.messages import ImportReport, UploadedFile
@@ -26,12 +25,15 @@ from kilocam.core.types.operation_kinds import IMPORT_KIND, SHIFT_KIND
 from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ImportAnalysisOrders
 from kilocam.events.imported_ranges import ImportedRanges
-from kilocam.fleet import Camera, Fleet, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet import Camera, Fleet
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.accounts import UserDirectory
 
+MAX_IMPORT_FILES = 10_000
+"""A week of files of a minute. The request for so many still fits the limit of 1 MiB."""
+UploadId = Annotated[str, Field(max_length=64, description="Id of the upload.")]
 STORING_SHARE = 0.2
 """Of the progress."""
 FOLLOW_S = 0.4
@@ -76,49 +78,33 @@ class FootageImport(ApiModel):
     link: Annotated[str, Field(description="The footage in the web UI.")]
 
 
-class ImportEndpoints(EndpointSet):
-    """The endpoint that imports footage."""
+@dataclass(frozen=True, slots=True)
+class FootageImporter:
+    """The kind `import_footage`."""
 
-    def __init__(
-        self,
-        long: LongCalls,
-        fleet: Fleet,
-        users: UserDirectory,
-        client: ImportClient,
-        ranges: ImportedRanges,
-        *,
-        orders: ImportAnalysisOrders,
-    ) -> None:
-        self._long, self._fleet, self._client = long, fleet, client
-        self._users, self._ranges, self._orders = users, ranges, orders
-        long.add(OperationKind(IMPORT_KIND, self._step, self._undo))
+    long: LongCalls
+    fleet: Fleet
+    users: UserDirectory
+    client: ImportClient
+    ranges: ImportedRanges
+    orders: ImportAnalysisOrders
 
-    @endpoint(
-        name="import_footage",
-        summary="Store and analyse uploaded video files as a camera's past.",
-        method="POST",
-        path="/v1/cameras/{id}/imports",
-        needs=Role.ADMIN,
-        reach=Reach.CAMERA,
-        begin=lambda self: self._long.starter(self._prepare),
-    )
-    async def import_footage(self, caller: Caller, given: ImportFootage) -> FootageImport:
-        """Answers when the footage can be searched."""
-        record = await self._long.run(caller, given, self._prepare)
-        return FootageImport.model_validate(record.result)
+    def __post_init__(self) -> None:
+        self.long.add(OperationKind(IMPORT_KIND, self._step, self._undo))
 
-    async def _prepare(self, caller: Caller, given: ImportFootage) -> NewOperation:
+    async def prepare(self, caller: Caller, given: ImportFootage) -> NewOperation:
+        """Check a request, and make its camera and its order."""
         tenant, wanted = caller.tenant, {each.upload: each.start for each in given.files}
         if len(wanted) < len(given.files):
             raise Problem(422, "invalid", "files: an upload is named twice; name each once")
-        files = await self._client.find(tenant, wanted)
+        files = await self.client.find(tenant, wanted)
         spans = {each.id: _time_of(each, wanted[each.id]) for each in files}
-        await refuse_while_open(self._long.store, tenant, given.id, SHIFT_KIND)
+        await refuse_while_open(self.long.store, tenant, given.id, SHIFT_KIND)
         refuse_site_camera(
-            await self._fleet.ensure_camera(tenant, given.id, actor=caller.actor, name=given.name)
+            await self.fleet.ensure_camera(tenant, given.id, actor=caller.actor, name=given.name)
         )
-        await self._users.refresh(tenant)
-        await self._orders.request_days(tenant, spans.values())
+        await self.users.refresh(tenant)
+        await self.orders.request_days(tenant, spans.values())
         times = [[id_, each.start_us, each.end_us] for id_, each in spans.items()]
         ahead_us = max(each.end_us for each in spans.values()) - now_us()
         return NewOperation(
@@ -135,12 +121,12 @@ class ImportEndpoints(EndpointSet):
             return await self._store(run, key)
         report = ImportReport.model_validate(run.checkpoint["report"])
         if "analysis" in run.checkpoint:
-            analysis = await self._long.store.get(run.tenant, run.checkpoint["analysis"])
+            analysis = await self.long.store.get(run.tenant, run.checkpoint["analysis"])
         else:
-            await self._client.delete(run.tenant, _times(run))
+            await self.client.delete(run.tenant, _times(run))
             if not report.imported:
                 return finish_import(key, report, None)
-            analysis = await self._orders.order(key, report.imported, run.id)
+            analysis = await self.orders.order(key, report.imported, run.id)
         if analysis.is_open:
             progress = STORING_SHARE + (1 - STORING_SHARE) * analysis.progress
             return NextStep({**run.checkpoint, "analysis": analysis.id}, progress, FOLLOW_S)
@@ -153,35 +139,35 @@ class ImportEndpoints(EndpointSet):
         return finish_import(key, report, analysis)
 
     async def _store(self, run: OperationRun, key: CameraKey) -> NextStep:
-        await self._long.caller(run)
+        await self.long.caller(run)
 
         def show(share: float) -> None:
             run.report(max(run.record.progress, STORING_SHARE * share))
 
         starts = {id_: each.start_us for id_, each in _times(run).items()}
         try:
-            report = await self._client.store(key, starts, run.id, show)
+            report = await self.client.store(key, starts, run.id, show)
         except NoRoomForImport as error:  # its own status would be tried again
             raise OperationFailed(str(error)) from None
         if not report.end_us:
             raise VideoRefused(next(iter(report.notes), "the files have no picture: choose others"))
         report.imported = merge_spans(report.imported)
-        await self._ranges.add(key, report.imported)
+        await self.ranges.add(key, report.imported)
         return NextStep({"report": report.model_dump(mode="json")}, STORING_SHARE)
 
     async def _undo(self, run: OperationRun) -> None:
         """Stop the work. Stored footage stays, as a case or another import may need it by now."""
-        await self._client.delete(run.tenant, _times(run), run.id)
+        await self.client.delete(run.tenant, _times(run), run.id)
         if not run.checkpoint:
             await self._note_stored(run)
         key = f"{ANALYSE_IMPORT_KIND}/{run.id}"
-        if analysis := await self._long.store.find_repeated(run.tenant, key, ""):
-            await self._long.store.cancel(run.tenant, analysis.id)
+        if analysis := await self.long.store.find_repeated(run.tenant, key, ""):
+            await self.long.store.cancel(run.tenant, analysis.id)
 
     async def _note_stored(self, run: OperationRun) -> None:
         key = CameraKey(run.tenant, run.input["camera"])
         try:
-            await self._ranges.add(key, await self._client.find_stored(key, _times(run), run.id))
+            await self.ranges.add(key, await self.client.find_stored(key, _times(run), run.id))
         except ImportingError:
             if run.record.failures < _MAX_UNDO_FAILURES:
                 raise

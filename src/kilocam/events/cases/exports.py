@@ -1,28 +1,22 @@
 """The kind `export`: a clip, time-lapse or case becomes a file that can be downloaded for a day."""
 
 from collections.abc import AsyncGenerator, Awaitable, Callable
-from dataclasses import dataclass, replace
-from typing import Any
+from contextlib import aclosing
+from dataclasses import dataclass, field, replace
+from typing import Any, NamedTuple
 
-from kilocam.api.catalogue import Endpoint, EndpointSet, In, endpoint
-from kilocam.api.endpoints.footage.stored_files import (
-    check_case,
-    download_headers,
-    stored_answer,
-    while_masks_hold,
-)
-from kilocam.core import format_time, now_us, parse_time
+from kilocam.core import CameraKey, format_time, now_us, parse_time
 from kilocam.core.operations import Finished, NewOperation, OperationKind, OperationRun
 from kilocam.core.operations.store import missing_operation
-from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US
+from kilocam.events.cases.store import CaseStore
 from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.fleet import DocumentStore, Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.long_calls import LongCalls, OperationStatus, Prepare, may_see
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.long_calls import In, LongCalls, OperationStatus, Prepare, may_see
 from kilocam.fleet.access.problem import Problem
-from kilocam.recording.evidence import EXPORT_PREFIX, Case, ExportsFull, OperationFiles, StoredFile
+from kilocam.recording.evidence import EXPORT_PREFIX, ExportsFull, OperationFiles, StoredFile
+from kilocam.recording.playback import ViewOptions
 
 EXPORT = "export"
 _KEEP_US = DAY_US
@@ -40,27 +34,30 @@ class ExportAnswer(BinaryAnswer):
     case: str = ""
 
 
-class OneExport(ApiModel):
-    """An operation of the kind `export`."""
+class ExportFile(NamedTuple):
+    """A finished export; `read` gives the bytes of [start, end)."""
 
-    id: str
+    file: StoredFile
+    read: Callable[[int, int], AsyncGenerator[bytes, None]]
+    name: str
+    content_type: str
 
 
-class ExportEndpoints(EndpointSet):
-    """Stores the answers of other operations, and serves them."""
+@dataclass(frozen=True, slots=True)
+class Exports:
+    """Stores the answers of endpoints, and reads them again."""
 
-    def __init__(
-        self,
-        long: LongCalls,
-        written: OperationFiles,
-        cameras: CameraLookup,
-        documents: DocumentStore,
-    ) -> None:
-        self._documents = documents
-        self._long, self._written, self._cameras = long, written, cameras
-        # `Any`: the stored input of each call.
-        self._calls: dict[str, Callable[[Caller, Any], Awaitable[BinaryAnswer]]] = {}
-        long.add(OperationKind(EXPORT, self._step, written.undo))
+    long: LongCalls
+    written: OperationFiles
+    cameras: CameraLookup
+    cases: CaseStore
+    # `Any`: the stored input of each call.
+    _calls: dict[str, Callable[[Caller, Any], Awaitable[BinaryAnswer]]] = field(
+        default_factory=dict
+    )
+
+    def __post_init__(self) -> None:
+        self.long.add(OperationKind(EXPORT, self._step, self.written.undo))
 
     def starter(
         self,
@@ -69,27 +66,28 @@ class ExportEndpoints(EndpointSet):
         call: Callable[[Caller, In], Awaitable[ExportAnswer]],
         prepare: Prepare[In],
     ) -> Callable[[Caller, In], Awaitable[OperationStatus]]:
-        """`Operation.begin` for `call`, which stored operations know by `name`."""
-        self._calls[name] = lambda caller, given: call(caller, takes.model_construct(**given))
+        """`Endpoint.begin` for `call`, which stored operations know by `name`."""
+        self.set_call(name, takes, call)
 
         async def order(caller: Caller, given: In) -> NewOperation:
             return replace(await prepare(caller, given), input={"call": name, "given": dict(given)})
 
-        return self._long.starter(order)
+        return self.long.starter(order)
 
-    def read_through(self, name: str, operation: Endpoint[Any, Any]) -> None:
-        """Replace the call `name` by an operation that also reaches the cameras of sites."""
-        construct = operation.takes.model_construct
-        self._calls[name] = lambda caller, given: operation.call(caller, construct(**given))
+    def set_call(
+        self, name: str, takes: type[In], call: Callable[[Caller, In], Awaitable[Any]]
+    ) -> None:
+        """Let `call` answer the exports of this name. `Any`: a catalogue forgets the type."""
+        self._calls[name] = lambda caller, given: call(caller, takes.model_construct(**given))
 
     async def _answer(self, run: OperationRun) -> ExportAnswer:
-        caller = await self._long.caller(run)
+        caller = await self.long.caller(run)
         answer = await self._calls[run.input["call"]](caller, run.input["given"])
         if isinstance(answer, ExportAnswer):
             return answer
         # It comes from a site, which tells no length. Its body ends if the masks change.
         assert isinstance(answer.body, AsyncGenerator)
-        _, view = await self._cameras.view(caller, run.record.cameras[0])
+        _, view = await self.cameras.view(caller, run.record.cameras[0])
         return ExportAnswer(
             content_type=answer.content_type,
             body=answer.body,
@@ -102,7 +100,7 @@ class ExportEndpoints(EndpointSet):
     async def _step(self, run: OperationRun) -> Finished:
         answer = await self._answer(run)
         try:
-            file = await self._written.write(run, answer.body, answer.progress, EXPORT_PREFIX)
+            file = await self.written.write(run, answer.body, answer.progress, EXPORT_PREFIX)
         except ExportsFull as error:
             raise Problem(413, "too-large", str(error)) from None
         result = file.model_dump() | {
@@ -116,39 +114,42 @@ class ExportEndpoints(EndpointSet):
         }
         return Finished(result, undo_after_s=_KEEP_US / 1e6)
 
-    @endpoint(
-        name="get_export",
-        summary="Get the file that an export has made.",
-        method="GET",
-        path="/v1/operations/{id}/file",
-        needs=Role.VIEWER,
-        reach=Reach.PERMITTED,
-        runs="operation",
-        media_type="application/octet-stream",
-    )
-    async def download(self, caller: Caller, given: OneExport) -> BinaryAnswer:
+    async def open(self, caller: Caller, id_: str) -> ExportFile:
         """The file, for its author or an administrator, while they may see what it shows."""
-        record = await self._long.store.get(caller.tenant, given.id)
+        record = await self.long.store.get(caller.tenant, id_)
         if record.kind != EXPORT or not may_see(caller, record):
-            raise missing_operation(given.id)
+            raise missing_operation(id_)
         if not (result := record.result) or parse_time(result["expires"]) < now_us():
             remedy = "wait for its end" if record.is_open else "export it again"
             raise Problem(404, "not-found", f"export {record.id} has no file now: {remedy}")
         file = StoredFile.model_validate(result)
 
         def read(start: int, end: int) -> AsyncGenerator[bytes, None]:
-            chunks = self._written.files.read(caller.tenant, file, start, end)
+            chunks = self.written.files.read(caller.tenant, file, start, end)
             if not result["case"]:
-                chunks = while_masks_hold(self._cameras, caller, key, view, chunks)
+                chunks = while_masks_hold(self.cameras, caller, key, view, chunks)
             return chunks
 
         if result["case"]:
-            check_case(caller, await self._documents.get(caller.tenant, Case, result["case"]))
+            await self.cases.get(caller, result["case"])
         else:
-            key, view = await self._cameras.view(caller, record.cameras[0])
+            key, view = await self.cameras.view(caller, record.cameras[0])
             if view.hidden and view.masks != result["masks"]:
                 raise Problem(
                     409, "changed", "the masks of the camera have changed: export it again"
                 )
-        answer = stored_answer(file, read, download_headers("attachment", result["file_name"]))
-        return replace(answer, content_type=result["content_type"], name=result["file_name"])
+        return ExportFile(file, read, result["file_name"], result["content_type"])
+
+
+async def while_masks_hold(
+    cameras: CameraLookup,
+    caller: Caller,
+    key: CameraKey,
+    view: ViewOptions,
+    chunks: AsyncGenerator[bytes, None],
+) -> AsyncGenerator[bytes, None]:
+    """Stop when the masks change: a download may take hours."""
+    async with aclosing(chunks):
+        async for chunk in chunks:
+            await cameras.check_view(caller, key, view)
+            yield chunk

@@ -1,53 +1,17 @@
-"""Inputs and outputs of erasures."""
+"""The order for an erasure, and the cases that block it."""
 
 from collections.abc import Mapping, Sequence
-from typing import Annotated, Literal
+from typing import Literal
 
-from pydantic import BaseModel, Field, StringConstraints
+from pydantic import BaseModel
 
-from kilocam.api.endpoints.footage.footage import RangeIn
-from kilocam.api.endpoints.sites.site_messages import SiteMessage
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.operation_kinds import ERASE_KIND
 from kilocam.fleet.access.problem import Problem
 from kilocam.recording.types.erasures import Erasure
-from kilocam.sites.erasure_deliveries import PassedErasure, RemainingCopy
 
 _MAX_NAMED = 10
-Reason = Annotated[
-    str,
-    StringConstraints(strip_whitespace=True, min_length=1, max_length=500),
-    Field(description="Why it is erased. The audit log keeps this text for 400 days."),
-]
-_Counts = Annotated[
-    Mapping[str, int], Field(description="The events that lie wholly or partly in it, by class.")
-]
-_Unreachable = Annotated[Sequence[RemainingCopy], Field(description="What Kilocam cannot erase.")]
-
-
-class EventToErase(ApiModel):
-    """An event. Its camera's time is erased from its start to its end."""
-
-    id: str
-
-
-class EraseEvent(EventToErase):
-    """An event, and the reason for its erasure."""
-
-    reason: Reason
-
-
-class EraseFootage(RangeIn):
-    """A time of a camera, and the reason for its erasure. It ends now at the latest."""
-
-    reason: Reason
-
-
-class SiteErasure(SiteMessage):
-    """A time that a site has erased."""
-
-    erasure: PassedErasure
 
 
 class HoldingCase(ApiModel):
@@ -55,31 +19,6 @@ class HoldingCase(ApiModel):
 
     id: str
     name: str
-
-
-class ErasurePreview(ApiModel):
-    """What an erasure would delete."""
-
-    camera: str
-    start: str
-    end: str
-    footage_seconds: float
-    events: _Counts
-    cases: Annotated[Sequence[HoldingCase], Field(description="Delete these cases first.")]
-    unreachable: _Unreachable
-
-
-class ErasureResult(ApiModel):
-    """What was erased, and where copies may be left."""
-
-    camera: str
-    start: str
-    end: str
-    events: _Counts
-    pending: Annotated[
-        Sequence[RemainingCopy], Field(description="These erase it by themselves when they can.")
-    ]
-    unreachable: _Unreachable
 
 
 class ErasureOrder(BaseModel):

@@ -1,34 +1,57 @@
-"""The endpoints with which administrators preview and order an erasure."""
+"""The endpoints with which administrators and sites order an erasure."""
+
+from dataclasses import dataclass
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.erasure.schemas import (
-    EraseEvent,
-    EraseFootage,
-    ErasureOrder,
-    ErasurePreview,
-    ErasureResult,
-    EventToErase,
-    refuse_if_held,
-)
-from kilocam.api.endpoints.erasure.site_erasures import SiteErasures
 from kilocam.api.endpoints.footage.footage import RangeIn
+from kilocam.api.endpoints.sites.site_messages import SiteMessage
 from kilocam.core import now_us
 from kilocam.core.operations import NewOperation
+from kilocam.core.types.api_model import ApiModel
+from kilocam.events.retention.erasure_orders import ErasureOrder, refuse_if_held
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.long_calls import LongCalls
+from kilocam.sites.erasure.preview import ErasurePreview
+from kilocam.sites.erasure.site_erasures import Reason, SiteErasures
+from kilocam.sites.erasure.steps import ErasureResult
+from kilocam.sites.erasure_deliveries import ErasureReceipt, PassedErasure
 from kilocam.sites.regions.event_lookup import EventLookup
 
 
+class EventToErase(ApiModel):
+    """An event. Its camera's time is erased from its start to its end."""
+
+    id: str
+
+
+class EraseEvent(EventToErase):
+    """An event, and the reason for its erasure."""
+
+    reason: Reason
+
+
+class EraseFootage(RangeIn):
+    """A time of a camera, and the reason for its erasure. It ends now at the latest."""
+
+    reason: Reason
+
+
+class SiteErasure(SiteMessage):
+    """A time that a site has erased."""
+
+    erasure: PassedErasure
+
+
+@dataclass(eq=False, repr=False)
 class ErasureEndpoints(EndpointSet):
     """None of them is a tool for language models."""
 
-    def __init__(
-        self, long: LongCalls, sites: SiteErasures, cameras: CameraLookup, events: EventLookup
-    ) -> None:
-        self._long, self._sites, self._cameras, self._events = long, sites, cameras, events
-        self._begin = long.starter(self._prepare)
+    long: LongCalls
+    sites: SiteErasures
+    cameras: CameraLookup
+    events: EventLookup
 
     @endpoint(
         name="preview_event_erasure",
@@ -49,7 +72,7 @@ class ErasureEndpoints(EndpointSet):
     )
     async def preview(self, caller: Caller, given: EventToErase | RangeIn) -> ErasurePreview:
         """It changes nothing."""
-        return await self._sites.preview(caller, await self._find_time(caller, given))
+        return await self.sites.preview(caller, await self._find_time(caller, given))
 
     @endpoint(
         name="erase_event",
@@ -58,7 +81,7 @@ class ErasureEndpoints(EndpointSet):
         path="/v1/events/{id}",
         needs=Role.ADMIN,
         takes=EraseEvent,
-        begin=lambda self: self._begin,
+        begin=lambda self: self.long.starter(self._prepare),
         audits_itself=True,
     )
     @endpoint(
@@ -69,30 +92,41 @@ class ErasureEndpoints(EndpointSet):
         needs=Role.ADMIN,
         reach=Reach.CAMERA,
         takes=EraseFootage,
-        begin=lambda self: self._begin,
+        begin=lambda self: self.long.starter(self._prepare),
         audits_itself=True,
     )
     async def erase(self, caller: Caller, given: EraseEvent | EraseFootage) -> ErasureResult:
         """Answer when all that can be reached now is erased."""
-        record = await self._long.run(caller, given, self._prepare)
+        record = await self.long.run(caller, given, self._prepare)
         return ErasureResult.model_validate(record.result)
+
+    @endpoint(
+        name="tell_erasure",
+        summary="For sites: have the copies of an erased time erased.",
+        method="POST",
+        path="/v1/site/erasures",
+        needs=Role.SITE,
+    )
+    async def receive(self, caller: Caller, given: SiteErasure) -> ErasureReceipt:
+        """A site repeats this until it is done."""
+        return await self.sites.receive(caller, given.erasure)
 
     async def _prepare(self, caller: Caller, given: EraseEvent | EraseFootage) -> NewOperation:
         order = await self._find_time(caller, given)
-        refuse_if_held(order.camera, (await self._sites.preview(caller, order)).cases)
+        refuse_if_held(order.camera, (await self.sites.preview(caller, order)).cases)
         return order.model_copy(update={"reason": given.reason}).new_operation()
 
     async def _find_time(self, caller: Caller, given: EventToErase | RangeIn) -> ErasureOrder:
         if isinstance(given, EventToErase):
-            event = (await self._events.find(caller, given.id)).event
+            event = (await self.events.find(caller, given.id)).event
             return ErasureOrder(
                 camera=event.camera,
                 start_us=event.start_us,
                 end_us=event.end_us + 1,
                 event_id=event.id,
             )
-        if not await self._sites.site_of(caller.tenant, given.id):
-            await self._cameras.key(caller.tenant, given.id)
+        if not await self.sites.site_of(caller.tenant, given.id):
+            await self.cameras.key(caller.tenant, given.id)
         if given.end <= (start_us := max(0, given.start)):
             raise InvalidField("to", "the time must end after its start, and after 1970")
         if (end_us := min(given.end, now_us())) <= start_us:

@@ -1,12 +1,17 @@
 """What this Kilocam has of a time, and which copies of it are out of its reach."""
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from typing import Annotated
+
+from pydantic import Field
 
 from kilocam.alerts.outputs import OutputStatusReader
-from kilocam.api.endpoints.erasure.schemas import ErasurePreview, HoldingCase, list_cases
 from kilocam.core import CameraKey, format_time
+from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import SECOND_US
 from kilocam.events.retention.erased_rows.tables import RowEraser
+from kilocam.events.retention.erasure_orders import HoldingCase, list_cases
 from kilocam.recording.playback import Playback
 from kilocam.recording.types.erasures import Erasure
 from kilocam.sites.erasure_deliveries import RemainingCopy
@@ -16,6 +21,24 @@ ALWAYS_UNREACHABLE = {
     "downloads": "Clips, pictures and exports that somebody has downloaded stay where they are.",
     "notifications": "Notifications and e-mails that were sent stay with their receivers.",
 }
+EventCounts = Annotated[
+    Mapping[str, int], Field(description="The events that lie wholly or partly in it, by class.")
+]
+UnreachableCopies = Annotated[
+    Sequence[RemainingCopy], Field(description="What Kilocam cannot erase.")
+]
+
+
+class ErasurePreview(ApiModel):
+    """What an erasure would delete."""
+
+    camera: str
+    start: str
+    end: str
+    footage_seconds: float
+    events: EventCounts
+    cases: Annotated[Sequence[HoldingCase], Field(description="Delete these cases first.")]
+    unreachable: UnreachableCopies
 
 
 @dataclass(frozen=True, slots=True)

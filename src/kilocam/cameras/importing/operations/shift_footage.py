@@ -11,19 +11,16 @@ from typing import Annotated
 
 from pydantic import BaseModel, Field
 
-from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.erasure.schemas import ErasureOrder, list_cases, refuse_if_held
-from kilocam.api.endpoints.footage.import_footage import (
+from kilocam.cameras.importing.client import ImportClient
+from kilocam.cameras.importing.errors import NoRoomForImport
+from kilocam.cameras.importing.messages import HostRequest, ImportReport
+from kilocam.cameras.importing.operations.import_footage import (
     FOLLOW_S,
     STORING_SHARE,
-    FootageImport,
     finish_import,
     refuse_site_camera,
     refuse_while_open,
 )
-from kilocam.cameras.importing.client import ImportClient
-from kilocam.cameras.importing.errors import NoRoomForImport
-from kilocam.cameras.importing.messages import HostRequest, ImportReport
 from kilocam.core import CameraKey, Span, format_time, merge_spans, now_us
 from kilocam.core.operations import (
     Finished,
@@ -39,9 +36,10 @@ from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
 from kilocam.events.backfill.import_orders import ImportAnalysisOrders
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.retention.erased_rows.tables import find_holding_cases
+from kilocam.events.retention.erasure_orders import ErasureOrder, list_cases, refuse_if_held
 from kilocam.events.retention.rule_store import StoredRetentionRule
-from kilocam.fleet import CameraChange, Fleet, FleetNotFound, InvalidField, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet import CameraChange, Fleet, FleetNotFound, InvalidField
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.camera_details import CameraDetails
@@ -92,7 +90,7 @@ class _Progress(BaseModel):
 
 
 @dataclass(frozen=True, slots=True)
-class ShiftEndpoints(EndpointSet):
+class FootageShifter:
     """The operation is final once its trial has passed, and each later step can be repeated."""
 
     long: LongCalls
@@ -106,21 +104,8 @@ class ShiftEndpoints(EndpointSet):
     def __post_init__(self) -> None:
         self.long.add(OperationKind(SHIFT_KIND, self._step))
 
-    @endpoint(
-        name="shift_imported_footage",
-        summary="Move imported footage with its events to another time, and erase the old time.",
-        method="POST",
-        path="/v1/cameras/{id}/imports/shift",
-        needs=Role.ADMIN,
-        reach=Reach.CAMERA,
-        begin=lambda self: self.long.starter(self._prepare),
-    )
-    async def shift(self, caller: Caller, given: ShiftFootage) -> FootageImport:
-        """Answers when the footage can be searched again; `camera` may be a new one."""
-        record = await self.long.run(caller, given, self._prepare)
-        return FootageImport.model_validate(record.result)
-
-    async def _prepare(self, caller: Caller, given: ShiftFootage) -> NewOperation:
+    async def prepare(self, caller: Caller, given: ShiftFootage) -> NewOperation:
+        """Check a request, and make its order."""
         tenant, store = caller.tenant, self.long.store
         refuse_site_camera(await self.fleet.camera(tenant, given.id))
         await refuse_while_open(store, tenant, given.id, SHIFT_KIND, IMPORT_KIND)

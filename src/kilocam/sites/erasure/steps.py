@@ -6,19 +6,12 @@ from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
+from typing import Annotated
 from uuid import UUID
 
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 from pydantic_core import to_json
 
-from kilocam.api.endpoints.erasure.preview import LocalPreview
-from kilocam.api.endpoints.erasure.schemas import (
-    ErasureOrder,
-    ErasureResult,
-    list_cases,
-    refuse_if_held,
-)
-from kilocam.api.endpoints.erasure.site_erasures import SiteErasures, delayed, locate
 from kilocam.core import RetryDelay, format_time, now_us
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import TASK_FAILING, LastingFailure
@@ -32,6 +25,7 @@ from kilocam.core.operations import (
     OperationRun,
 )
 from kilocam.core.settings import EdgeSettings
+from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.operation_kinds import ERASE_KIND
 from kilocam.core.units import SECOND_US
 from kilocam.events.retention.erased_rows.events import (
@@ -43,6 +37,7 @@ from kilocam.events.retention.erased_rows.tables import (
     find_holding_cases,
     hold_writers,
 )
+from kilocam.events.retention.erasure_orders import ErasureOrder, list_cases, refuse_if_held
 from kilocam.events.retention.erasures import add_erasure, erasure_progress, list_erasures
 from kilocam.fleet import AuditEntry, DocumentStore
 from kilocam.fleet.access.long_calls import LongCalls
@@ -50,6 +45,8 @@ from kilocam.fleet.audit_log import insert_audit_entry
 from kilocam.fleet.documents import put_document
 from kilocam.recording.evidence import ClipFiles
 from kilocam.recording.types.erasures import Erasure, ErasureList
+from kilocam.sites.erasure.preview import EventCounts, LocalPreview, UnreachableCopies
+from kilocam.sites.erasure.site_erasures import SiteErasures, delayed, locate
 from kilocam.sites.erasure_deliveries import (
     ErasureDelivery,
     PassedErasure,
@@ -68,6 +65,19 @@ _CASE_STAYS = "A case keeps its clip of this time: an administrator there has to
 _CASE_IS_BACK = "a restore has brought back a case with erased footage of camera {!r}: delete {}"
 _REPEATED = "Repeated after a restore of the database"
 _KILOCAM = {"subject": "kilocam", "name": "Kilocam", "address": ""}
+
+
+class ErasureResult(ApiModel):
+    """What was erased, and where copies may be left."""
+
+    camera: str
+    start: str
+    end: str
+    events: EventCounts
+    pending: Annotated[
+        Sequence[RemainingCopy], Field(description="These erase it by themselves when they can.")
+    ]
+    unreachable: UnreachableCopies
 
 
 class _Progress(BaseModel):

@@ -1,37 +1,63 @@
 """The kind `keep_footage`: a step for the clip of each camera, and a last one for the case."""
 
 from dataclasses import dataclass, replace
+from typing import Annotated
 from uuid import UUID, uuid5
 
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 
-from kilocam.api.endpoints.footage.stored_files import check_case
 from kilocam.core import Span, now_us
 from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
+from kilocam.core.types.api_model import ApiModel, Moment
+from kilocam.core.units import DAY_US, HOUR_US
+from kilocam.events import EventQueries
+from kilocam.events.cases.store import CaseStore, check_case, name_author
+from kilocam.events.public_event import event_title
 from kilocam.events.retention.erased_rows.tables import was_erased_since
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import (
     FleetNotFound,
     InvalidField,
     InvalidFleetRequest,
+    OptionalName,
     Role,
     SiteCameras,
+    random_id,
 )
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.access.problem import Problem
-from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.documents import change_document, put_document
-from kilocam.recording.evidence import Case, KeptClip, OperationFiles
+from kilocam.recording.evidence import (
+    Case,
+    CaseEvent,
+    CaseNote,
+    KeptClip,
+    OperationFiles,
+)
 from kilocam.recording.playback import FootageTimeline, Playback
 
 _KIND = "keep_footage"
+_MAX_CLIP_US = HOUR_US
 _TOLERANCE_US = 500_000
 _ARRIVAL_S = 10
 """Until footage that another process has received can be read here."""
 
 
-class KeepOrder(BaseModel):
+class KeepFootage(ApiModel):
+    """Up to an hour of up to nine cameras, for a new or an existing case."""
+
+    cameras: Annotated[tuple[str, ...], Field(min_length=1, max_length=9)]
+    start: Annotated[Moment, Field(alias="from")]
+    end: Annotated[Moment, Field(alias="to")]
+    name: Annotated[OptionalName, Field(description="Name of a new case.")] = ""
+    id: Annotated[str, Field(description="An existing case, instead of `name`.")] = ""
+    note: Annotated[str, Field(max_length=4000)] = ""
+    event: Annotated[UUID | None, Field(description="An event of these cameras to add.")] = None
+    masked: Annotated[bool, Field(description="Apply masks and blur, as for viewers.")] = False
+
+
+class _Order(BaseModel):
     """The input of the operation."""
 
     case: Case
@@ -57,23 +83,56 @@ class KeepSteps:
     playback: Playback
     cameras: CameraLookup
     sites: SiteCameras
-    users: UserDirectory
+    cases: CaseStore
+    events: EventQueries
 
     def __post_init__(self) -> None:
         self.long.add(OperationKind(_KIND, self._step, self._undo))
 
-    async def plan(self, tenant: str, cameras: list[str], order: KeepOrder) -> NewOperation:
+    async def prepare(
+        self, caller: Caller, given: KeepFootage, site_wait_us: int = DAY_US
+    ) -> NewOperation:
         """Note which footage exists now, because retention does not wait for the operation."""
-        for camera in cameras:
-            found = await self._footage(tenant, camera, order)
+        for camera in given.cameras:
+            caller.for_camera(camera).need(Role.OPERATOR, "keep_footage", reach=Reach.CAMERA)
+        _check_times(given.start, given.end)
+        if bool(given.id) == bool(given.name):
+            raise InvalidField("name", "give either a name for a new case, or an existing case")
+        name = given.name or (await self.cases.get(caller, given.id)).name
+        note = CaseNote(text=given.note, author=name_author(caller))
+        case = Case(
+            id=given.id or random_id(),
+            name=name,
+            author=name_author(caller),
+            events=await self._case_events(caller, given),
+            notes=(note,) if given.note.strip() else (),
+        )
+        order = _Order(
+            case=case,
+            is_new=not given.id,
+            start_us=given.start,
+            end_us=min(given.end, now_us()),
+            masked=given.masked,
+            fetch_until_us=now_us() + site_wait_us,
+        )
+        for camera in (cameras := [*dict.fromkeys(given.cameras)]):
+            found = await self._footage(caller.tenant, camera, order)
             order.lengths_us[camera] = _measure(found)
             if found.at_site:
                 order.at_site[camera] = found.at_site[0].start_us
-        given = order.model_dump(mode="json")
-        return NewOperation(_KIND, given, order.case.name, cameras, Role.OPERATOR)
+        return NewOperation(_KIND, order.model_dump(mode="json"), name, cameras, Role.OPERATOR)
+
+    async def _case_events(self, caller: Caller, given: KeepFootage) -> tuple[CaseEvent, ...]:
+        if given.event is None:
+            return ()
+        event = await self.events.event(caller.tenant, str(given.event))
+        if event.camera not in given.cameras:
+            raise InvalidField("event", "the event belongs to another camera: keep that one, too")
+        title = event_title(event)
+        return (CaseEvent(id=event.id, camera=event.camera, title=title, at_us=event.best_us),)
 
     async def _step(self, run: OperationRun) -> NextStep | Finished:
-        caller, order = await self.long.caller(run), KeepOrder.model_validate(run.input)
+        caller, order = await self.long.caller(run), _Order.model_validate(run.input)
         clips = run.checkpoint.get("clips", [])
         # Footage that is here does not wait for a site.
         left = sorted(run.record.cameras, key=lambda each: each in order.at_site)[len(clips) :]
@@ -85,7 +144,7 @@ class KeepSteps:
         clip = await self._copy(run, caller, order, left[0], problem)
         return NextStep({"clips": [*clips, clip.model_dump()]})
 
-    async def _fetch(self, run: OperationRun, order: KeepOrder, camera: str) -> NextStep | str:
+    async def _fetch(self, run: OperationRun, order: _Order, camera: str) -> NextStep | str:
         """A wait for the camera's site, or why its footage stays incomplete; empty if it is not."""
         try:
             fetched = await self.sites.request_footage(
@@ -114,18 +173,18 @@ class KeepSteps:
         for camera in run.input["at_site"]:
             await self.sites.cancel_request(run.tenant, _fetch_id(run, camera))
 
-    async def _footage(self, tenant: str, camera: str, order: KeepOrder) -> FootageTimeline:
+    async def _footage(self, tenant: str, camera: str, order: _Order) -> FootageTimeline:
         key = await self.cameras.key(tenant, camera)
         return await self.playback.footage(key, order.start_us, order.end_us)
 
     async def _copy(
-        self, run: OperationRun, caller: Caller, order: KeepOrder, camera: str, site_problem: str
+        self, run: OperationRun, caller: Caller, order: _Order, camera: str, site_problem: str
     ) -> KeptClip:
         if order.masked:
             viewer = replace(caller.principal, role=Role.VIEWER, operated=frozenset())
             caller = replace(caller, principal=viewer)
         key, view = await self.cameras.view(caller, camera)
-        details = self.users.cameras(run.tenant).get(camera)
+        details = self.cases.users.cameras(run.tenant).get(camera)
         name = (details.name if details else "") or camera
         missing = [f"footage at the site ({site_problem})"] if site_problem else []
         footage = await self._footage(run.tenant, camera, order)
@@ -158,7 +217,7 @@ class KeepSteps:
         )
 
 
-async def _write_case(run: OperationRun, caller: Caller, order: KeepOrder) -> Finished:
+async def _write_case(run: OperationRun, caller: Caller, order: _Order) -> Finished:
     added, clips = order.case, {clip["camera"]: clip for clip in run.checkpoint["clips"]}
     added = added.replace(clips=[clips[camera] for camera in run.record.cameras])
 
@@ -184,6 +243,21 @@ async def _write_case(run: OperationRun, caller: Caller, order: KeepOrder) -> Fi
         else:
             await change_document(transaction, run.tenant, Case, added.id, extend)
     return outcome
+
+
+def _check_times(start_us: int, end_us: int) -> None:
+    if end_us == start_us:
+        raise InvalidField(
+            "to",
+            "the end equals the start, as in an event of one picture: add some seconds before "
+            "and after it",
+        )
+    if end_us < start_us:
+        raise InvalidField("to", "the end is before the start: choose a later end")
+    if start_us >= now_us():
+        raise InvalidField("to", "the start is in the future: choose a start in the past")
+    if min(end_us, now_us()) - start_us > _MAX_CLIP_US:
+        raise InvalidField("to", "a clip lasts up to an hour: keep a longer time in several parts")
 
 
 def _fetch_id(run: OperationRun, camera: str) -> str:

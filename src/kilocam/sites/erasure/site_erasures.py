@@ -5,20 +5,15 @@ from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import filterfalse
+from typing import Annotated
 from uuid import UUID
 
-from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.erasure.preview import ALWAYS_UNREACHABLE, LocalPreview
-from kilocam.api.endpoints.erasure.schemas import (
-    ErasureOrder,
-    ErasurePreview,
-    HoldingCase,
-    Reason,
-    SiteErasure,
-)
+from pydantic import Field, StringConstraints
+
 from kilocam.core import KilocamError, RetryDelay, check_id
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.operations import OperationState
+from kilocam.events.retention.erasure_orders import ErasureOrder, HoldingCase
 from kilocam.fleet import Principal, Role, SiteCameras
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.long_calls import LongCalls
@@ -26,6 +21,7 @@ from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.calls.region_ids import central_id
+from kilocam.sites.erasure.preview import ALWAYS_UNREACHABLE, ErasurePreview, LocalPreview
 from kilocam.sites.erasure_deliveries import (
     DELIVER_EVERY_S,
     ErasureDelivery,
@@ -38,13 +34,18 @@ from kilocam.sites.erasure_deliveries import (
 _log = logging.getLogger(__name__)
 _HELD = "a case there holds this time: the preview of the erasure names it; delete that case"
 """The central server stores this text, so it has no name from a region."""
+Reason = Annotated[
+    str,
+    StringConstraints(strip_whitespace=True, min_length=1, max_length=500),
+    Field(description="Why it is erased. The audit log keeps this text for 400 days."),
+]
 
 
 class _CentralErasure(PassedErasure):
     reason: Reason
 
 
-class SiteErasures(EndpointSet):
+class SiteErasures:
     """The central server calls through the tunnel; a site sends a request of its own."""
 
     def __init__(
@@ -122,22 +123,15 @@ class SiteErasures(EndpointSet):
         retry = RetryDelay(_log, "passing erasures on to sites", first_s=1, longest_s=30)
         await retry.repeat(deliver_all, every_s=5 * DELIVER_EVERY_S)
 
-    @endpoint(
-        name="tell_erasure",
-        summary="For sites: have the copies of an erased time erased.",
-        method="POST",
-        path="/v1/site/erasures",
-        needs=Role.SITE,
-    )
-    async def receive(self, caller: Caller, given: SiteErasure) -> ErasureReceipt:
-        """A site repeats this until it is done. It reaches only its own cameras."""
+    async def receive(self, caller: Caller, given: PassedErasure) -> ErasureReceipt:
+        """Erase the copies of what a site has erased. It reaches only its own cameras."""
         names = await self._cameras.camera_names(caller.tenant, caller.principal.name)
-        camera = names.local_id(given.erasure.camera)
+        camera = names.local_id(given.camera)
         site = await self.site_of(caller.tenant, camera)
         if site is None or site.name != names.site:
             return ErasureReceipt(is_done=True)  # it has never reported this camera
-        order = ErasureOrder(**given.erasure.model_dump() | {"camera": camera}, origin="site")
-        return await self._follow(caller, f"{site.name}/{given.erasure.id}", order)
+        order = ErasureOrder(**given.model_dump() | {"camera": camera}, origin="site")
+        return await self._follow(caller, f"{site.name}/{given.id}", order)
 
     async def _preview_here(self, caller: Caller, given: PassedErasure) -> ErasurePreview:
         return await self._local.describe(ErasureOrder(**given.model_dump()).erasure(caller.tenant))

@@ -1,1 +1,0 @@
-"""Erases an event, or a time of a camera."""

@@ -1,0 +1,1 @@
+"""What the API does for imports: it takes uploads, and runs the imports and shifts."""
