@@ -16,12 +16,11 @@ from starlette.responses import Response
 
 from kilocam.api.authentication import CallerAuthenticator, client_address, set_private_cookie
 from kilocam.api.endpoints.accounts.account import Secret
-from kilocam.api.endpoints.alerts.notification_rules import Language
 from kilocam.api.endpoints.cases.case_schemas import KeptClipOut, clip_out
 from kilocam.api.endpoints.cases.cases import clip_answer, zip_answer
 from kilocam.api.rest import binary_response
 from kilocam.core import Clock, SystemClock, format_time
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Language
 from kilocam.events.cases.store import CaseStore
 from kilocam.fleet import (
     FleetNotFound,

@@ -2,9 +2,10 @@
 
 from typing import Annotated
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
+from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
 
 from kilocam.core import ConfigError, parse_time
+from kilocam.core.languages import language_codes
 
 Ids = Annotated[str, Field(max_length=63)]
 Micro = Annotated[
@@ -27,6 +28,16 @@ Moment = Annotated[
     int, BeforeValidator(_moment), WithJsonSchema({"type": "string", "format": "date-time"})
 ]
 CameraId = Annotated[str, Field(description="Id of the camera, unique in its tenant.")]
+ChosenId = Annotated[str, Field(pattern="^[a-z0-9_-]{1,63}$", description="An id of your choice.")]
+
+
+def _check_language(code: str) -> str:
+    if code and code not in language_codes():
+        raise ValueError(f"Kilocam lacks this language: choose from {', '.join(language_codes())}")
+    return code
+
+
+Language = Annotated[str, Field(max_length=8), AfterValidator(_check_language)]
 
 
 class ApiModel(BaseModel):

@@ -15,14 +15,19 @@ from kilocam.core.types.geometry import Box, overlaps
 from kilocam.core.types.plates import KnownPlates
 from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, CameraStatusSource
 from kilocam.events import (
+    CYCLIST,
+    TEXT_AND_AUDIO_CLASSES,
     AccessFilter,
     EditingFilter,
     Event,
     QueryContext,
     SearchMatch,
     SimilarEvent,
+    explain_unknown_class,
 )
 from kilocam.events.imported_ranges import ImportedRanges
+from kilocam.events.kinds.event_attributes import STATE
+from kilocam.events.kinds.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events.plates.disclosure import (
     disclose_face,
     disclose_plate,
@@ -47,6 +52,9 @@ _DATABASE_S = 2.0
 """Live view and snapshots go on without an answer after this time."""
 _HIDE_DIGITS = {"plates", "vehicles"}
 """If these are blurred, plates are hidden, and all texts with a digit: any of them may be one."""
+
+_EXTRA_CLASSES = TEXT_AND_AUDIO_CLASSES | {CYCLIST, STATE, *SIGNAL_LABELS, *FAULT_LABELS}
+"""Classes for filters, in addition to those of the detectors."""
 
 
 class _EventResult(Protocol):
@@ -143,11 +151,13 @@ class CameraLookup:
             names = [name for name in names if name not in seen]
         return tuple(names)
 
-    async def find_unknown_classes(self, caller: Caller, labels: Sequence[str]) -> list[str]:
-        """Those of `labels` that no event has; other systems name their classes freely."""
-        find = self._stored_classes
-        stored = await find(caller, labels) if find and labels else ()
-        return [each for each in labels if each not in stored]
+    async def check_labels(self, caller: Caller, field: str, labels: Sequence[str]) -> None:
+        """Raise 422 for unknown classes: an empty answer would say that nothing was detected."""
+        find, foreign = self._stored_classes, [each for each in labels if not is_own_class(each)]
+        stored = await find(caller, foreign) if find and foreign else ()
+        if unknown := [each for each in foreign if each not in stored]:
+            others = f"{', '.join(sorted(_EXTRA_CLASSES))}, and those of stored events from outside"
+            raise Problem(422, "invalid", f"{field}: {explain_unknown_class(unknown[0])}, {others}")
 
     async def _in_fleet(self, key: CameraKey) -> bool:
         try:
@@ -354,3 +364,8 @@ def refuse_unknown_cameras(tenant: str, cameras: Sequence[str]) -> None:
             f"{'do' if many else 'does'} not exist in tenant {tenant!r}: "
             "GET /v1/cameras lists those that do",
         )
+
+
+def is_own_class(label: str) -> bool:
+    """Whether Kilocam knows a class or group by itself, without events from outside."""
+    return label in _EXTRA_CLASSES or not explain_unknown_class(label)

@@ -65,6 +65,11 @@ class Caller:
     regions_without_plates: set[str] = field(default_factory=set, compare=False)
     """Those that were asked for plates and have switched them off. They answer all else."""
 
+    @classmethod
+    def of(cls, user: Principal) -> "Caller":
+        """A user without a request, such as the receiver of a notification."""
+        return cls(tenant=user.tenant, principal=user)
+
     @property
     def actor(self) -> str:
         """The name in the audit log, such as `token/3f…`."""

@@ -6,7 +6,6 @@ from kilocam.alerts.condition import Condition
 from kilocam.alerts.notifications import NotificationService
 from kilocam.alerts.notifications.rule_targets import RuleTargets
 from kilocam.alerts.recognised_targets import RecognisedTargets, may_see_names
-from kilocam.api.endpoints.events.events import check_labels
 from kilocam.core.types.api_model import Nothing
 from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.events.visibility.camera_lookup import CameraLookup
@@ -115,7 +114,7 @@ class ConditionTargets:
             caller.for_camera(camera)
         for field in ("classes", "excluded_classes", "with_classes"):
             added = [each for each in getattr(given, field) if each not in getattr(before, field)]
-            await check_labels(self._cameras, caller, field, added)
+            await self._cameras.check_labels(caller, field, added)
         lists = await self._service.documents.list(caller.tenant, PlateList, given.plate_lists)
         for id_ in sorted({*given.plate_lists} - {each.id for each in lists}):
             raise InvalidField("plate_lists", f"no list of plates has the id {id_!r}: add it first")

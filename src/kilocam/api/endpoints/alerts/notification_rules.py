@@ -5,7 +5,7 @@ from collections import defaultdict
 from collections.abc import Mapping
 from typing import Annotated, Literal
 
-from pydantic import AfterValidator, Field
+from pydantic import Field
 
 from kilocam.alerts.absence.evidence import AbsenceEvidence
 from kilocam.alerts.condition import Condition
@@ -25,10 +25,9 @@ from kilocam.alerts.visibility import visible_searches
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets, check_places
 from kilocam.api.endpoints.alerts.rule_actions import ActionChanges, RuleActions
-from kilocam.api.endpoints.cameras.layouts import ChosenId
 from kilocam.core import format_time, now_us
-from kilocam.core.languages import ENGLISH, language_codes, use_language
-from kilocam.core.types.api_model import ApiModel, Moment, Nothing
+from kilocam.core.languages import ENGLISH, use_language
+from kilocam.core.types.api_model import ApiModel, ChosenId, Language, Moment, Nothing
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Principal, Role, missing_document
 from kilocam.fleet.access.caller import Caller, Reach
@@ -37,15 +36,6 @@ from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.alerts.condition_plans import RegionPlan
 from kilocam.sites.regions.alerts.rule_previews import RulePreviews
 from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
-
-
-def _check_language(code: str) -> str:
-    if code and code not in language_codes():
-        raise ValueError(f"Kilocam lacks this language: choose from {', '.join(language_codes())}")
-    return code
-
-
-Language = Annotated[str, Field(max_length=8), AfterValidator(_check_language)]
 
 
 class OneNotificationRule(ApiModel):

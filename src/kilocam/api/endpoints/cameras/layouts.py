@@ -6,7 +6,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import Body, EndpointSet, endpoint
-from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.core.types.api_model import ApiModel, ChosenId, Nothing
 from kilocam.fleet import DisplayName, Document, DocumentStore, InvalidField, Role, missing_document
 from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller, Reach
@@ -14,7 +14,6 @@ from kilocam.fleet.access.caller import Caller, Reach
 _MAX_PLAN_BYTES = 2 << 20
 _SIGNATURES = {"image/png": b"\x89PNG\r\n\x1a\n", "image/jpeg": b"\xff\xd8\xff"}
 _Fraction = Annotated[float, Field(ge=0, le=1)]
-ChosenId = Annotated[str, Field(pattern="^[a-z0-9_-]{1,63}$", description="An id of your choice.")]
 
 
 class OneLayout(ApiModel):

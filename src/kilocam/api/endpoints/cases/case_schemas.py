@@ -7,9 +7,8 @@ from pydantic import Field
 
 from kilocam.api.catalogue import RegionalAnswer
 from kilocam.api.endpoints.accounts.account import Secret
-from kilocam.api.endpoints.alerts.notification_rules import Language
 from kilocam.core import format_time
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Language
 from kilocam.fleet import DisplayName
 from kilocam.recording.evidence import Case, KeptClip
 

@@ -7,10 +7,10 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
-from kilocam.api.endpoints.events.events import is_own_class
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.events.kinds.reported_events import SIGNAL_LABELS
 from kilocam.events.store.stored_classes import MAX_CLASSES, StoredClasses
+from kilocam.events.visibility.camera_lookup import is_own_class
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.sites.calls.region_calls import Regions

@@ -1,6 +1,5 @@
 """Endpoints on events."""
 
-from collections.abc import Sequence
 from contextlib import aclosing
 from dataclasses import replace
 from typing import Annotated
@@ -15,8 +14,6 @@ from kilocam.core import KilocamError, format_time
 from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.core.types.plates import PlateFilter, plate_key
 from kilocam.events import (
-    CYCLIST,
-    TEXT_AND_AUDIO_CLASSES,
     AttributeFilter,
     ChangeFeed,
     EventFilter,
@@ -24,12 +21,9 @@ from kilocam.events import (
     EventsNotFound,
     EventsUnavailable,
     InvalidEventRequest,
-    explain_unknown_class,
 )
 from kilocam.events.kinds.analysis_results import ResultDeferred, ResultRejected, TimedBox
-from kilocam.events.kinds.event_attributes import STATE
 from kilocam.events.kinds.faces import FaceRefused
-from kilocam.events.kinds.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events.kinds.sounds import SOUNDS, expand_sounds
 from kilocam.events.public_event import Box, EventOut, box_out, event_out
 from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
@@ -54,8 +48,6 @@ EVENT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
 """HTTP status and problem type for errors of these operations."""
 
 MAX_NAMES = 100
-_EXTRA_CLASSES = TEXT_AND_AUDIO_CLASSES | {CYCLIST, STATE, *SIGNAL_LABELS, *FAULT_LABELS}
-"""Classes for filters, in addition to those of the detectors."""
 
 Limit = Annotated[int, Field(ge=1, le=500, description="Largest number of items.")]
 
@@ -309,24 +301,8 @@ def _attribute_filter(given: ListEvents) -> AttributeFilter:
 async def event_filter(known: CameraLookup, caller: Caller, wanted: Restricted) -> EventFilter:
     """The filter for cameras and classes; raises 422 for an unknown class."""
     labels = split_names(wanted.label)
-    await check_labels(known, caller, "class", labels)
+    await known.check_labels(caller, "class", labels)
     return EventFilter(cameras=split_names(wanted.camera), labels=labels)
-
-
-def is_own_class(label: str) -> bool:
-    """Whether Kilocam knows a class or group by itself, without events from outside."""
-    return label in _EXTRA_CLASSES or not explain_unknown_class(label)
-
-
-async def check_labels(
-    known: CameraLookup, caller: Caller, field: str, labels: Sequence[str]
-) -> None:
-    """Raise 422 for unknown classes: an empty answer would say that nothing was detected."""
-    for each in await known.find_unknown_classes(
-        caller, [e for e in labels if not is_own_class(e)]
-    ):
-        others = f"{', '.join(sorted(_EXTRA_CLASSES))}, and those of stored events from outside"
-        raise Problem(422, "invalid", f"{field}: {explain_unknown_class(each)}, {others}")
 
 
 def split_names(text: str) -> tuple[str, ...]:

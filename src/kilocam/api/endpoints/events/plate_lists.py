@@ -11,9 +11,8 @@ from pydantic import Field
 from kilocam.alerts.notifications import NotificationRule
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.api.catalogue import Body, EndpointSet, endpoint
-from kilocam.api.endpoints.cameras.layouts import ChosenId
 from kilocam.core import now_us
-from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.core.types.api_model import ApiModel, ChosenId, Nothing
 from kilocam.fleet import (
     DisplayName,
     DocumentStore,

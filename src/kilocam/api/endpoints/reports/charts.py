@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, tzinfo
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.events.events import check_labels, split_names
+from kilocam.api.endpoints.events.events import split_names
 from kilocam.api.endpoints.reports.chart_schemas import (
     ChartFilter,
     CountByHour,
@@ -243,7 +243,7 @@ async def _scope(
     is_whole_tenant: bool = False,
 ) -> ChartScope:
     labels = split_names(given.label)
-    await check_labels(known, caller, "class", labels)
+    await known.check_labels(caller, "class", labels)
     if refused := _NOT_COUNTED.intersection(labels):
         raise InvalidField("class", f"charts do not count {min(refused)!r}: search for it instead")
     if given.zone_name and given.line:

@@ -8,7 +8,6 @@ from datetime import UTC, tzinfo
 from functools import partial
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.events.events import check_labels
 from kilocam.api.endpoints.search.picture_matches import (
     describe_picture_matches,
     progress_out,
@@ -114,7 +113,7 @@ class SearchEndpoints(EndpointSet):
         """The best matches, or all matches in order of time."""
         check_time_order(given.start, given.end)
         cameras = await permitted_cameras(self._cameras, caller, given.cameras)
-        await check_labels(self._cameras, caller, "classes", given.classes)
+        await self._cameras.check_labels(caller, "classes", given.classes)
         wanted = EventFilter(
             cameras=cameras, labels=given.classes, from_us=given.start, to_us=given.end
         )

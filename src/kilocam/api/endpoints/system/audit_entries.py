@@ -8,11 +8,10 @@ from pydantic import Field
 
 from kilocam.alerts.notifications import NotificationRule
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.alerts.notification_rules import Language
 from kilocam.api.endpoints.cameras.cameras import Limit
 from kilocam.core import format_time
 from kilocam.core.languages import use_language
-from kilocam.core.types.api_model import ApiModel, Moment
+from kilocam.core.types.api_model import ApiModel, Language, Moment
 from kilocam.fleet import AuditEntry, AuditLog, DocumentStore, Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
