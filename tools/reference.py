@@ -1,8 +1,8 @@
-"""Writes the generated parts of docs/reference: settings, commands, operations, metrics, brands.
+"""Writes the generated parts of docs/reference: settings, commands, endpoints, metrics, brands.
 
     python -m tools.reference       # after a change of a setting, command, operation or metric
 
-The texts come from the source: descriptions of settings, help texts, summaries of operations, texts
+The texts come from the source: descriptions of settings, help texts, summaries of endpoints, texts
 of metrics. A page holds its generated part between two comments; the rest is written by hand.
 """
 
@@ -24,7 +24,7 @@ from tools.changed_tests import module_name
 from tools.compatibility import address_row, section, sorted_brands
 from tools.import_levels import part_of
 
-from kilocam.api.openapi import OPEN_OPERATIONS
+from kilocam.api.openapi import OPEN_ENDPOINTS
 from kilocam.cli.main import cli
 from kilocam.core.settings import Settings
 
@@ -32,9 +32,9 @@ ROOT = Path(__file__).parents[1]
 PAGES = ROOT / "docs/reference"
 COMMAND = "python -m tools.reference"
 _BEGIN, _END = f"<!-- Written by {COMMAND}: begin -->\n", "<!-- end -->\n"
-_ROLES = dict.fromkeys(OPEN_OPERATIONS, "none") | {"who_am_i": "any", "openapi": "any"}
+_ROLES = dict.fromkeys(OPEN_ENDPOINTS, "none") | {"who_am_i": "any", "openapi": "any"}
 _ROLES["talk"] = "operator"
-"""Of operations outside the catalogue; all others there need the role viewer."""
+"""Of endpoints outside the catalogue; all others there need the role viewer."""
 _METRICS = {
     "counter": "counter", "watch_counter": "counter", "watch_counters": "counter",
     "gauge": "gauge", "watch_gauge": "gauge", "watch_gauges": "gauge", "histogram": "histogram",
@@ -170,11 +170,11 @@ def _option(option: click.Option) -> tuple[str, str]:
     return names, text
 
 
-# -- operations ------------------------------------------------------------------------------------
+# -- endpoints -------------------------------------------------------------------------------------
 
 
-def http_operations() -> str:
-    """A table of all operations of the HTTP interface."""
+def http_endpoints() -> str:
+    """A table of all endpoints of the HTTP interface."""
     app, catalogue = describe_api()
     roles = {each.name: str(each.needs) for each in catalogue}
     rows = []
@@ -247,7 +247,7 @@ def compatibility() -> str:
 PARTS = {
     "settings.md": settings,
     "commands.md": commands,
-    "api.md": http_operations,
+    "api.md": http_endpoints,
     "metrics.md": metrics,
     "compatibility.md": compatibility,
 }

@@ -60,7 +60,7 @@ _TENANT: JsonObject = {
     "description": "The tenant to act in, for tokens of the installation; `default` if not given.",
     "schema": {"type": "string", "maxLength": MAX_TEXT_LENGTH},
 }
-OPEN_OPERATIONS = frozenset({
+OPEN_ENDPOINTS = frozenset({
     "alive", "serving", "ready", "sign_in", "sign_out", "get_media", "get_sign_in_options",
     "sign_in_by_password", "sign_in_by_passkey", "check_invitation", "accept_invitation",
     "open_share_link", "get_shared_clip", "export_shared_case", "check_media_link",
@@ -90,7 +90,7 @@ def openapi_document(app: FastAPI) -> JsonObject:
         parts["securitySchemes"] = _SIGN_IN
         document["security"] = [{name: []} for name in _SIGN_IN]
         for operation in _operations(document):
-            if operation["operationId"] in OPEN_OPERATIONS:
+            if operation["operationId"] in OPEN_ENDPOINTS:
                 operation["security"] = []
             else:
                 operation.setdefault("parameters", []).append(_TENANT)
