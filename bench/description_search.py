@@ -30,6 +30,7 @@ from testlib.report import Check, at_most, load_average, parse_options, print_ch
 from typing_extensions import override
 
 from kilocam.analysis import Contribution, WindowResult
+from kilocam.analysis.on_demand.embedding_workers import EmbeddingWorkers, embedding_workers
 from kilocam.cli.bench.search.database import BenchDatabase, open_bench_database
 from kilocam.cli.bench.search.load import load_events, read_state
 from kilocam.cli.bench.search.synthetic_events import NOW_US, SyntheticFleet, SyntheticTenant
@@ -47,7 +48,6 @@ from kilocam.events.visual_search.embeddings.description_search import (
 from kilocam.events.visual_search.embeddings.nearest_vectors import PAGE, NearestVectors
 from kilocam.events.visual_search.embeddings.on_demand import OnDemandEmbeddings
 from kilocam.events.visual_search.embeddings.stored_vectors import read_vectors
-from kilocam.run.roles.api.embedding_workers import EmbeddingWorkers, embedding_workers
 
 _LIMIT_MS = 300
 _MEMORY_BYTES = 1 << 30

@@ -29,6 +29,7 @@ from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.analysis.models.manifest import load_model
+from kilocam.analysis.on_demand.vision_worker import LocalVisionModel
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.cli.bench.sight.picture_sets import SetPicture, read_set
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
@@ -36,7 +37,6 @@ from kilocam.events.visual_search.embeddings.description_scores import Descripti
 from kilocam.events.visual_search.picture_checks.questions import PictureConditions
 from kilocam.events.visual_search.picture_checks.ranking import PictureScore
 from kilocam.media.codecs import crop_object, encode_jpeg
-from kilocam.run.roles.api.vision_worker import LocalVisionModel
 
 WITHOUT = {"hat": "a hat", "tie": "a tie", "umbrella": "an umbrella", "phone": "a phone"}
 """By tag: what "a person without" is asked with."""

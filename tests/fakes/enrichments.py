@@ -6,6 +6,9 @@ from pathlib import Path
 from typing import Any
 
 from kilocam.analysis import PieceSource
+from kilocam.analysis.analyst.corrections import CorrectionCache
+from kilocam.analysis.analyst.enrichment_switches import EnrichmentSwitches
+from kilocam.analysis.analyst.enrichments import EnrichmentParts, enrichment_runner
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.enrichments.declaration import Enrichment, EnrichmentService
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
@@ -14,9 +17,6 @@ from kilocam.core.database import TenantDatabase
 from kilocam.core.settings import Settings
 from kilocam.events import DisabledClassLog
 from kilocam.fleet import Keyring
-from kilocam.run.roles.analyst.corrections import CorrectionCache
-from kilocam.run.roles.analyst.enrichment_switches import EnrichmentSwitches
-from kilocam.run.roles.analyst.enrichments import EnrichmentParts, enrichment_runner
 from kilocam.run.roles.analyst.main import LiveResultStorage
 
 

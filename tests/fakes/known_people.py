@@ -5,11 +5,11 @@ from unittest.mock import AsyncMock
 
 from tests.fakes.whole_api import GATE, ok
 
+from kilocam.analysis.on_demand.face_worker import FaceWorker
 from kilocam.events.kinds.faces import FaceSample
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import DocumentStore
 from kilocam.fleet.people.types import FaceSettings, KnownPerson
-from kilocam.run.roles.api.face_worker import FaceWorker
 
 SAMPLE = FaceSample(vector=(0.25,) * 128, jpeg=b"\xff\xd8\xff a face", model="test")
 

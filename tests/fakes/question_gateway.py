@@ -31,6 +31,7 @@ from tests.fakes.picture_searches import PictureSearches
 
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import Contribution, SkipReason, TimedBox
+from kilocam.analysis.on_demand.vision_worker import LocalVisionModel
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
@@ -71,7 +72,6 @@ from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.recording.log import Archive
 from kilocam.recording.playback import MediaUrlKeys, Playback
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.run.roles.api.vision_worker import LocalVisionModel
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.object_paths import PathLookup
 

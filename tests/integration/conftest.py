@@ -14,11 +14,11 @@ from testlib.process_tree import with_own_cpu_share
 from tests.fakes import ordinary_worker
 from tests.fakes.whole_api import WholeApi, store_ten_seconds, whole_api
 
+from kilocam.analysis.machine_models import model_manager
 from kilocam.analysis.workers import worker_pool
 from kilocam.core.child_process import ChildProcess, start_process
 from kilocam.core.database import credentials
 from kilocam.events.store import change_feed
-from kilocam.run.installation import model_manager
 
 _SHARED: list[PostgresServer] = []
 

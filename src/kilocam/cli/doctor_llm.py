@@ -8,6 +8,7 @@ from dataclasses import replace
 from kilocam.analysis.errors import AnalysisError
 from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.analysis.models.manifest import models_directory
+from kilocam.analysis.on_demand.vision_worker import LocalVisionModel
 from kilocam.ask.reading.rewording import TextModel, try_rewording
 from kilocam.ask.service import MODEL_TIMEOUT_S
 from kilocam.cli.check_result import CheckResult
@@ -21,7 +22,6 @@ from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
 from kilocam.events.visual_search.picture_checks.questions import PictureConditions
 from kilocam.media.codecs import encode_jpeg
 from kilocam.run.roles.api.question_answering import LocalLanguageModel
-from kilocam.run.roles.api.vision_worker import LocalVisionModel
 
 _PICTURES = "model and pictures"
 _KNOWN = {"a camera": True, "a dog": False}

@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
 
+from kilocam.cameras.exchange.assignment_file import declared_camera
 from kilocam.cli.preflight import ROLES_WITH_ENGINES, check_can_start
 from kilocam.cli.sign_in_line import sign_in_line
 from kilocam.core import ConfigError
@@ -27,7 +28,6 @@ from kilocam.fleet import (
 )
 from kilocam.recording.log import DiskIdentities, prepare_paths
 from kilocam.run.engines.nats import NatsEngine
-from kilocam.run.installation.assignment_file import declared_camera
 from kilocam.run.installation.installation import API_NAME, RECORDER_NAME, Installation
 from kilocam.run.installation.last_time import find_clock_shift, store_time_regularly
 from kilocam.run.installation.local_assignments import LocalAssignments

@@ -17,11 +17,11 @@ from kilocam.api.routes import talk_websocket
 from kilocam.cameras.onvif import OnvifDevice, ptz_driver
 from kilocam.cameras.onvif.controls import CameraControls
 from kilocam.cameras.onvif.ptz import Velocity
+from kilocam.cameras.onvif.service import move_guard
 from kilocam.core import CameraKey
 from kilocam.core.background import cancel_tasks
 from kilocam.fleet import FleetConflict
 from kilocam.fleet.control_leases import ControlLeases
-from kilocam.run.roles.onvif import move_guard
 
 pytestmark = pytest.mark.asyncio
 GATE, KEY = "/v1/cameras/gate", CameraKey("default", "gate")

@@ -6,12 +6,12 @@ import pytest
 from tests.fakes.fleet_history import fleet_history
 from tests.fakes.whole_api import ok, refused_field
 
+from kilocam.analysis.on_demand import camera_probe
 from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 from kilocam.cameras.simulate.onvif.fleet import serve_devices, with_sub_streams
 from kilocam.fleet import AddressCipher
 from kilocam.media.codecs import PatternSpec
 from kilocam.media.rtsp import Credentials
-from kilocam.run.roles.api import camera_probe
 
 pytestmark = pytest.mark.asyncio
 LOGIN = {"user": "me", "password": "p@ss/word"}

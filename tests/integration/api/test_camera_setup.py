@@ -7,10 +7,10 @@ from testlib.sample_windows import window_at
 from tests.fakes.fleet_history import fleet_history
 from tests.fakes.whole_api import GATE, YARD, ok, refused_field
 
+from kilocam.analysis.analyst.camera_settings import CameraAnalysisSettings
 from kilocam.core import now_us
 from kilocam.events import BackfillRequestStore, DisabledClassLog
 from kilocam.fleet import AddressCipher, CameraInput
-from kilocam.run.roles.analyst.camera_settings import CameraAnalysisSettings
 
 pytestmark = pytest.mark.asyncio
 LIST = (

@@ -9,12 +9,12 @@ from tests.fakes.poster_scene import FPS, poster_film
 from tests.fakes.whole_api import WholeApi, ok, whole_api
 
 from kilocam.analysis import models_directory
+from kilocam.analysis.analyst.corrections import CorrectionCache
 from kilocam.analysis.detection.default_detector import make_default_detector
 from kilocam.analysis.detection.footage_analyser import FootageAnalyser
 from kilocam.analysis.detection.pipeline import AnalysisTask, DetectionState
 from kilocam.events import WindowWriter
 from kilocam.recording.log import Archive
-from kilocam.run.roles.analyst.corrections import CorrectionCache
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.needs("campus-film", "models")]
 

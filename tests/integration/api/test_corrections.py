@@ -11,11 +11,11 @@ from tests.fakes.whole_api import GATE, T0, VAULT, YARD, S, ok, refused_field
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
 from tests.integration.events.rules.test_hits import HALL, LINE, at, walk
 
+from kilocam.analysis.analyst.corrections import CorrectionCache
 from kilocam.core import format_time
 from kilocam.events import WindowWriter
 from kilocam.events.types import WithdrawnEvent
 from kilocam.fleet import load_camera_rules
-from kilocam.run.roles.analyst.corrections import CorrectionCache
 
 pytestmark = pytest.mark.asyncio
 CORRECTIONS, DISMISS = "/v1/cameras/gate/corrections", {"dismissed": True}

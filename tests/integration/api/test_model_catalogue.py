@@ -15,6 +15,7 @@ from tests.fakes.whole_api import PASSWORD, ok
 from tests.fakes.worker_restart import ASYNC, wait_for_end
 from tests.integration.api.test_several_servers import until
 
+from kilocam.analysis.machine_models.model_manager import ModelManager, model_group
 from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed, models_directory
 from kilocam.core.background import in_background
@@ -23,7 +24,6 @@ from kilocam.core.operations import NewOperation
 from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.fleet import SYSTEM
 from kilocam.fleet.accounts import user_id
-from kilocam.run.installation.model_manager import ModelManager, model_group
 
 pytestmark = pytest.mark.asyncio
 LIST, DETR = "/v1/model-catalogue", f"/v1/model-catalogue/{STRONG_MODEL}"
@@ -150,7 +150,9 @@ async def test_refusals_name_their_cause(api, mirror, monkeypatch):
     assert (await api.admin("other").get(LIST)).status_code == 403
     unknown = await api.owner().put(f"{LIST}/detr")
     assert (unknown.status_code, STRONG_MODEL in unknown.text) == (404, True)
-    monkeypatch.setattr("kilocam.run.installation.model_manager.is_writable", lambda _: False)
+    monkeypatch.setattr(
+        "kilocam.analysis.machine_models.model_manager.is_writable", lambda _: False
+    )
     assert "read-only" in (await api.owner().put(DETR)).json()["detail"]
     assert not mirror.requests
 
@@ -159,7 +161,7 @@ async def test_orders_reach_other_machines_and_each_reports_its_own_state(
     api, tmp_path, monkeypatch
 ):
     monkeypatch.setattr("kilocam.core.bus.peers._GONE_US", 60_000_000)
-    monkeypatch.setattr("kilocam.run.installation.model_manager._EVERY_S", 0.05)
+    monkeypatch.setattr("kilocam.analysis.machine_models.model_manager._EVERY_S", 0.05)
     link_model(STRONG_MODEL, tmp_path / "a")
     nats = Server(tmp_path)
     await asyncio.to_thread(nats.start)

@@ -6,9 +6,9 @@ import pytest
 from tests.integration.api.conftest import GatewayFixture
 
 from kilocam.analysis import CanaryCounts, CanaryTrial, CanaryVerdict, ModelManifest
+from kilocam.analysis.analyst.model_status_file import model_list, write_model_status
 from kilocam.analysis.canary.verdict import DetectorAgreement
 from kilocam.api.endpoints.system.models import ModelEndpoints
-from kilocam.run.roles.analyst.model_status_file import model_list, write_model_status
 
 pytestmark = pytest.mark.asyncio
 EYE = ModelManifest(

@@ -17,6 +17,7 @@ from kilocam.alerts.outputs.cursors import make_dead_letter
 from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge
 from kilocam.alerts.outputs.parquet import ParquetOutput
 from kilocam.alerts.outputs.sources import EventChangeSource
+from kilocam.alerts.sending.tenant_home import TenantHome
 from kilocam.core import format_time, now_us
 from kilocam.core.settings import StreamSettings
 from kilocam.events import EnrichmentStore, EventFilter
@@ -27,7 +28,6 @@ from kilocam.events.store.enrichments import SoundStore
 from kilocam.events.store.lasting_events import put_lasting_contributions
 from kilocam.fleet import DocumentStore
 from kilocam.fleet.people.directory import PeopleDirectory
-from kilocam.run.installation.tenant_home import TenantHome
 
 pytestmark = pytest.mark.asyncio
 S, T0 = 1_000_000, window_at(0).start_us

@@ -17,6 +17,7 @@ from testlib.postgres import Installation as Database
 from tests.fakes.whole_api import PASSWORD, SPAN, WholeApi, ok, store_ten_seconds
 from tests.integration.api.routes.test_media_links import segment_link
 
+from kilocam.analysis.machine_models.shared_models import share_models
 from kilocam.core import CameraKey
 from kilocam.core.bus import Bus
 from kilocam.core.data_dir import DataDir
@@ -28,7 +29,6 @@ from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.recording.playback import NoSuchSession
 from kilocam.run.installation.first_token import create_first_token
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
-from kilocam.run.installation.shared_models import share_models
 from kilocam.run.roles.api.application import build_application
 from kilocam.run.roles.api.shared_state import SharedApiState
 from kilocam.run.roles.api.stores import open_stores
@@ -100,7 +100,7 @@ async def pair(postgres, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     # On a busy machine a server must not give up on the other one.
     monkeypatch.setattr("kilocam.core.bus.peers._ANSWER_S", 30)
     monkeypatch.setattr("kilocam.core.bus.peers._GONE_US", 60_000_000)
-    monkeypatch.setattr("kilocam.run.roles.api.shared_revocations._CLAIM_S", 30)
+    monkeypatch.setattr("kilocam.fleet.accounts.shared_revocations._CLAIM_S", 30)
     monkeypatch.setattr("kilocam.run.roles.api.shared_state._START_S", 60)
     monkeypatch.setattr(Installation, "database_secrets", SECRETS)
     database, nats = Database(postgres, MIGRATION_PACKAGES), Server(tmp_path)

@@ -14,11 +14,11 @@ from tests.fakes.whole_api import WholeApi, ok, whole_api
 from tests.integration.api.test_permissions import FRONT
 
 from kilocam.cameras.ingest import CameraState, CameraStatus
+from kilocam.cameras.recorders.camera_status_writer import CameraStatusWriter
+from kilocam.cameras.recorders.recorded_cameras import SubStreamStatus
 from kilocam.cli.stream_table import stream_lines
 from kilocam.core import CameraKey, format_time
 from kilocam.fleet import Principal, Role
-from kilocam.run.roles.recorder.camera_status_writer import CameraStatusWriter
-from kilocam.run.roles.recorder.recorded_cameras import SubStreamStatus
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000

@@ -7,9 +7,9 @@ import pytest
 from tests.integration.fleet.conftest import FleetFixture
 
 from kilocam.analysis import AnalysisSummary
+from kilocam.analysis.analyst.camera_settings import CameraAnalysisSettings
 from kilocam.core import CameraKey
 from kilocam.fleet import CameraChange, CameraInput, InvalidFleetRequest
-from kilocam.run.roles.analyst.camera_settings import CameraAnalysisSettings
 
 pytestmark = pytest.mark.asyncio
 GATE, YARD = CameraKey("default", "gate"), CameraKey("default", "yard")

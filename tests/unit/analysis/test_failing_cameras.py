@@ -3,10 +3,10 @@
 from testlib.clock import FakeClock
 
 from kilocam.analysis.failing_cameras import FailingCameras
+from kilocam.cameras.exchange.effort_exchange import _codec
 from kilocam.cameras.types.analysis_effort import Effort, EffortReport, FailingCamera
 from kilocam.core import CameraKey
 from kilocam.events.kinds.analysis_results import SkipReason
-from kilocam.run.installation.effort_exchange import _codec
 
 S = 1_000_000
 T0 = 1_700_000_000 * S

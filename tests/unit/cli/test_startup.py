@@ -5,6 +5,11 @@ from pathlib import Path
 
 import pytest
 
+from kilocam.cameras.exchange.assignment_file import (
+    AssignedCamera,
+    read_assignment,
+    write_assignment,
+)
 from kilocam.cli.commands.demo import simulator_child
 from kilocam.cli.commands.up import parse_roles
 from kilocam.cli.startup import ROLES, Startup, check_cameras, choose_address, listen_address
@@ -13,11 +18,6 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import CameraSettings, Settings, StreamSettings
 from kilocam.fleet import AddressCipher
 from kilocam.run.engines.postgres import EmbeddedPostgres
-from kilocam.run.installation.assignment_file import (
-    AssignedCamera,
-    read_assignment,
-    write_assignment,
-)
 from kilocam.run.installation.installation import RECORDER_NAME, Installation
 from kilocam.run.supervisor.child_spec import ChildSpec, RoleChild
 

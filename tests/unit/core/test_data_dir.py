@@ -9,14 +9,14 @@ from pathlib import Path
 
 import pytest
 
-from kilocam.core import ConfigError
-from kilocam.core.data_dir import DataDir, data_dir_error
-from kilocam.fleet import AddressCipher, Keyring
-from kilocam.run.installation.assignment_file import (
+from kilocam.cameras.exchange.assignment_file import (
     AssignedCamera,
     read_assignment,
     write_assignment,
 )
+from kilocam.core import ConfigError
+from kilocam.core.data_dir import DataDir, data_dir_error
+from kilocam.fleet import AddressCipher, Keyring
 
 
 def test_new_data_directory_gets_a_version_and_private_folders(tmp_path: Path) -> None:

@@ -12,17 +12,17 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from kilocam.cameras.exchange.assignment_file import (
+    AssignedCamera,
+    read_assignment,
+    write_assignment,
+)
+from kilocam.cameras.exchange.card_ledgers import delete_other_ledgers
 from kilocam.core import CameraKey
 from kilocam.core.ids import PARTITIONS
 from kilocam.core.machine.demand import HIGH_LOAD
 from kilocam.core.machine.limits import CAMERAS_PER_RECORDER
 from kilocam.fleet import AddressCipher
-from kilocam.run.installation.assignment_file import (
-    AssignedCamera,
-    read_assignment,
-    write_assignment,
-)
-from kilocam.run.installation.card_ledgers import delete_other_ledgers
 from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.status import read_loads
 

@@ -188,7 +188,7 @@ class OutputRunner:
         guard = partial(self._open_address, tenant) if stored and stored.restricted else None
         home = None
         if stream.kind == "mqtt" and not is_second:
-            from kilocam.run.installation.tenant_home import TenantHome
+            from kilocam.alerts.sending.tenant_home import TenantHome
 
             home = TenantHome(self._installation, self._database, self._audit_log, stream)
         has_output = partial(self._has_output, tenant)

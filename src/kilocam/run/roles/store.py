@@ -10,6 +10,7 @@ from contextlib import AsyncExitStack, suppress
 from functools import partial
 from pathlib import Path
 
+from kilocam.cameras.exchange.assignment_file import read_assignment
 from kilocam.core import ConfigError, RetryDelay, now_us
 from kilocam.core.background import start_in_thread, wait_for_event
 from kilocam.core.database import SYSTEM, ControlDatabase, PoolLimits, TenantDatabase
@@ -29,7 +30,6 @@ from kilocam.recording.log.erase.file_erasure import erase_file
 from kilocam.recording.log.maintain.rewrite import rewrite_file
 from kilocam.recording.object_store import StoreMachine, StoreService, Thinning
 from kilocam.recording.object_store.erasure import StoreEraser
-from kilocam.run.installation.assignment_file import read_assignment
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.run.supervisor.role_process import RoleProcess
 

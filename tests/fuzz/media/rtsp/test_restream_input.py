@@ -5,6 +5,7 @@ from contextlib import suppress
 
 from tests.fakes.pieces import track
 
+from kilocam.cameras.restream.addresses import parse_stream_address
 from kilocam.fleet.access.problem import Problem
 from kilocam.media.rtsp import (
     NEED_DATA,
@@ -20,7 +21,6 @@ from kilocam.media.rtsp import (
     split_frames,
 )
 from kilocam.media.rtsp.rtcp import sender_report
-from kilocam.run.roles.restream.addresses import parse_stream_address
 
 STREAMS = {"/gate/sub": Description(sdp=b"v=0\r\n", controls=("track0",))}
 DIALOGUE = (

@@ -11,6 +11,7 @@ from tests.fakes.whole_api import GATE, T0, VAULT, YARD, S, ok
 
 from kilocam.alerts.outputs.cursors import OutputCursorStore
 from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge
+from kilocam.alerts.sending.tenant_home import TenantHome
 from kilocam.api.endpoints.health import wall
 from kilocam.api.endpoints.health.overview import HealthEndpoints, HealthIn
 from kilocam.cameras.types.analysis_effort import Effort, EffortReport, EffortReports, FailingCamera
@@ -25,7 +26,6 @@ from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.machines import MachineState, MachineStates
 from kilocam.fleet.machines.admin import MachineAdmin
-from kilocam.run.installation.tenant_home import TenantHome
 from kilocam.run.roles.api.health_overview import build_health
 
 pytestmark = pytest.mark.asyncio

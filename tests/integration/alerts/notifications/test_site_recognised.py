@@ -26,13 +26,13 @@ from tests.integration.alerts.notifications.test_service import put_rule
 from tests.integration.api.test_ask_recognition import ask, cited
 
 from kilocam.alerts.outputs.interfaces import BEGINNING
+from kilocam.alerts.sending import tenant_home
 from kilocam.core import now_us
 from kilocam.core.settings import StreamSettings
 from kilocam.events.kinds.state_boxes import BoxState, PresentState, StateExample
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.enrichments import SoundStore
 from kilocam.fleet.people.types import CENTRAL_SETTINGS
-from kilocam.run.installation import tenant_home
 from kilocam.run.roles.edge import SiteEventSource
 from kilocam.sites.calls import region_calls as regions
 from kilocam.sites.regions import site_setups

@@ -8,8 +8,8 @@ from tests.integration.alerts.outputs.conftest import until
 from tests.integration.alerts.outputs.test_mqtt import broker, subscribed  # noqa: F401 - a fixture
 
 from kilocam.alerts.outputs.mqtt import MqttOutput
+from kilocam.alerts.sending.tenant_home import TenantHome
 from kilocam.core import SystemClock
-from kilocam.run.installation.tenant_home import TenantHome
 
 pytestmark = pytest.mark.asyncio
 AWAY, GATE = "kilocam/default/away", "kilocam/default/gate/notifications"

@@ -18,12 +18,14 @@ from tests.fakes.image_files import oversized_png
 from tests.fakes.known_people import know_people
 
 from kilocam.analysis import PIPELINE_VERSION, TimedBox, cache_directory, event_id
+from kilocam.analysis.analyst.faces import face_enrichment
 from kilocam.analysis.enrichments.faces.engine import FaceEngine
 from kilocam.analysis.enrichments.faces.matching import FaceGallery
 from kilocam.analysis.enrichments.faces.types import FacePhotoTask, FaceTask, PersonPicture
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.analysis.model_catalogue.trial import known_picture, try_face_model
 from kilocam.analysis.models.manifest import load_model
+from kilocam.analysis.on_demand.face_worker import face_worker
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.cli.bench.sight.run import measure_sight
 from kilocam.core import SystemClock
@@ -34,8 +36,6 @@ from kilocam.events.kinds.faces import FACE_MODEL, MAX_PHOTO_BYTES, FaceRefused
 from kilocam.fleet import DocumentStore, Keyring
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.run.roles.analyst.faces import face_enrichment
-from kilocam.run.roles.api.face_worker import face_worker
 
 pytestmark = pytest.mark.needs("faces", "models")
 S = 1_000_000

@@ -18,6 +18,8 @@ from tests.fakes.siglip import MemoisedSiglip
 from tests.integration.analysis.enrichments.test_making_up import GATE, Footage, S, database
 
 from kilocam.analysis import PIPELINE_VERSION, AnalysisSummary, event_id
+from kilocam.analysis.analyst.corrections import CorrectionCache
+from kilocam.analysis.analyst.parcels import parcel_enrichment
 from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder
 from kilocam.analysis.enrichments.lasting_changes.stored_pictures import reduce_key_frame
 from kilocam.analysis.enrichments.parcels.service import ParcelService
@@ -33,8 +35,6 @@ from kilocam.events.kinds.reported_events import ReportedEvent
 from kilocam.events.store.reported_events import ReportedEventStore
 from kilocam.fleet import CameraInput, Fleet, Keyring
 from kilocam.fleet.rules import CameraRuleStore, find_cameras_with_rules, load_camera_rules
-from kilocam.run.roles.analyst.corrections import CorrectionCache
-from kilocam.run.roles.analyst.parcels import parcel_enrichment
 
 __all__ = ["database"]
 pytestmark = [pytest.mark.asyncio, pytest.mark.needs("siglip2-base")]

@@ -51,7 +51,7 @@ def install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., No
     monkeypatch.syspath_prepend(str(site))
     monkeypatch.setenv("PYTHONPATH", str(site), prepend=os.pathsep)
     monkeypatch.setattr("kilocam.core.failures._episodes", {})
-    monkeypatch.setattr("kilocam.run.roles.analyst.enrichments._PLUGIN_SETTLE_US", 0)
+    monkeypatch.setattr("kilocam.analysis.analyst.enrichments._PLUGIN_SETTLE_US", 0)
 
     def install(**sources: str) -> None:
         points = dict(project["entry-points"]["kilocam.enrichments"])
@@ -159,7 +159,7 @@ async def test_plugin_that_hangs_shows_in_health(database, install, monkeypatch,
     install(slow=source)
     deadline = {"start_s" if source.endswith(")") else "task_s": 0.5}
     pool = PoolOptions(workers=1, **deadline)
-    monkeypatch.setattr("kilocam.run.roles.analyst.enrichments._PLUGIN_POOL", pool)
+    monkeypatch.setattr("kilocam.analysis.analyst.enrichments._PLUGIN_POOL", pool)
     async with running(database) as (runner, storage):
         await storage.write_all([result(FakeClock(T0), seen(0, IN_VEST))])
         await until(lambda: any(each.subject == "plug-in slow" for each in current_failures()))

@@ -18,6 +18,9 @@ from tests.integration.analysis.enrichments.test_making_up import GATE, S, datab
 from tests.integration.analysis.enrichments.test_plugins import TAGGER, install
 
 from kilocam.analysis import PIPELINE_VERSION, AnalysisSummary, WindowResult, event_id
+from kilocam.analysis.analyst.corrections import CorrectionCache
+from kilocam.analysis.analyst.skipped_windows import SkippedWindowAnalysis
+from kilocam.analysis.analyst.stored_enrichments import StoredEnrichments
 from kilocam.analysis.backfill.service import BackfillOptions
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.analysis.workers import worker_pool
@@ -31,9 +34,6 @@ from kilocam.events import EnrichmentStore, EventFilter, EventQueries, WindowWri
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.store.enrichments import SoundStore
 from kilocam.fleet import CameraInput, Fleet, Keyring
-from kilocam.run.roles.analyst.corrections import CorrectionCache
-from kilocam.run.roles.analyst.skipped_windows import SkippedWindowAnalysis
-from kilocam.run.roles.analyst.stored_enrichments import StoredEnrichments
 
 __all__ = ["database", "install"]
 pytestmark = [pytest.mark.asyncio, pytest.mark.needs("models", "yamnet")]
@@ -42,7 +42,7 @@ WHOLE = Span(start_us=T0, end_us=T0 + SECONDS * S)
 
 @pytest.fixture(autouse=True)
 def _quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("kilocam.run.roles.analyst.stored_enrichments.STEP_US", 5 * S)
+    monkeypatch.setattr("kilocam.analysis.analyst.stored_enrichments.STEP_US", 5 * S)
     monkeypatch.setattr("kilocam.analysis.enrichments.replay.RETRY_S", 0)
 
 

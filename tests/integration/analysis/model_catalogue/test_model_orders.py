@@ -9,12 +9,12 @@ from tests.fakes.file_server import FileServer
 from tests.fakes.whole_api import ok
 from tests.integration.api.test_several_servers import until
 
+from kilocam.analysis.machine_models.model_manager import ModelManager
+from kilocam.analysis.machine_models.model_orders import ModelOrders
 from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.model_catalogue.installer import ModelInstaller
 from kilocam.analysis.model_catalogue.status import entry_status
 from kilocam.analysis.models.manifest import OCR_MODEL, STRONG_MODEL, load_model, models_directory
-from kilocam.run.installation.model_manager import ModelManager
-from kilocam.run.installation.model_orders import ModelOrders
 
 pytestmark = pytest.mark.asyncio
 
@@ -25,7 +25,7 @@ def mirror(tmp_path, monkeypatch):
         server.status = 403
         monkeypatch.setenv("HF_ENDPOINT", server.url)
         monkeypatch.setenv("KILOCAM_CACHE", str(tmp_path / "first"))
-        monkeypatch.setattr("kilocam.run.installation.model_manager._CHECK_S", 0.05)
+        monkeypatch.setattr("kilocam.analysis.machine_models.model_manager._CHECK_S", 0.05)
         yield server
 
 
@@ -89,7 +89,7 @@ async def test_failure_is_reported_and_tried_again_later(api, folder, mirror, mo
         [second] = await manager.machines()
         assert ["403" in each.problem for each in second.models if each.problem] == [True]
         assert len(mirror.requests) == 1
-        monkeypatch.setattr("kilocam.run.installation.model_orders._RETRY_US", 0)
+        monkeypatch.setattr("kilocam.analysis.machine_models.model_orders._RETRY_US", 0)
         await until(was_repeated)
 
 

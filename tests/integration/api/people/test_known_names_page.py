@@ -12,10 +12,10 @@ from tests.fakes.known_people import SAMPLE, find_sample_everywhere, pass_by
 from tests.fakes.linked_sites import serving
 from tests.fakes.whole_api import T0
 
+from kilocam.analysis.on_demand import face_worker
+from kilocam.analysis.on_demand.face_worker import FaceWorker
 from kilocam.core import format_time
 from kilocam.events.kinds.faces import FaceRefused
-from kilocam.run.roles.api import face_worker
-from kilocam.run.roles.api.face_worker import FaceWorker
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.needs("chromium")]
 NAME = "Zoë <b>Müller</b>"

@@ -32,6 +32,7 @@ from kilocam.cameras.ingest import (
     connect_camera,
 )
 from kilocam.cameras.ingest.gstreamer_source import gstreamer_pipeline_for
+from kilocam.cameras.recorders.camera_status_writer import CameraStatusWriter
 from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 from kilocam.core import (
     CameraKey,
@@ -45,7 +46,6 @@ from kilocam.media.bitstream import H264NalKind, h264_nal_kind
 from kilocam.media.codecs import GStreamerPipelines, MediaFile, decode_pictures, open_media
 from kilocam.media.rtsp import AccessUnit, AccessUnitReader, Credentials, UnitKind
 from kilocam.run.installation.camera_status_reader import CameraStatusReader
-from kilocam.run.roles.recorder.camera_status_writer import CameraStatusWriter
 
 pytestmark = pytest.mark.needs("gstreamer", "ffmpeg")
 

@@ -11,22 +11,22 @@ from tests.fakes.listening import listening
 from tests.fakes.memory_sink import MemoryPieceSink
 from tests.fakes.snapshot_camera import SnapshotCamera, answer, numbered_pictures
 
+from kilocam.cameras.exchange.assignment_file import (
+    AssignedCamera,
+    read_assignment,
+    write_assignment,
+)
 from kilocam.cameras.ingest import CameraState, ConnectFailed, ConnectionManager, TcpDialler
 from kilocam.cameras.ingest.gstreamer_source import connect_camera
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.ingest.transport.dns import DnsResolver
 from kilocam.cameras.onvif import OnvifDevice, OnvifError
+from kilocam.cameras.recorders.recorded_cameras import RecordedCameras
 from kilocam.core import CameraKey, SystemClock
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.fleet import AddressCipher, Keyring
 from kilocam.media.codecs import GStreamerPipelines
-from kilocam.run.installation.assignment_file import (
-    AssignedCamera,
-    read_assignment,
-    write_assignment,
-)
 from kilocam.run.installation.local_assignments import recorded_elsewhere
-from kilocam.run.roles.recorder.recorded_cameras import RecordedCameras
 
 pytestmark = pytest.mark.asyncio
 OPEN, CLOSED = "127.0.0.2", "127.0.0.1"

@@ -8,20 +8,20 @@ from pathlib import Path
 import pytest
 from tests.fakes.onvif_schema import check_answers
 
+from kilocam.cameras.exchange.assignment_file import AssignedCamera, write_assignment
+from kilocam.cameras.exchange.device_report_exchange import DeviceReportSender
 from kilocam.cameras.onvif import detection_joiner, subscription
+from kilocam.cameras.onvif.service.cameras import OnvifCameras, OnvifServices
+from kilocam.cameras.onvif.service.event_writer import CameraEventWriter, EventJournal
 from kilocam.cameras.simulate.onvif import DeviceProfile, SimulatedDevice
 from kilocam.core import CameraKey, SystemClock
 from kilocam.core.data_dir import DataDir
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.events.kinds.analysis_results import ResultDeferred, ResultRejected
 from kilocam.events.kinds.reported_events import EventSource, ReportedEvent
-from kilocam.run.installation.assignment_file import AssignedCamera, write_assignment
-from kilocam.run.installation.device_report_exchange import DeviceReportSender
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.local_assignments import recorded_elsewhere
 from kilocam.run.installation.onvif_demand import OnvifDemand
-from kilocam.run.roles.onvif.cameras import OnvifCameras, OnvifServices
-from kilocam.run.roles.onvif.event_writer import CameraEventWriter, EventJournal
 
 KEY = CameraKey("default", "gate")
 

@@ -7,16 +7,16 @@ from testlib.clock import FakeClock
 from testlib.nats import Server
 from tests.integration.core.bus.conftest import connected, until
 
-from kilocam.cameras.types.device_reports import DeviceReport, DeviceReports
-from kilocam.run.installation.device_report_exchange import (
+from kilocam.cameras.exchange.device_report_exchange import (
     DeviceReportSender,
     receive_device_reports,
 )
+from kilocam.cameras.types.device_reports import DeviceReport, DeviceReports
 
 
 @pytest.mark.asyncio
 async def test_reports_reach_a_listener_that_starts_later(server: Server, monkeypatch) -> None:
-    monkeypatch.setattr("kilocam.run.installation.device_report_exchange.REPORT_EVERY_S", 0.1)
+    monkeypatch.setattr("kilocam.cameras.exchange.device_report_exchange.REPORT_EVERY_S", 0.1)
     sent = [DeviceReport(tenant="t", camera=f"c{n}", spans=((1, 2),)) for n in range(150)]
     sender, received = DeviceReportSender(), DeviceReports(FakeClock())
     for report in sent:

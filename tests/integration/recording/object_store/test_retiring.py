@@ -20,7 +20,7 @@ from kilocam.fleet.machines import (
 )
 from kilocam.fleet.machines.records import MachineOrder
 from kilocam.recording.log import list_names, log_files
-from kilocam.run.roles.machine.uncopied_files import UncopiedFiles
+from kilocam.recording.machines.uncopied_files import UncopiedFiles
 
 SOME = UncopiedFootage(size=31_000_000, first_us=1, last_us=2, is_being_copied=True)
 SERVER = ["--server", "http://127.0.0.1:1", "--token", "t"]

@@ -34,6 +34,7 @@ from tests.integration.recording.playback.test_thinned_footage import (
 
 from kilocam.api.endpoints.footage.footage import ClipIn
 from kilocam.api.endpoints.health.wall import WallEndpoints
+from kilocam.cameras.restream.streams import SharedStreams
 from kilocam.core import format_time
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
@@ -49,7 +50,6 @@ from kilocam.recording.playback import (
     snapshot,
 )
 from kilocam.recording.types.erasures import ErasureList
-from kilocam.run.roles.restream.streams import SharedStreams
 
 
 def opened(source: PlayableLog, folder: Path) -> PlayableLog:

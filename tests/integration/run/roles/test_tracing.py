@@ -13,7 +13,7 @@ from testlib.recorder_harness import wait_until
 from tests.fakes.llm_server import model_server, says
 from tests.fakes.trace_collector import TraceCollector, trace_collector
 from tests.fakes.whole_api import ok, whole_api
-from tests.integration.run.roles.recorder.test_window_publisher import RECORDER, Recording
+from tests.integration.cameras.recorders.test_window_publisher import RECORDER, Recording
 from tests.unit.analysis.test_service import _running
 
 from kilocam.core import ConfigError, Window

@@ -9,9 +9,9 @@ from testlib.sample_windows import GATE, window_at
 from tests.unit.analysis.enrichments.test_runner import until
 
 from kilocam.analysis import AnalysisSummary
+from kilocam.analysis.analyst.parcels import parcel_enrichment
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.core.background import in_background
-from kilocam.run.roles.analyst.parcels import parcel_enrichment
 
 CHANGED_US, NOW = window_at(0).start_us, window_at(600)
 LIVE = AnalysisSummary(

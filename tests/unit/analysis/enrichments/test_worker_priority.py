@@ -7,10 +7,10 @@ import pytest
 
 from kilocam.analysis import WorkerPool
 from kilocam.analysis.enrichments import worker
+from kilocam.analysis.on_demand.embedding_workers import embedding_workers
 from kilocam.cli.startup import _ANALYST_NICE
 from kilocam.core import SystemClock
 from kilocam.core.background import cancel_tasks
-from kilocam.run.roles.api.embedding_workers import embedding_workers
 
 
 @pytest.mark.parametrize(

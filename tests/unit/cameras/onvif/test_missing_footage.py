@@ -8,21 +8,21 @@ from tests.fakes.pieces import GATE
 
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
+from kilocam.cameras.exchange.assignment_file import AssignedCamera
+from kilocam.cameras.exchange.card_ledgers import (
+    delete_other_ledgers,
+    ledger_file,
+    load_ledger,
+    save_ledger,
+)
 from kilocam.cameras.onvif.card.missing_footage import note_gaps
+from kilocam.cameras.onvif.service.card_filling import late_windows
 from kilocam.cameras.types.card_fills import CardLedger, FillState
 from kilocam.core import GapCause, Span
 from kilocam.core.bus import StreamPosition
 from kilocam.core.data_dir import DataDir
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.recording.log import Archive
-from kilocam.run.installation.assignment_file import AssignedCamera
-from kilocam.run.installation.card_ledgers import (
-    delete_other_ledgers,
-    ledger_file,
-    load_ledger,
-    save_ledger,
-)
-from kilocam.run.roles.onvif.card_filling import late_windows
 
 DAY_US = 86_400_000_000
 

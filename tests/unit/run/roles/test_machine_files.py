@@ -8,6 +8,7 @@ import pytest
 from testlib.clock import SteppingClock
 from tests.fakes.machines import join, view_of
 
+from kilocam.cameras.exchange.assignment_file import AssignedCamera, camera_item, read_assignment
 from kilocam.cli.startup import Startup
 from kilocam.core import CameraKey
 from kilocam.core.data_dir import DataDir
@@ -15,15 +16,14 @@ from kilocam.core.settings import CameraSettings, Settings
 from kilocam.fleet import AddressCipher
 from kilocam.fleet.machines import ListedCamera, PlacementPlan
 from kilocam.fleet.machines.declared_cameras import make_declaration, merge_declarations
-from kilocam.run.installation import corrected_clock
-from kilocam.run.installation.assignment_file import AssignedCamera, camera_item, read_assignment
-from kilocam.run.installation.corrected_clock import ClockCorrection
+from kilocam.recording.machines import corrected_clock
+from kilocam.recording.machines.clock_check import ClockCheck
+from kilocam.recording.machines.corrected_clock import ClockCorrection
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.local_assignments import LocalAssignments
 from kilocam.run.installation.local_machine import announced_address, footage_address
 from kilocam.run.installation.machine_identity import log_names, prepare_to_join, remember_declared
-from kilocam.run.roles.machine.clock_check import ClockCheck
-from kilocam.run.roles.machine.recording import MachineRecording
+from kilocam.run.membership.recording import MachineRecording
 
 SHARED = {"bus": {"url": "nats://127.0.0.1:1"}, "database": {"url": "postgresql://db/kilocam"}}
 MINUTE = 60_000_000

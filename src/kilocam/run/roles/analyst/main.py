@@ -33,11 +33,28 @@ from kilocam.analysis import (
     WorkerError,
     models_directory,
 )
+from kilocam.analysis.analyst.archive_footage import ArchiveFootage
+from kilocam.analysis.analyst.backfill import backfill_service, show_metrics
+from kilocam.analysis.analyst.camera_settings import CameraAnalysisSettings
+from kilocam.analysis.analyst.corrections import CorrectingWorkers, CorrectionCache
+from kilocam.analysis.analyst.detector_selection import DetectorSelection
+from kilocam.analysis.analyst.enrichment_switches import EnrichmentSwitches
+from kilocam.analysis.analyst.enrichments import EnrichmentParts, enrichment_runner
+from kilocam.analysis.analyst.imports import ImportAnalysis, ImportAnalysisPool
+from kilocam.analysis.analyst.picture_health import picture_health_service
+from kilocam.analysis.analyst.skipped_windows import SkippedWindowAnalysis
+from kilocam.analysis.analyst.state_history import StateHistory
+from kilocam.analysis.analyst.states import STATES
+from kilocam.analysis.analyst.stored_enrichments import StoredEnrichments
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.analysis.enrichments.worker_turns import WorkerTurns
+from kilocam.analysis.machine_models.model_manager import manage_models
+from kilocam.analysis.machine_models.shared_models import share_models
 from kilocam.analysis.types import has_supported_audio
 from kilocam.analysis.workers.task_batcher import TaskBatcher
+from kilocam.cameras.exchange.device_report_exchange import receive_device_reports
+from kilocam.cameras.exchange.effort_exchange import send_effort_reports
 from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.cameras.types.device_reports import DeviceReport, DeviceReports
 from kilocam.core import CameraKey, SystemClock, Window
@@ -57,22 +74,10 @@ from kilocam.fleet import DocumentStore
 from kilocam.fleet.rules import find_cameras_with_rules, load_camera_rules
 from kilocam.recording.log import Archive
 from kilocam.recording.types.sub_streams import sub_stream_key
-from kilocam.run.installation.archive_footage import ArchiveFootage
 from kilocam.run.installation.archives import is_plain, open_archive, recorder_sockets
-from kilocam.run.installation.device_report_exchange import receive_device_reports
-from kilocam.run.installation.effort_exchange import send_effort_reports
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.message_schemas import create_bus
-from kilocam.run.installation.model_manager import manage_models
-from kilocam.run.installation.shared_models import share_models
-from kilocam.run.roles.analyst.backfill import backfill_service, show_metrics
-from kilocam.run.roles.analyst.camera_settings import CameraAnalysisSettings
-from kilocam.run.roles.analyst.corrections import CorrectingWorkers, CorrectionCache
-from kilocam.run.roles.analyst.detector_selection import DetectorSelection
 from kilocam.run.roles.analyst.enrichment_metrics import show_enrichment_metrics
-from kilocam.run.roles.analyst.enrichment_switches import EnrichmentSwitches
-from kilocam.run.roles.analyst.enrichments import EnrichmentParts, enrichment_runner
-from kilocam.run.roles.analyst.imports import ImportAnalysis, ImportAnalysisPool
 from kilocam.run.roles.analyst.machine_share import (
     BusyWorkers,
     follow_shares,
@@ -81,11 +86,6 @@ from kilocam.run.roles.analyst.machine_share import (
     save_thresholds_regularly,
 )
 from kilocam.run.roles.analyst.metrics import show_analysis_metrics
-from kilocam.run.roles.analyst.picture_health import picture_health_service
-from kilocam.run.roles.analyst.skipped_windows import SkippedWindowAnalysis
-from kilocam.run.roles.analyst.state_history import StateHistory
-from kilocam.run.roles.analyst.states import STATES
-from kilocam.run.roles.analyst.stored_enrichments import StoredEnrichments
 from kilocam.run.roles.analyst.worker import analysis_worker_command, installation_worker_command
 from kilocam.run.supervisor.role_process import RoleProcess, freeze_garbage_collector
 

@@ -14,6 +14,7 @@ from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from kilocam.analysis.analyst.imported_pieces import ImportedPieces
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.detection.plugins import make_detector
 from kilocam.analysis.errors import AnalysisError, FootageAwayError, FootageError
@@ -29,7 +30,6 @@ from kilocam.core.types.accelerators import Accelerator, split_accelerator
 from kilocam.recording.footage_server import UnsealedFileClient
 from kilocam.recording.log import Archive
 from kilocam.recording.log.read.batch_reader import BatchReader
-from kilocam.run.roles.analyst.imported_pieces import ImportedPieces
 
 if TYPE_CHECKING:  # it would load the bus into each worker
     from kilocam.analysis.imports.types import ImportOutcome, ImportTask

@@ -12,6 +12,7 @@ from kilocam.alerts.health.camera_health import CameraHealthMonitor
 from kilocam.alerts.health.service import HealthService
 from kilocam.alerts.notifications import NotificationService
 from kilocam.alerts.outputs import OutputStatusReader
+from kilocam.analysis.machine_models.model_manager import ModelManager
 from kilocam.api import ApiServices, Catalogue, HealthSources, make_app
 from kilocam.api.app import PROBLEMS, WebApp
 from kilocam.api.authentication import CallerAuthenticator
@@ -64,7 +65,6 @@ from kilocam.fleet.accounts import Credentials, OidcClient, Passkeys
 from kilocam.fleet.event_addresses import EventAddressStore
 from kilocam.recording.evidence import CaseExporter, ClipFiles, OperationFiles
 from kilocam.run.installation.installation import Installation
-from kilocam.run.installation.model_manager import ModelManager
 from kilocam.run.roles.api.camera_controls import open_camera_controls
 from kilocam.run.roles.api.endpoint_groups import (
     EndpointGroup,

@@ -13,6 +13,7 @@ from kilocam.alerts.notifications import (
     NotificationService,
 )
 from kilocam.alerts.outputs import OutputStatusReader
+from kilocam.analysis.on_demand.camera_probe import PlayingProber
 from kilocam.api import ApiServices, Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.endpoints.accounts.sign_in_links import SignInLinkEndpoints
@@ -79,7 +80,6 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.reports import Report, ReportReader
 from kilocam.run.installation.installation import Installation
-from kilocam.run.roles.api.camera_probe import PlayingProber
 from kilocam.run.roles.api.picture_searches import picture_searches
 from kilocam.run.roles.api.question_answering import question_service
 from kilocam.run.roles.api.server import ApiServer, site_footage_receiver

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from contextlib import AsyncExitStack
 
 from kilocam.analysis import models_directory
+from kilocam.analysis.on_demand.face_worker import face_worker
 from kilocam.api.catalogue import EndpointSet
 from kilocam.api.endpoints.people.central_link import CentralLinkWatch
 from kilocam.api.endpoints.people.event_faces import EventFaces
@@ -15,7 +16,6 @@ from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import Keyring
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.run.installation.installation import Installation
-from kilocam.run.roles.api.face_worker import face_worker
 from kilocam.run.roles.api.stores import ApiStores
 from kilocam.sites.regions.event_lookup import EventLookup
 

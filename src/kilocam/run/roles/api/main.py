@@ -14,6 +14,8 @@ from kilocam.api.access_log import log_only_warnings_on_terminal
 from kilocam.api.app import WebApp
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.routes.tunnel_socket import serve_tunnel_socket
+from kilocam.cameras.exchange.device_report_exchange import receive_device_reports
+from kilocam.cameras.exchange.effort_exchange import receive_effort_reports
 from kilocam.core import CameraKey, ConfigError, now_us
 from kilocam.core.bus import Bus
 from kilocam.core.database import TenantDatabase
@@ -31,8 +33,6 @@ from kilocam.fleet import (
 from kilocam.fleet.accounts.token_revocations import TokenRevoker
 from kilocam.media.codecs.hwaccel import DecoderSelector, try_devices
 from kilocam.recording.evidence import report_stray_clips
-from kilocam.run.installation.device_report_exchange import receive_device_reports
-from kilocam.run.installation.effort_exchange import receive_effort_reports
 from kilocam.run.installation.installation import API_NAME, Installation
 from kilocam.run.installation.machine_erasures import catch_up_with_erasures
 from kilocam.run.installation.message_schemas import create_bus

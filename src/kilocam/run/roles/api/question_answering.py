@@ -10,6 +10,7 @@ from typing import Any
 from kilocam.analysis.enrichments.language.types import LanguageTask
 from kilocam.analysis.errors import AnalysisError
 from kilocam.analysis.models.manifest import is_installed, models_directory
+from kilocam.analysis.on_demand.model_worker import IDLE_S, ModelWorker, call_worker, share_worker
 from kilocam.ask import AskService, RewordingModel
 from kilocam.ask.service import MODEL_TIMEOUT_S
 from kilocam.core.llm import LlmError, LlmFailure, TextPrompt, llm_endpoint
@@ -17,7 +18,6 @@ from kilocam.core.network.stream_server import StreamServer
 from kilocam.core.settings import LlmSettings
 from kilocam.events.kinds.model_states import LANGUAGE_MODEL
 from kilocam.run.installation.installation import Installation
-from kilocam.run.roles.api.model_worker import IDLE_S, ModelWorker, call_worker, share_worker
 
 _log = logging.getLogger(__name__)
 _MAX_WORKER_BYTES = 3 * 1024**3

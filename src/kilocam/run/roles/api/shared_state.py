@@ -7,18 +7,18 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
+from kilocam.analysis.machine_models.model_manager import model_group
+from kilocam.analysis.machine_models.shared_models import SharedModelStatus
 from kilocam.core import CameraKey
 from kilocam.core.bus import Bus
 from kilocam.fleet.access.peers import ApiPeers
+from kilocam.fleet.accounts.shared_revocations import SharedRevocations
 from kilocam.fleet.accounts.token_revocations import forget_revoked_token
 from kilocam.recording.evidence import ClipFiles
 from kilocam.run.installation.first_token import copy_first_token
 from kilocam.run.installation.installation import Installation
-from kilocam.run.installation.model_manager import model_group
-from kilocam.run.installation.shared_models import SharedModelStatus
 from kilocam.run.roles.api.application import ApiApplication
 from kilocam.run.roles.api.server import ApiServer, copy_remaining_clips
-from kilocam.run.roles.api.shared_revocations import SharedRevocations
 from kilocam.run.roles.api.stores import ApiStores
 
 _START_S = 5.0

@@ -1,11 +1,11 @@
 """Wires the endpoints on state boxes to their model and their stores."""
 
+from kilocam.analysis.on_demand.embedding_workers import EmbeddingWorkers
 from kilocam.api.catalogue import EndpointSet
 from kilocam.api.endpoints.states.boxes import StateBoxEndpoints
 from kilocam.api.endpoints.states.examples import StateExampleEndpoints
 from kilocam.api.endpoints.states.past import StatePastEndpoints
 from kilocam.events.visual_search.state_teaching.service import StateTeaching
-from kilocam.run.roles.api.embedding_workers import EmbeddingWorkers
 from kilocam.run.roles.api.stores import ApiStores
 
 

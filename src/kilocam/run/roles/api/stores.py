@@ -9,6 +9,8 @@ from typing_extensions import override
 from kilocam.alerts.matcher import Matcher
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import RedactionDetector, models_directory
+from kilocam.analysis.analyst.archive_footage import ArchiveFootage
+from kilocam.analysis.on_demand.stream_reports import StreamReports
 from kilocam.api.app import PROBLEMS
 from kilocam.api.endpoints.events.event_classes import EventClasses
 from kilocam.api.endpoints.sites.sites import SiteCameraStatuses
@@ -30,11 +32,9 @@ from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.media.codecs.hwaccel import DecoderSelector
 from kilocam.recording.playback import MediaUrlKeys, Playback
 from kilocam.recording.playback.worker_threads import PlaybackLimits
-from kilocam.run.installation.archive_footage import ArchiveFootage
 from kilocam.run.installation.archives import open_archive, open_live_footage, watch_machines
 from kilocam.run.installation.camera_status_reader import CameraStatusReader
 from kilocam.run.installation.installation import API_NAME, Installation
-from kilocam.run.roles.api.stream_reports import StreamReports
 from kilocam.sites.calls.links import SiteLinks
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.imported_times import ImportedTimes

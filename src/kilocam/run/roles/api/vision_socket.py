@@ -4,10 +4,10 @@ from base64 import b64decode, b64encode
 from collections.abc import Sequence
 from pathlib import Path
 
+from kilocam.analysis.on_demand.model_worker import call_worker, share_worker
+from kilocam.analysis.on_demand.vision_worker import InstalledVisionModel
 from kilocam.core.network.stream_server import StreamServer
 from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
-from kilocam.run.roles.api.model_worker import call_worker, share_worker
-from kilocam.run.roles.api.vision_worker import InstalledVisionModel
 
 
 class SharedVisionModel(InstalledVisionModel):

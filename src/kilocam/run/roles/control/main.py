@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 
 from kilocam.alerts.notifications.digest_mailer import DigestMailer
 from kilocam.alerts.outputs.stored_outputs import load_announced_outputs, load_stored_outputs
+from kilocam.cameras.exchange.assignment_file import AssignedCamera, declared_camera
 from kilocam.core import CameraKey, KilocamError, RetryDelay
 from kilocam.core.bus import Bus
 from kilocam.core.database import (
@@ -41,7 +42,6 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.fleet.time_zone import drop_provisional_zone, load_time_zone
-from kilocam.run.installation.assignment_file import AssignedCamera, declared_camera
 from kilocam.run.installation.first_token import create_first_token
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.run.installation.local_assignments import LocalAssignments
@@ -53,8 +53,8 @@ from kilocam.run.roles.control.tenant_operations import run_tenant_operations
 from kilocam.run.supervisor.role_process import RoleProcess
 
 if TYPE_CHECKING:
+    from kilocam.cameras.recorders.camera_placement import CameraPlacement
     from kilocam.fleet.machines.declared_cameras import DeclaredCameras
-    from kilocam.run.roles.control.camera_placement import CameraPlacement
 
 _log = logging.getLogger(__name__)
 _RETRY_S = 1.0
@@ -76,7 +76,7 @@ async def main(child: RoleProcess) -> None:
         )
         bus, placement = create_bus(child), None
         if installation.is_shared:
-            from kilocam.run.roles.control.camera_placement import CameraPlacement
+            from kilocam.cameras.recorders.camera_placement import CameraPlacement
 
             placement = CameraPlacement(child, installation, bus)
         await stack.enter_async_context(bus)

@@ -32,17 +32,17 @@ from kilocam.fleet.machines import (
     describe_machines,
 )
 from kilocam.fleet.machines.declared_cameras import key_of, make_declaration
+from kilocam.fleet.machines.overview import MachineOverview
 from kilocam.recording.log import BootTimeClock
-from kilocam.run.installation.corrected_clock import ClockCorrection
+from kilocam.recording.machines.clock_check import ClockCheck
+from kilocam.recording.machines.corrected_clock import ClockCorrection
+from kilocam.recording.machines.uncopied_files import UncopiedFiles
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.local_machine import announced_address
 from kilocam.run.installation.machine_erasures import follow_erasures
 from kilocam.run.installation.machine_identity import remember_declared
 from kilocam.run.installation.message_schemas import create_bus
-from kilocam.run.roles.machine.clock_check import ClockCheck
-from kilocam.run.roles.machine.overview import MachineOverview
-from kilocam.run.roles.machine.recording import MachineRecording, RecordingState
-from kilocam.run.roles.machine.uncopied_files import UncopiedFiles
+from kilocam.run.membership.recording import MachineRecording, RecordingState
 from kilocam.run.supervisor.role_process import RoleProcess
 from kilocam.run.supervisor.status import read_failures, read_readiness
 

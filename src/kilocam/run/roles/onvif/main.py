@@ -7,22 +7,22 @@ nor database to start, and no other process waits for it.
 import asyncio
 from contextlib import AsyncExitStack, suppress
 
+from kilocam.cameras.exchange.assignment_file import POLL_S
+from kilocam.cameras.exchange.device_report_exchange import DeviceReportSender
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
+from kilocam.cameras.onvif.service.cameras import OnvifCameras, OnvifServices
+from kilocam.cameras.onvif.service.card_filling import CardFilling
+from kilocam.cameras.onvif.service.event_writer import CameraEventWriter, EventJournal
+from kilocam.cameras.onvif.service.move_guard import MoveGuard
 from kilocam.core import Clock, KilocamError, SystemClock
 from kilocam.core.database import TenantDatabase
 from kilocam.events import CameraFaultStore, ReportedEventStore
 from kilocam.fleet.control_leases import ControlLeases
-from kilocam.run.installation.assignment_file import POLL_S
-from kilocam.run.installation.corrected_clock import ClockCorrection, CorrectedClock
-from kilocam.run.installation.device_report_exchange import DeviceReportSender
+from kilocam.recording.machines.corrected_clock import ClockCorrection, CorrectedClock
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.local_assignments import LocalAssignments
 from kilocam.run.installation.message_schemas import create_bus
 from kilocam.run.installation.onvif_demand import assignment_versions
-from kilocam.run.roles.onvif.cameras import OnvifCameras, OnvifServices
-from kilocam.run.roles.onvif.card_filling import CardFilling
-from kilocam.run.roles.onvif.event_writer import CameraEventWriter, EventJournal
-from kilocam.run.roles.onvif.move_guard import MoveGuard
 from kilocam.run.supervisor.role_process import RoleProcess
 
 _LAST_EVENTS_S = 3.0

@@ -13,8 +13,13 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING
 
+from kilocam.cameras.exchange.assignment_file import watch_assignment
 from kilocam.cameras.ingest import ConnectionManager, PipelineHandle, TcpDialler
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
+from kilocam.cameras.recorders.camera_status_writer import WRITE_EVERY_S, CameraStatusWriter
+from kilocam.cameras.recorders.recorded_cameras import RecordedCameras
+from kilocam.cameras.recorders.retention import RecorderRetention
+from kilocam.cameras.recorders.window_publisher import WindowPublisher
 from kilocam.core import GapCause, GStreamerPipeline, KilocamError, RetryDelay, SystemClock
 from kilocam.core.failures import LastingFailure, task_failure
 from kilocam.core.machine.heap import keep_freed_memory
@@ -22,16 +27,11 @@ from kilocam.events.retention.rule_store import size_in_settings
 from kilocam.fleet import AddressCipher, Keyring
 from kilocam.recording.footage_server import FootageServer
 from kilocam.recording.log import Archive, BootTimeClock, DiskIdentities, LogOptions, LogWriter
-from kilocam.run.installation.assignment_file import watch_assignment
-from kilocam.run.installation.corrected_clock import ClockCorrection, CorrectedClock
+from kilocam.recording.machines.corrected_clock import ClockCorrection, CorrectedClock
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.last_time import report_clock
 from kilocam.run.installation.message_schemas import create_bus
-from kilocam.run.roles.recorder.camera_status_writer import WRITE_EVERY_S, CameraStatusWriter
 from kilocam.run.roles.recorder.metrics import show_recorder_metrics
-from kilocam.run.roles.recorder.recorded_cameras import RecordedCameras
-from kilocam.run.roles.recorder.retention import RecorderRetention
-from kilocam.run.roles.recorder.window_publisher import WindowPublisher
 from kilocam.run.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
 if TYPE_CHECKING:

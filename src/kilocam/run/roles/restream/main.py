@@ -5,6 +5,10 @@ from collections.abc import Sequence
 from contextlib import AsyncExitStack
 
 from kilocam.api.https.listener import HttpsListener
+from kilocam.cameras.restream.access import RestreamAccess
+from kilocam.cameras.restream.ports import RestreamPort, RestreamUdpPorts
+from kilocam.cameras.restream.service import RestreamService
+from kilocam.cameras.restream.streams import SharedStreams
 from kilocam.core.database import PoolLimits, TenantDatabase
 from kilocam.core.metrics import counts_by_label
 from kilocam.fleet import AuditLog, Fleet
@@ -12,10 +16,6 @@ from kilocam.fleet.accounts.token_revocations import follow_revoked_tokens
 from kilocam.run.installation.archives import open_archive, open_live_footage, watch_machines
 from kilocam.run.installation.camera_status_reader import CameraStatusReader
 from kilocam.run.installation.installation import Installation
-from kilocam.run.roles.restream.access import RestreamAccess
-from kilocam.run.roles.restream.ports import RestreamPort, RestreamUdpPorts
-from kilocam.run.roles.restream.service import RestreamService
-from kilocam.run.roles.restream.streams import SharedStreams
 from kilocam.run.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
 _REFRESH_EVERY_S = 5.0

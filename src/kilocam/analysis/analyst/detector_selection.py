@@ -1,0 +1,447 @@
+"""Selects the detector of the analysis process, and runs the canary beside it.
+
+The settings name both models. After a decided trial, the verdict selects the detector. Problems
+with the canary never stop the configured detector. While the default detector is missing or does
+not start, SSDLite takes its place; both changes need no restart.
+"""
+
+import asyncio
+import logging
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+from kilocam.analysis import (
+    DETECTOR_MODEL,
+    TRIAL_BUCKET,
+    AnalysisPool,
+    AnalysisSummary,
+    BusTrialStore,
+    CanaryCounts,
+    CanaryLimits,
+    CanaryOptions,
+    CanaryService,
+    CanaryTrial,
+    CanaryVerdict,
+    ComparisonPool,
+    ModelError,
+    ModelManifest,
+    PieceSource,
+    PoolOptions,
+    WorkerError,
+    check_detector,
+    list_manifests,
+    load_manifest,
+    load_model,
+    worker_command,
+)
+from kilocam.analysis.analyst.model_status_file import model_list, write_model_status
+from kilocam.analysis.detection.default_detector import (
+    fallback_notice,
+    missing_reason,
+    model_files_state,
+)
+from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
+from kilocam.analysis.errors import WorkerStartError
+from kilocam.analysis.imports.types import ImportOutcome, ImportTask
+from kilocam.analysis.interfaces import TaskWorkers
+from kilocam.analysis.models.manifest import YOLOX_MODEL
+from kilocam.analysis.models.speech_models import SpeechModelChoice
+from kilocam.analysis.workers.worker_pool import WorkerPool
+from kilocam.core import Clock
+from kilocam.core.bus import Bus, BusError
+from kilocam.core.failures import task_failure
+from kilocam.core.metrics import counts_by_label
+from kilocam.core.settings import AnalysisSettings
+from kilocam.core.types.accelerators import with_accelerator
+from kilocam.run.supervisor.role_process import RoleProcess
+
+_DetectingPool = AnalysisPool | WorkerPool[ImportTask, ImportOutcome]
+_log = logging.getLogger(__name__)
+_STATUS_INTERVAL_S = 5.0
+_RETRY_US = 300_000_000
+"""A default detector whose worker crashed or timed out is tried again after this time."""
+_COMPARISON_OPTIONS = PoolOptions(workers=1, start_s=180.0)
+"""Long timeout, because a busy machine starts slowly and three failures end a trial."""
+
+
+class DetectorSelection:
+    """The detection models of one analysis process. Create it before the bus is connected.
+
+    It is an `AnalysisObserver` for the canary.
+    """
+
+    def __init__(
+        self,
+        settings: AnalysisSettings,
+        directory: Path,
+        bus: Bus,
+        clock: Clock,
+        status_file: Path,
+        *,
+        look_command: Callable[[str], tuple[str, ...]],
+    ) -> None:
+        """`look_command` returns the command that starts a worker with a detector."""
+        self._settings = settings
+        self._directory = directory
+        self._bucket = bus.key_value(TRIAL_BUCKET, CanaryTrial) if settings.canary else None
+        self._clock = clock
+        self._status_file = status_file
+        self._look_command = look_command
+        self._current: ModelManifest | None = None
+        self._candidate: ModelManifest | None = None
+        self._trials: BusTrialStore | None = None
+        self._trial: CanaryTrial | None = None
+        self._problem = ""
+        self.start_error = ""
+        """Why no detector could be started, for the user; empty if one was."""
+        self._pools: list[tuple[_DetectingPool, Callable[[str], tuple[str, ...]]]] = []
+        """The pools that run the detector in use, with their commands."""
+        self._fallback = ""
+        """Why the default detector does not run; empty if it does, or another one is configured."""
+        self._files: object = None
+        """The state of its files when it was last tried."""
+        self._retry_us: int | None = None
+        self._switching = asyncio.Lock()
+        self._switched = asyncio.Event()
+        self._footage: PieceSource | None = None
+        self._active: ModelManifest | None = None
+        self._canary: CanaryService | None = None
+        self._canary_pool: ComparisonPool | None = None
+
+    async def start(self, options: PoolOptions) -> AnalysisPool:
+        """Start workers with the selected detector.
+
+        Raises:
+            ModelError, WorkerError: The detector does not work. The model status shows it, too.
+            BusError: The verdict on the canary cannot be read.
+        """
+        try:
+            pool = await self._start(options)
+        except (ModelError, WorkerError) as error:
+            self.start_error = f"nothing is analysed: {error}"
+            await self._write_status("")
+            raise
+        self.start_error = ""
+        return pool
+
+    async def _start(self, options: PoolOptions) -> AnalysisPool:
+        self._fallback = ""
+        if self._settings.detector != YOLOX_MODEL:
+            return await self._start_model(self._settings.detector, options)
+        self._files = await asyncio.to_thread(model_files_state, self._directory)
+        reason = await asyncio.to_thread(missing_reason, self._directory)
+        if not reason:
+            try:
+                return await self._start_model(YOLOX_MODEL, options)
+            except (ModelError, WorkerError) as error:
+                reason = self._failed(error)
+        pool = await self._start_model(DETECTOR_MODEL, options)
+        self._note_fallback(reason)
+        return pool
+
+    async def _start_model(self, reference: str, options: PoolOptions) -> AnalysisPool:
+        current = self._current = load_manifest(reference, self._directory)
+        check_detector(current)
+        await self._load_canary(current)
+        if self._promoted is not None:
+            try:
+                return await self._start_pool(self._promoted, options)
+            except (ModelError, WorkerError) as error:
+                self._disable_canary(f"{current.reference} runs instead: {error}")
+        return await self._start_pool(current, options)
+
+    def follow(self, footage: PieceSource) -> None:
+        """Begin the canary's trial on this footage, if there is an undecided one."""
+        self._footage, self._canary, self._canary_pool = footage, None, None
+        undecided = self._trial is not None and self._trial.verdict is CanaryVerdict.UNDECIDED
+        if not undecided or not (self._current and self._candidate and self._trials):
+            return
+        names = (self._current.reference, self._candidate.reference)
+        command = worker_command(self._directory, "compare", *names)
+        self._canary_pool = ComparisonPool(
+            with_accelerator(command, self._settings.accelerator), _COMPARISON_OPTIONS
+        )
+        self._canary = CanaryService(
+            footage=footage,
+            workers=self._canary_pool,
+            trials=self._trials,
+            clock=self._clock,
+            options=CanaryOptions(camera_share=self._settings.canary_share),
+            on_decision=self._apply_verdict,
+        )
+
+    @property
+    def is_comparing(self) -> bool:
+        """Whether `follow` has begun a trial."""
+        return self._canary is not None
+
+    def looked(self, summary: AnalysisSummary) -> None:
+        """Pass an analysed window to the canary."""
+        if self._canary is not None:
+            self._canary.looked(summary)
+
+    def dropped(self, partition: int) -> None:
+        """Tell the canary that the lease of a partition has ended."""
+        if self._canary is not None:
+            self._canary.dropped(partition)
+
+    def add_pool(self, pool: _DetectingPool, command: Callable[[str], tuple[str, ...]]) -> None:
+        """Make a further pool run the detector in use, now and after each change."""
+        self._pools.append((pool, command))
+        if self._active is not None:
+            self._use(self._active)
+
+    def guard(self, workers: "_Workers") -> "_Workers":
+        """Wrap workers, so that a window waits for the fall-back if their model has just gone."""
+        return _GuardedWorkers(workers, self)
+
+    async def run(self, likeness_problem: Callable[[], str] = str) -> None:
+        """Run the canary, follow the default detector's files and write the status until cancelled.
+
+        Args:
+            likeness_problem: Returns why no embeddings are stored; empty if they are.
+        """
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(self._write_status_regularly(likeness_problem))
+            while True:
+                trial = tasks.create_task(self._run_canary())
+                await self._switched.wait()
+                self._switched.clear()
+                trial.cancel()
+                await asyncio.wait([trial])
+                if self._footage is not None:
+                    self.follow(self._footage)
+
+    async def _run_canary(self) -> None:
+        if (canary := self._canary) is not None and (pool := self._canary_pool) is not None:
+            try:
+                await canary.run()
+            finally:
+                await pool.__aexit__()
+
+    async def check_default(self) -> None:
+        """Change to or from the fall-back if the files of the default detector have changed."""
+        if self._settings.detector != YOLOX_MODEL:
+            return
+        async with self._switching:
+            files = await asyncio.to_thread(model_files_state, self._directory)
+            is_due = self._retry_us is not None and self._clock.monotonic_us() >= self._retry_us
+            if files == self._files and not is_due:
+                return
+            self._retry_us = None
+            reason = await asyncio.to_thread(missing_reason, self._directory) or await self._try()
+            try:
+                await self._switch(DETECTOR_MODEL if reason else YOLOX_MODEL)
+            except (ModelError, BusError) as error:  # tried again at the next check
+                self._note_fallback(f"{reason}; {error}" if reason else str(error))
+            else:
+                self._files = files
+                self._note_fallback(reason)
+
+    async def _try(self) -> str:
+        """Start a worker with the default detector; returns why it does not start."""
+        command = with_accelerator(self._look_command(YOLOX_MODEL), self._settings.accelerator)
+        try:
+            async with AnalysisPool(command, _COMPARISON_OPTIONS):
+                return ""
+        except (ModelError, WorkerError) as error:
+            return self._failed(error)
+
+    def _failed(self, error: Exception) -> str:
+        if isinstance(error, WorkerError):
+            self._retry_us = self._clock.monotonic_us() + _RETRY_US
+        return str(error)
+
+    async def _switch(self, reference: str) -> None:
+        """Use another detector; the canary is then compared with that one."""
+        current = load_manifest(reference, self._directory)
+        if current != self._current:
+            await self._load_canary(current)
+            self._current = current
+            self._use(self._promoted or current)
+            self._switched.set()
+            _log.info("%s detects objects from now on", self.looking)
+
+    def _note_fallback(self, reason: str) -> None:
+        if reason and reason != self._fallback:
+            _log.info("%s", fallback_notice(reason))
+        self._fallback = reason
+
+    @property
+    def looking(self) -> str:
+        """Reference of the detector in use; empty before `start`."""
+        return self._active.reference if self._active is not None else ""
+
+    @property
+    def problem(self) -> str:
+        """Why the default detector or the canary does not run; analysis works all the same."""
+        canary = self._problem or (self._canary.problem if self._canary is not None else "")
+        return "; ".join(filter(None, [self.fallback, canary]))
+
+    @property
+    def fallback(self) -> str:
+        """The notice that SSDLite runs in place of the default detector; empty if it does not."""
+        return fallback_notice(self._fallback) if self._fallback and not self._promoted else ""
+
+    def show_metrics(self, child: RoleProcess) -> None:
+        """Publish the counters of the canary and its trial."""
+        metrics = child.metrics("analyse")
+
+        def requests() -> Iterable[tuple[tuple[str], float]]:
+            counts = self._canary.counts if self._canary is not None else {}
+            return counts_by_label(counts)
+
+        def tally() -> Iterable[tuple[tuple[str, str], float]]:
+            trial = self._trial_now()
+            if trial is None:
+                return
+            yield ("", "looks"), trial.tally.looks
+            yield ("", "failed"), trial.tally.failed
+            yield ("", "cost_us"), trial.tally.cost_us
+            yield ("", "candidate_cost_us"), trial.tally.candidate_cost_us
+            for kind, count in trial.tally.kinds.items():
+                yield (kind, "known"), count.known
+                yield (kind, "missed"), count.missed
+                yield (kind, "found"), count.found
+                yield (kind, "extra"), count.extra
+
+        def verdict() -> Iterable[tuple[tuple[str, str], float]]:
+            trial = self._trial_now()
+            return [((trial.candidate, str(trial.verdict)), 1)] if trial is not None else []
+
+        metrics.watch_counters(
+            "canary", "Pictures to compare with the canary, by result.", ("what",), requests
+        )
+        metrics.watch_gauges(
+            "trial",
+            "Counts of the canary's trial, of all analysis processes.",
+            ("kind", "what"),
+            tally,
+        )
+        metrics.watch_gauges(
+            "trial_verdict",
+            "1 for the present verdict on the canary.",
+            ("candidate", "verdict"),
+            verdict,
+        )
+
+    async def _load_canary(self, current: ModelManifest) -> None:
+        """Load the canary's model and the state of its trial."""
+        self._candidate = self._trials = self._trial = None
+        self._problem = ""
+        if self._bucket is None:
+            return
+        try:
+            candidate = load_model(self._settings.canary, self._directory).manifest
+            check_detector(candidate)
+            if candidate.reference == current.reference:
+                raise ModelError(
+                    f"{current.reference} is the detector in use; choose another model"
+                )
+        except ModelError as error:
+            self._disable_canary(str(error))
+            return
+        self._candidate = candidate
+        self._trials = BusTrialStore(
+            self._bucket,
+            current,
+            candidate,
+            limits=CanaryLimits(promoting_us=self._settings.canary_least),
+            clock=self._clock,
+        )
+        self._trial = await self._trials.add(CanaryCounts())
+
+    def _disable_canary(self, why: str) -> None:
+        self._problem = f"the canary {self._settings.canary} is not used: {why}"
+        _log.warning("%s", self._problem)
+
+    @property
+    def _promoted(self) -> ModelManifest | None:
+        promoted = self._trial is not None and self._trial.verdict is CanaryVerdict.PROMOTED
+        return self._candidate if promoted else None
+
+    async def _start_pool(self, manifest: ModelManifest, options: PoolOptions) -> AnalysisPool:
+        command = self._look_command(manifest.reference)
+        pool = AnalysisPool(with_accelerator(command, self._settings.accelerator), options)
+        self._pools = [(await pool.__aenter__(), self._look_command)]
+        self._active = manifest
+        return pool
+
+    def _use(self, manifest: ModelManifest) -> None:
+        self._active = manifest
+        for pool, command in self._pools:
+            accelerator = self._settings.accelerator
+            pool.change_command(with_accelerator(command(manifest.reference), accelerator))
+
+    def _apply_verdict(self, trial: CanaryTrial) -> None:
+        self._trial = trial
+        if self._promoted is not None:
+            self._use(self._promoted)
+
+    def _trial_now(self) -> CanaryTrial | None:
+        return (self._canary and self._canary.trial) or self._trial
+
+    async def _write_status_regularly(self, likeness_problem: Callable[[], str]) -> None:
+        while True:
+            await self._write_status(likeness_problem())
+            await asyncio.sleep(_STATUS_INTERVAL_S)
+            await self.check_default()
+
+    async def _write_status(self, likeness_problem: str) -> None:
+        known, likeness, speech_model = await asyncio.to_thread(self._installed)
+        problem = "; ".join(filter(None, [self.start_error, self.problem]))
+        unreadable = [str(each) for each in known if isinstance(each, ModelError)]
+        # Not in a thread, because the event loop changes these attributes.
+        status = model_list(
+            [each for each in known if isinstance(each, ModelManifest)],
+            configured=self._current,
+            looking=self._active,
+            candidate=self._candidate,
+            trial=self._trial_now(),
+            likeness=likeness,
+            problem="; ".join(
+                filter(None, [problem, *(e for e in unreadable if e not in problem)])
+            ),
+            likeness_problem=likeness_problem,
+            speech_model=speech_model,
+        )
+        failure = task_failure("writing the status of models", "disks")
+        try:
+            await asyncio.to_thread(write_model_status, self._status_file, status)
+        except OSError as error:
+            _log.warning("the model status cannot be written: %s", error)
+            failure.report(str(error))
+        else:
+            failure.clear()
+
+    def _installed(self) -> tuple[list[ModelManifest | ModelError], ModelManifest | None, str]:
+        speech = SpeechModelChoice(self._directory, self._settings.speech_model)
+        return list(list_manifests(self._directory)), self._embedding_model(), speech.name
+
+    def _embedding_model(self) -> ModelManifest | None:
+        if not self._settings.likeness:
+            return None
+        try:
+            return load_manifest(self._settings.likeness, self._directory)
+        except ModelError:
+            return None  # the embedding service reports it
+
+
+_Workers = TaskWorkers[AnalysisTask, AnalysisOutcome]
+
+
+@dataclass(frozen=True, slots=True)
+class _GuardedWorkers:
+    workers: _Workers
+    selection: DetectorSelection
+
+    async def do(self, task: AnalysisTask) -> AnalysisOutcome:
+        before = self.selection.looking
+        try:
+            return await self.workers.do(task)
+        except ModelError as error:
+            await self.selection.check_default()
+            if self.selection.looking == before:
+                raise
+            raise WorkerStartError(str(error)) from error

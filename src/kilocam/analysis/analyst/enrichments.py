@@ -1,0 +1,334 @@
+"""Declares the enrichments of an analyst, and wires them to footage, workers and the database.
+
+A worker starts with its first task. Installations without audio or text in the pictures do not pay
+for them.
+"""
+
+import logging
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import dataclass, replace
+from functools import partial
+from importlib.metadata import entry_points
+from typing import Any
+
+from kilocam.analysis import (
+    PIPELINE_VERSION,
+    PieceSource,
+    PoolOptions,
+    WorkerPool,
+    models_directory,
+)
+from kilocam.analysis.analyst.enrichment_switches import EnrichmentSwitches
+from kilocam.analysis.analyst.faces import face_enrichment
+from kilocam.analysis.analyst.parcels import parcel_enrichment
+from kilocam.analysis.analyst.sounds import sound_enrichment
+from kilocam.analysis.analyst.states import state_enrichment
+from kilocam.analysis.detection.corrections import CameraCorrections
+from kilocam.analysis.detection.state_store import DetectionStateStore
+from kilocam.analysis.enrichments.audio.service import AudioService
+from kilocam.analysis.enrichments.captions.service import CaptionOptions, CaptionService
+from kilocam.analysis.enrichments.declaration import Enrichment, ErasedTimes
+from kilocam.analysis.enrichments.embeddings.image_model import is_joint_model
+from kilocam.analysis.enrichments.embeddings.service import EmbeddingService
+from kilocam.analysis.enrichments.ocr.service import OcrService
+from kilocam.analysis.enrichments.plates.service import PlateService
+from kilocam.analysis.enrichments.plugin import ENTRY_POINT_GROUP
+from kilocam.analysis.enrichments.runner import EnrichmentRunner
+from kilocam.analysis.enrichments.strong_look.service import ObjectStorage, StrongLookService
+from kilocam.analysis.enrichments.tags.service import TagService
+from kilocam.analysis.enrichments.worker import enrichment_command
+from kilocam.analysis.enrichments.worker_turns import AlternatingPool, WorkerTurns
+from kilocam.analysis.models.manifest import (
+    OCR_MODEL,
+    STRONG_MODEL,
+    is_installed,
+)
+from kilocam.analysis.models.speech_models import SpeechModelChoice
+from kilocam.core import CameraKey, Clock, Gap
+from kilocam.core.database import TenantDatabase
+from kilocam.core.llm import llm_endpoint
+from kilocam.core.llm.client import LanguageModel
+from kilocam.core.settings import Settings
+from kilocam.core.types.camera_rules import ParcelArea
+from kilocam.events import EnrichmentStore, SimilarityIndex, WindowWriter
+from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
+from kilocam.events.kinds.state_boxes import StateBox
+from kilocam.events.store.past_enrichments import PastAudioStore
+from kilocam.fleet import Keyring, load_camera_rules
+
+_log = logging.getLogger(__name__)
+
+AUDIO = "audio"
+_POOL = PoolOptions(workers=1, idle_s=600.0, start_s=300.0, task_s=120.0)
+"""Long timeouts, because these workers get only a tenth of a core while detection is busy."""
+_PLUGIN_POOL = replace(_POOL, start_s=120.0, task_s=60.0, max_rss_bytes=3 * 1024**3)
+_TEXT_POOL = replace(_POOL, idle_s=120.0)
+"""It is large and starts quickly, and a quiet camera needs it only every ten minutes."""
+_STORED_POOL = replace(_POOL, idle_s=60.0)
+_SETTLE_US, _PLUGIN_SETTLE_US = 8_000_000, 2_000_000
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class EnrichmentParts:
+    """What the enrichments need of their analyst."""
+
+    footage: PieceSource
+    sound: PieceSource
+    database: TenantDatabase
+    keyring: Keyring
+    clock: Clock
+    settings: Settings
+    switches: EnrichmentSwitches
+    objects: ObjectStorage
+    states: DetectionStateStore
+    labels: Callable[[CameraKey], frozenset[str] | None]
+    corrections: Callable[[CameraKey], Awaitable[CameraCorrections]]
+    parcel_areas: Callable[[CameraKey], Sequence[ParcelArea]] = lambda _: ()
+    state_boxes: Callable[[CameraKey], Sequence[StateBox]] = lambda _: ()
+    recording_gaps: Callable[[CameraKey, int, int], Sequence[Gap]] = lambda *_: ()
+    erased: ErasedTimes = lambda *_: ()
+    turns: WorkerTurns | None = None
+    """With it, the workers of OCR, speech and embeddings are never in memory together."""
+
+
+@asynccontextmanager
+async def enrichment_runner(parts: EnrichmentParts) -> AsyncIterator[EnrichmentRunner]:
+    """Create the runner of all enrichments, and stop their workers afterwards."""
+    async with AsyncExitStack() as stack:
+        embeddings = list(_embeddings(parts))
+        declared = [*_text(parts), _audio(parts), *embeddings, _strong_look(parts, embeddings)]
+        declared.append(_sounds(parts))
+        declared.append(_faces(parts))
+        describer = _description_pool(embeddings, stack)
+        declared += [_parcels(parts, describer), _states(parts, describer)]
+        declared += (_plugin(parts, name) for name in entry_points(group=ENTRY_POINT_GROUP).names)
+        if parts.settings.llm.describes:
+            declared.append(await _captions(parts, stack))
+        for each in declared:
+            each.service.erased = (each.stored_service or each.service).erased = parts.erased
+        runner = EnrichmentRunner(declared, models_directory(), parts.clock)
+        for pool in runner.pools | runner.stored_pools:
+            stack.push_async_exit(pool)  # not entered, because that would start a worker
+        yield runner
+
+
+def _pool(
+    kind: str, *names: str, options: PoolOptions = _POOL, turns: WorkerTurns | None = None
+) -> WorkerPool[Any, Any]:
+    """`Any`: the kind of a worker decides on its tasks."""
+    command = enrichment_command(models_directory(), kind, *names)
+    return AlternatingPool(command, options, turns) if turns else WorkerPool(command, options)
+
+
+def _text(parts: EnrichmentParts) -> Iterator[Enrichment]:
+    pool = _pool("read", options=_TEXT_POOL, turns=parts.turns)
+    store, switches = EnrichmentStore(parts.database), parts.switches
+    ocr = OcrService(
+        parts.footage,
+        parts.clock,
+        pool,
+        store,
+        stored_texts=store.load_ocr_texts,
+        is_known_off=switches.is_text_known_off,
+    )
+    yield Enrichment(
+        name="ocr",
+        title="OCR",
+        service=ocr,
+        switch=switches.reads_text,
+        share=lambda shares: shares.ocr,
+        overload_share=0.01,
+        models=lambda: [OCR_MODEL],
+        workers=pool,
+        feed="windows",
+    )
+    plates = PlateService(parts.footage, parts.clock, pool, store, switches.masks)
+    yield Enrichment(
+        name="plates",
+        title="reading plates",
+        service=plates,
+        switch=switches.reads_plates,
+        share=lambda shares: shares.plates,
+        overload_share=0.02,
+        models=lambda: [OCR_MODEL],
+        workers=pool,
+        feed="tracks",
+    )
+
+
+def _audio(parts: EnrichmentParts) -> Enrichment:
+    models, language = models_directory(), parts.settings.site.language
+    speech = SpeechModelChoice(models, parts.settings.analysis.speech_model)
+    if problem := speech.language_problem(language):
+        _log.warning("%s", problem)
+    pool = _pool("listen", speech.configured, turns=parts.turns)
+    service = AudioService(
+        parts.sound,
+        parts.clock,
+        pool,
+        EnrichmentStore(parts.database),
+        language=language,
+        is_wanted=parts.switches.transcribes,
+        find_model=lambda: speech.name,
+    )
+    return Enrichment(
+        name=AUDIO,
+        title="audio analysis",
+        service=service,
+        share=lambda shares: shares.speech,
+        models=lambda: [speech.name],
+        workers=pool,
+        feed="audio",
+        stored_service=replace(service, sink=PastAudioStore(parts.database)),
+        stored_workers=_pool("loudness", options=_STORED_POOL),
+    )
+
+
+def _sounds(parts: EnrichmentParts) -> Enrichment:
+    stored_pool = _pool("stored_sounds", options=_STORED_POOL)
+    return sound_enrichment(parts.sound, parts.database, parts.clock, _pool("sounds"), stored_pool)
+
+
+def _faces(parts: EnrichmentParts) -> Enrichment:
+    pool = _pool("faces")
+    return face_enrichment(parts.footage, parts.database, parts.keyring, parts.clock, pool)
+
+
+def _description_pool(embeddings: list[Enrichment], stack: AsyncExitStack) -> WorkerPool[Any, Any]:
+    """The worker that holds SigLIP2: that of search, unless search has another model or none."""
+    for each in embeddings:
+        if each.workers is not None and each.models()[0].startswith(DESCRIPTION_MODEL):
+            return each.workers
+    return stack.push_async_exit(_pool("embed", DESCRIPTION_MODEL))
+
+
+def _parcels(parts: EnrichmentParts, embedder: WorkerPool[Any, Any]) -> Enrichment:
+    return parcel_enrichment(
+        parts.footage,
+        parts.database,
+        parts.clock,
+        embedder,
+        areas_of=parts.parcel_areas,
+        corrections_of=parts.corrections,
+    )
+
+
+def _states(parts: EnrichmentParts, pool: WorkerPool[Any, Any]) -> Enrichment:
+    return state_enrichment(
+        parts.footage,
+        parts.database,
+        parts.clock,
+        parts.switches.masks,
+        pool,
+        keyring=parts.keyring,
+        boxes_of=parts.state_boxes,
+        gaps_of=parts.recording_gaps,
+    )
+
+
+def _embeddings(parts: EnrichmentParts) -> Iterator[Enrichment]:
+    """One for similar objects, and one for search by description, unless the first serves both."""
+    models, index = models_directory(), SimilarityIndex(parts.database)
+
+    def declare(name: str, title: str, model: str, **options: Any) -> Enrichment:
+        pool = _pool("embed", model, turns=parts.turns)
+        service = EmbeddingService(parts.footage, parts.clock, pool, index, model, **options)
+        return Enrichment(
+            name=name,
+            title=title,
+            service=service,
+            models=lambda: [model],
+            workers=pool,
+            share=lambda shares: shares.embeddings,
+            overload_share=0.005,
+        )
+
+    if model := parts.settings.analysis.likeness:
+        yield declare("embeddings", "embeddings", model)
+    if model and not is_joint_model(model, models):
+        yield declare(
+            "description_embeddings",
+            "embeddings for search by description",
+            DESCRIPTION_MODEL,
+            is_installed=partial(is_installed, DESCRIPTION_MODEL, models),
+            settle_us=_SETTLE_US,
+        )
+
+
+def _strong_look(parts: EnrichmentParts, embeddings: list[Enrichment]) -> Enrichment:
+    """It shares the worker that holds SigLIP2 for search, so that the model is loaded once."""
+    models = models_directory()
+    pool = _pool("strong_look", options=replace(_POOL, max_rss_bytes=3 * 1024**3))
+    shared = (each.workers for each in embeddings if each.models()[0].startswith(DESCRIPTION_MODEL))
+    embedder = next(shared, None)
+    service = StrongLookService(
+        footage=parts.footage,
+        workers=pool,
+        sink=parts.objects,
+        states=parts.states,
+        clock=parts.clock,
+        labels=parts.labels,
+        corrections=parts.corrections,
+        is_installed=partial(is_installed, STRONG_MODEL, models),
+        find_embedder=lambda: embedder if is_installed(DESCRIPTION_MODEL, models) else None,
+    )
+    # `parts.objects` would pass the objects of stored footage on to the live queues.
+    writer = WindowWriter(parts.database, PIPELINE_VERSION, rules_of=load_camera_rules)
+    return Enrichment(
+        name="strong_look",
+        title="strong look",
+        service=service,
+        advance_s=20.0,
+        share=lambda shares: shares.strong_look,
+        models=lambda: [STRONG_MODEL],
+        workers=pool,
+        feed="windows",
+        stored_service=replace(service, sink=writer),
+    )
+
+
+async def _captions(parts: EnrichmentParts, stack: AsyncExitStack) -> Enrichment:
+    settings, pool = parts.settings.llm, _pool("cut")
+    endpoint = llm_endpoint(settings)
+    _log.info("%s creates captions for new events", endpoint.label)
+    if endpoint.is_unencrypted:
+        _log.warning("pictures are sent to %s without encryption; use https", endpoint.label)
+    model = await stack.enter_async_context(LanguageModel(endpoint, use="captions"))
+    options = CaptionOptions(budget=settings.descriptions_per_day, model=settings.model)
+    store = EnrichmentStore(parts.database)
+    service = CaptionService(parts.footage, parts.clock, pool, model, store, options)
+    half = replace(options, budget=(options.budget + 1) // 2)  # the rest stays for live events
+    return Enrichment(
+        name="captions",
+        title="captions",
+        service=service,
+        workers=pool,
+        share=lambda _: 0.05,
+        overload_share=0.01,
+        stored_service=replace(service, options=half),
+    )
+
+
+def _plugin(parts: EnrichmentParts, name: str) -> Enrichment:
+    """Its first failure shows in Health, because one that hangs takes minutes for each."""
+    pool = _pool("tag", name, options=_PLUGIN_POOL)
+    service = TagService(
+        parts.footage,
+        parts.clock,
+        pool,
+        EnrichmentStore(parts.database).add_tags,
+        parts.switches.masks,
+        lambda model: is_installed(model, models_directory()),
+        settle_us=_PLUGIN_SETTLE_US,
+    )
+    return Enrichment(
+        name=f"plugin:{name}",
+        title=f"plug-in {name}",
+        service=service,
+        max_failures=1,
+        share=lambda _: service.options.core_share,
+        overload_share=0.005,
+        models=lambda: [service.options.model],
+        workers=pool,
+    )

@@ -1,0 +1,243 @@
+"""Adds and removes models of the catalogue for the API, on every machine that uses models.
+
+Among several machines, each API server and each analyst has a manager. Their heartbeats say which
+models their machine has. An order reaches the running managers at once, and the others
+through the database (`model_orders.py`).
+"""
+
+import asyncio
+import logging
+import sys
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Self
+
+from pydantic import TypeAdapter, ValidationError
+
+from kilocam.analysis import model_catalogue
+from kilocam.analysis.machine_models.model_orders import ModelOrder, ModelOrders
+from kilocam.analysis.model_catalogue.entries import CATALOGUE
+from kilocam.analysis.model_catalogue.installer import ModelInstaller
+from kilocam.analysis.model_catalogue.status import catalogue_status, is_writable
+from kilocam.analysis.models.install_state import InstallFiles
+from kilocam.analysis.models.manifest import is_installed, models_directory
+from kilocam.core import KilocamError, now_us
+from kilocam.core.background import cancel_tasks
+from kilocam.core.bus import Bus, PeerGroup
+from kilocam.core.child_process import start_process
+from kilocam.core.failures import task_failure
+from kilocam.events.kinds.model_states import CatalogueStatus, MachineModels
+from kilocam.fleet import DocumentStore
+
+_EVERY_S = 1.0
+_CHECK_S = 5.0
+_log = logging.getLogger(__name__)
+
+
+def model_group(bus: Bus) -> PeerGroup:
+    """The group of the managers of all machines."""
+    return bus.peers("model-catalogue")
+
+
+@asynccontextmanager
+async def manage_models(bus: Bus, machine: str, documents: DocumentStore) -> AsyncIterator[None]:
+    """Report this machine's models and follow the orders of API servers."""
+    async with ModelManager(machine, documents, model_group(bus)) as manager:
+        manager.keep_orders(is_shared=True)
+        yield
+
+
+class ModelManager:
+    """Implements `ModelSource` of the API. Leaving its context interrupts its installations.
+
+    Args:
+        machine: the name of this machine.
+        documents: they hold the orders.
+        group: see `model_group`; None on a single machine.
+        directory: this machine's folder of models; by default that of `KILOCAM_CACHE`.
+    """
+
+    def __init__(
+        self,
+        machine: str,
+        documents: DocumentStore,
+        group: PeerGroup | None = None,
+        directory: Path | None = None,
+    ) -> None:
+        self._machine = machine
+        self._orders = ModelOrders(documents)
+        self._group = group
+        self._directory = directory or models_directory()
+        self._json = TypeAdapter(MachineModels)
+        self._background: list[asyncio.Task[None]] = []
+        self._installs: dict[str, asyncio.Task[None]] = {}
+        self._written: set[str] | None = None
+        """The models that `_write_orders` has last stored."""
+
+    async def __aenter__(self) -> Self:
+        if (group := self._group) is not None:
+            group.handle("add", partial(_receive, self._add_here))
+            group.handle("remove", partial(_receive, self._remove_here))
+            group.handle("stop", partial(_receive, self._stop_here))
+            self._background = [
+                asyncio.create_task(each) for each in (group.run(), self._share(group))
+            ]
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await cancel_tasks([*self._background, *self._installs.values()])
+
+    async def machines(self) -> list[MachineModels]:
+        """The models of this machine, then those of the other running machines by name."""
+        others = {}
+        for state in self._group.others().values() if self._group else ():
+            with suppress(ValidationError):  # it has not read its folder yet
+                report = self._json.validate_json(state)
+                others[report.machine] = report
+        others.pop(self._machine, None)
+        return [await self._own_models(), *(others[name] for name in sorted(others))]
+
+    async def add(self, name: str) -> None:
+        """Begin to install a model of the catalogue wherever it is missing or damaged."""
+        await self._orders.put(name, is_wanted=True)
+        await self._add_here(name)
+        if self._group is not None:
+            await self._group.ask("add", name.encode())
+
+    def keep_orders(self, *, is_shared: bool) -> None:
+        """Begin to follow the stored orders. A single machine writes them instead.
+
+        So when it becomes the first of several, the others get its models, however they were added.
+        """
+        work = self._follow_orders if is_shared else self._write_orders
+        self._background.append(asyncio.create_task(_repeat(work, "following orders for models")))
+
+    def require(self, name: str) -> None:
+        """Begin to install a model that the settings name, here; a failure is tried again."""
+        order = ModelOrder(id=name, is_wanted=True, at_us=now_us())
+
+        async def follow() -> None:
+            await self._follow([order], await self._own_models())
+
+        self._background.append(asyncio.create_task(_repeat(follow, f"adding model {name}")))
+
+    async def _follow_orders(self) -> None:
+        here = await self._own_models()  # first, so that no order is older than this state
+        await self._follow(await self._orders.list(), here)
+
+    async def _follow(self, orders: Iterable[ModelOrder], here: MachineModels) -> None:
+        statuses = {each.name: each for each in here.models if here.is_writable}
+        for order in (each for each in orders if each.id in statuses):
+            files = InstallFiles(order.id, self._directory)
+            if order.is_due(statuses[order.id], await asyncio.to_thread(files.changed_us)):
+                await (self._add_here if order.is_wanted else self._remove_here)(order.id)
+
+    async def _write_orders(self) -> None:
+        names = {
+            each.name
+            for each in (await self._own_models()).models
+            if each.state == "installed" and not CATALOGUE[each.name].is_retired
+        }
+        if names != self._written:
+            await self._orders.want_exactly(names)
+            self._written = names
+
+    async def remove(self, name: str) -> None:
+        """Remove a model of the catalogue from all machines, or stop its installation.
+
+        Raises:
+            SetupError: this machine still has it.
+        """
+        await self._orders.put(name, is_wanted=False)
+        if self._group is not None:
+            await self._group.ask("remove", name.encode())
+        await self._remove_here(name)
+
+    async def stop(self, name: str) -> None:
+        """Stop an installation and delete its downloads; machines that have the model keep it."""
+        await self._orders.withdraw(name)
+        if self._group is not None:
+            await self._group.ask("stop", name.encode())
+        await self._stop_here(name)
+
+    async def _stop_here(self, name: str) -> None:
+        if name in self._installs:
+            await cancel_tasks([self._installs.pop(name)])
+        if not is_installed(name, self._directory):
+            await self._remove_here(name)
+
+    async def _add_here(self, name: str) -> None:
+        if await asyncio.to_thread(is_writable, self._directory) and not self._is_installing(name):
+            _log.info("model %s is being added", name)
+            self._installs[name] = asyncio.create_task(self._install(name))
+
+    async def _remove_here(self, name: str) -> None:
+        if name in self._installs:
+            await cancel_tasks([self._installs.pop(name)])
+        if await asyncio.to_thread(is_writable, self._directory):
+            await asyncio.to_thread(ModelInstaller(CATALOGUE[name], self._directory).remove)
+
+    async def _install(self, name: str) -> None:
+        command = [sys.executable, "-P", "-m", model_catalogue.__name__, name, str(self._directory)]
+        try:
+            child = await start_process(command)
+        except OSError as error:
+            _log.warning("model %s could not be installed: %s", name, error)
+            return
+        try:
+            reason = (await child.stdout.read()).decode(errors="replace")
+        except asyncio.CancelledError:
+            child.kill()
+            raise
+        finally:
+            status = await child.wait()
+        if status:
+            _log.warning("model %s", reason or f"{name} could not be installed (status {status})")
+        else:
+            _log.info("model %s is installed", name)
+
+    def _is_installing(self, name: str) -> bool:
+        return name in self._installs and not self._installs[name].done()
+
+    async def _own_models(self) -> MachineModels:
+        # A new process needs a moment until its lock shows it.
+        begun = {name for name in self._installs if self._is_installing(name)}
+
+        def current(status: CatalogueStatus) -> CatalogueStatus:
+            if status.name in begun and status.state in ("available", "failed"):
+                return replace(status, state="installing", step="checking")
+            return status
+
+        def read() -> MachineModels:
+            return MachineModels(
+                machine=self._machine,
+                is_writable=is_writable(self._directory),
+                models=tuple(map(current, catalogue_status(self._directory))),
+            )
+
+        return await asyncio.to_thread(read)
+
+    async def _share(self, group: PeerGroup) -> None:
+        while True:
+            group.state = self._json.dump_json(await self._own_models())
+            await asyncio.sleep(_EVERY_S)
+
+
+async def _repeat(work: Callable[[], Awaitable[None]], task: str) -> None:
+    failure = task_failure(task, "models")
+    while True:
+        try:
+            await work()
+        except KilocamError as error:
+            failure.report(str(error))
+        else:
+            failure.clear()
+        await asyncio.sleep(_CHECK_S)
+
+
+async def _receive(follow: Callable[[str], Awaitable[None]], body: bytes) -> None:
+    if (name := body.decode(errors="replace")) in CATALOGUE:  # a later release has more models
+        await follow(name)

@@ -1,0 +1,67 @@
+"""Runs the built-in vision-language model in one worker process, urgent pictures first."""
+
+from collections.abc import Sequence
+from contextlib import AbstractAsyncContextManager
+from pathlib import Path
+
+from kilocam.analysis.enrichments.vision_language.types import CaptionTask, VisionTask
+from kilocam.analysis.models.manifest import is_installed
+from kilocam.analysis.on_demand.model_worker import IDLE_S, ModelWorker, installed_reference
+from kilocam.events.kinds.model_states import VISION_MODEL
+
+
+class InstalledVisionModel:
+    """The part of a `VisionModel` that the folder of models tells."""
+
+    parallel_count = 1
+    is_small = True
+
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+
+    def name(self) -> str:
+        """Empty while the model is not installed."""
+        return VISION_MODEL if is_installed(VISION_MODEL, self._directory) else ""
+
+    def reference(self) -> str:
+        """Name and version."""
+        return installed_reference(VISION_MODEL, self._directory)
+
+    def max_pictures(self, _questions: Sequence[str], _spent_tokens: int, /) -> None:
+        """Only time limits them: pictures cost no money here."""
+
+
+class LocalVisionModel(InstalledVisionModel):
+    """A `VisionModel` that answers within `serving`."""
+
+    def __init__(self, directory: Path, idle_s: float = IDLE_S) -> None:
+        super().__init__(directory)
+        self._worker = ModelWorker[VisionTask, float | str](
+            VISION_MODEL, "vision", directory, idle_s
+        )
+        self.pool = self._worker.pool
+
+    async def ask(
+        self, jpeg: bytes, questions: Sequence[str], *, is_urgent: bool = False
+    ) -> Sequence[float]:
+        """The probability of "yes" for each question. Cancelling it leaves the worker running.
+
+        Raises:
+            AnalysisError: the model does not work, or too many pictures wait.
+        """
+        tasks = [VisionTask(jpeg=jpeg, question=each) for each in questions]
+        return list(map(float, await self._worker.do(tasks, is_urgent=is_urgent)))
+
+    async def caption(self, jpegs: Sequence[bytes], question: str) -> str:
+        """One sentence about the first picture; otherwise like `ask`."""
+        [text] = await self._worker.do([CaptionTask(jpeg=jpegs[0], question=question)])
+        return str(text)
+
+    def keep_loaded(self) -> None:
+        """Begin to load the model if it is installed, and postpone the worker's end."""
+        if self.name():
+            self._worker.wake()
+
+    def serving(self) -> AbstractAsyncContextManager[None]:
+        """Answer until the context ends, then stop the worker."""
+        return self._worker.serving()

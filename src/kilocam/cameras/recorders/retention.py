@@ -1,0 +1,259 @@
+"""Retention in a recorder: follows the rules, reports the disks, and runs the process `retention`.
+
+Nothing here holds up recording. While the rules are not known, no footage is deleted by age.
+"""
+
+import asyncio
+import json
+import logging
+import math
+import os
+import sys
+import time
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+
+from kilocam.cameras.exchange.assignment_file import AssignedCamera
+from kilocam.cameras.ingest import CameraStatus
+from kilocam.core import CameraKey, KilocamError, RetryDelay, now_us
+from kilocam.core.background import in_background, start_in_thread
+from kilocam.core.child_process import start_process
+from kilocam.core.failures import TASK_FAILING, LastingFailure
+from kilocam.core.metrics import ReadLabelled
+from kilocam.core.status_file import StatusFile
+from kilocam.events.retention.report_builder import (
+    StorageReporter,
+    ThinningStatus,
+    read_thinning_status,
+)
+from kilocam.events.retention.rule_file import MachineRules, RetentionRuleFile
+from kilocam.events.retention.storage_reports import StorageReport
+from kilocam.recording.log import LogWriter, StorageUsage
+from kilocam.recording.log.disk_identity import hidden_footage_problem
+from kilocam.recording.log.erase.checked_files import CheckedFiles
+from kilocam.recording.types.sub_streams import camera_of, is_sub_stream
+from kilocam.run.installation.installation import Installation
+from kilocam.run.supervisor.role_process import RoleProcess
+
+_FOLLOW_EVERY_S = 1.0
+_FAILURE_VALID_S = 15.0
+"""The process `retention` repeats its failures more often."""
+_REPORT_EVERY_S = 5.0
+_WARN_EVERY_S = 6 * 3600.0
+_log = logging.getLogger(__name__)
+
+
+class RecorderRetention:
+    """The retention of the recorder `name`; `statuses` gives the streams that it receives."""
+
+    def __init__(
+        self,
+        installation: Installation,
+        name: str,
+        writer: LogWriter,
+        statuses: Callable[[], Sequence[CameraStatus]],
+    ) -> None:
+        self._installation = installation
+        self._name = name
+        self._writer = writer
+        self._statuses = statuses
+        self._first_seen: dict[CameraKey, tuple[float, int]] = {}
+        """When each camera was first seen, and its bytes until then."""
+        self._rules = RetentionRuleFile(installation.data, installation.settings)
+        self._following = asyncio.Lock()
+        self._assigned: Mapping[CameraKey, int] | None = None
+        self._recorded_sub_streams: set[CameraKey] = set()
+        """Cameras whose sub stream stays as long as their main stream."""
+        self._followed: MachineRules | None = None
+        machine = installation.machine_name if installation.is_shared else ""
+        self._reporter = StorageReporter(installation.settings.storage, machine, name)
+        self._file = StorageReport.file(installation.data.run, name)
+        self._reported_for: tuple[StorageUsage | None, MachineRules | None] = None, None
+        self._report: StorageReport | None = None
+        self._thinning = ThinningStatus()
+        self._checked = CheckedFiles(installation.data.run, installation.footage)
+        self._warned_s = self._reported_s = -math.inf
+
+    def set_sub_streams(self, cameras: Sequence[AssignedCamera]) -> None:
+        """Take which sub streams are recorded, and which are only analysed."""
+        two = [camera for camera in cameras if camera.has_two_streams]
+        self._recorded_sub_streams = {each.key for each in two if each.options.record == "both"}
+        for camera in two:
+            is_recorded = camera.key in self._recorded_sub_streams
+            self._writer.set_sub_stream(camera.key, is_recorded=is_recorded)
+
+    async def set_assigned(self, keeps: Mapping[CameraKey, int]) -> None:
+        """Take the `keep` of the assigned cameras; call it before they are recorded."""
+        self._assigned = keeps
+        with suppress(KilocamError, OSError):  # `run` reports it
+            await self._follow_rules()
+        if self._followed is None:
+            for key, keep_us in keeps.items():
+                self._writer.set_keep(key, keep_us)  # for the names of new files only
+
+    def show_metrics(self, child: RoleProcess) -> None:
+        """Register the metrics; only the recorder that deletes has values."""
+
+        def of_report(read: Callable[[StorageReport], float | None]) -> ReadLabelled:
+            def samples() -> list[tuple[tuple[()], float]]:
+                value = read(self._report) if self._report else None
+                return [] if value is None else [((), value)]
+
+            return samples
+
+        metrics = child.metrics("retention")
+        metrics.watch_gauges(
+            "short",
+            "1 if footage goes, or will go, earlier than its rule says.",
+            (),
+            of_report(lambda report: bool(report.warning)),
+        )
+        metrics.watch_gauges(
+            "fits_seconds",
+            "Age that footage can reach on the disks of the machine.",
+            (),
+            of_report(lambda report: report.fits_us and report.fits_us / 1e6),
+        )
+        metrics.watch_gauges(
+            "promised_seconds",
+            "Longest retention of the recorded cameras.",
+            (),
+            of_report(lambda report: report.promised_us / 1e6),
+        )
+        metrics.watch_gauges(
+            "used_bytes", "Footage on the disks.", (), of_report(lambda report: report.used_bytes)
+        )
+        metrics.watch_gauges(
+            "capacity_bytes",
+            "Space that footage may take on the disks.",
+            (),
+            of_report(lambda report: report.capacity_bytes),
+        )
+        metrics.watch_gauges(
+            "waiting_files",
+            "Files that are not thinned because their events are not known.",
+            (),
+            of_report(lambda _: self._thinning.waiting_files),
+        )
+        metrics.watch_counter(
+            "deleted_early_bytes",
+            "Footage that was deleted for space before its time.",
+            lambda: usage.early.bytes if (usage := self._writer.retention.usage) else 0,
+        )
+
+    async def run(self) -> None:
+        """Work until cancelled."""
+        steps = [
+            ("reading retention rules", self._follow_rules, _FOLLOW_EVERY_S),
+            ("sealing files for an erasure", self._follow_erasures, _FOLLOW_EVERY_S),
+            ("reporting disk space", self._write_report, _FOLLOW_EVERY_S),
+        ]
+        if self._name == self._installation.recorder_names[0]:
+            steps.append(("thinning footage", self._run_process, _FOLLOW_EVERY_S))
+            steps.append(("looking for hidden footage", self._report_hidden, _REPORT_EVERY_S))
+        async with asyncio.TaskGroup() as group:
+            for name, step, every_s in steps:
+                retry = RetryDelay(_log, name, first_s=1, longest_s=60)
+                group.create_task(retry.repeat(step, every_s=every_s))
+
+    async def _report_hidden(self) -> None:
+        # Not a thread of the loop: a disk that hangs would keep the process from ending.
+        find = partial(hidden_footage_problem, self._installation.footage)
+        problem = await asyncio.shield(asyncio.wrap_future(start_in_thread(find, "log-path")))
+        LastingFailure("footage_hidden", "disks").update(problem)
+
+    async def _follow_erasures(self) -> None:
+        """Only sealed files can be rewritten, so the process `retention` may ask for a seal."""
+        request = self._installation.data.seal_request(self._name)
+        if await asyncio.to_thread(request.exists):
+            accepted = self._writer.status().accepted
+            self._writer.seal_soon()
+            while self._writer.durable() < accepted:  # noqa: ASYNC110 - the writer has no event
+                await asyncio.sleep(_FOLLOW_EVERY_S / 10)
+            await asyncio.to_thread(request.unlink, missing_ok=True)
+
+    async def _follow_rules(self) -> None:
+        async with self._following:
+            if self._assigned is None:
+                return
+            rules = await asyncio.to_thread(self._rules.rules, self._assigned)
+            if rules is not None and rules is not self._followed:
+                self._followed, self._reported_s = rules, -math.inf
+                self._writer.set_keeps({k: e.longest_us for k, e in rules.policy.cameras.items()})
+                self._writer.retention.max_size = rules.max_size
+
+    async def _write_report(self) -> None:
+        if time.monotonic() - self._reported_s < _REPORT_EVERY_S:
+            return
+        self._reported_s = time.monotonic()
+        usage, rules = self._writer.retention.usage, self._followed
+        if usage is None or rules is None:
+            if self._report is not None:
+                self._report = None
+                await asyncio.to_thread(self._file.unlink, missing_ok=True)
+            return
+        is_measured = usage.bytes_per_s and self._report and self._report.fits_us is not None
+        if is_measured and (usage, rules) == self._reported_for:
+            return
+        self._reported_for = usage, rules
+        self._thinning = (
+            await asyncio.to_thread(read_thinning_status, self._installation.data)
+            if rules.policy.thins
+            else ThinningStatus()
+        )
+        report = self._reporter.report(usage, rules, self._bitrates(), self._thinning, now_us())
+        self._report = report
+        if report.warning and time.monotonic() - self._warned_s > _WARN_EVERY_S:
+            self._warned_s = time.monotonic()
+            _log.warning("retention: %s", report.warning)
+        await asyncio.to_thread(StatusFile(self._file).write, report.model_dump_json())
+
+    def _bitrates(self) -> dict[CameraKey, int]:
+        """The mean of each camera since it came here, as days and nights differ."""
+        now_s, before, bitrates = time.monotonic(), self._first_seen, {}
+        self._first_seen = {}
+        for status in self._statuses():
+            key = CameraKey(status.tenant, status.camera)
+            if is_sub_stream(key) and camera_of(key) not in self._recorded_sub_streams:
+                continue  # it needs the space of an hour, whatever the rules are
+            first_s, first_bytes = before.get(key, (now_s, status.bytes))
+            if status.bytes < first_bytes:
+                first_s, first_bytes = now_s, status.bytes
+            self._first_seen[key] = first_s, first_bytes
+            bitrates[key] = round(8 * (status.bytes - first_bytes) / max(1.0, now_s - first_s))
+        return bitrates
+
+    def _needs_process(self) -> bool:
+        """Blocks."""
+        if self._installation.is_shared or (self._followed and self._followed.policy.thins):
+            return True
+        return self._checked.has_work(self._installation.erasures.current().erasures, now_us())
+
+    async def _run_process(self) -> None:
+        """Run the process `retention` as long as it is needed."""
+        if not await asyncio.to_thread(self._needs_process):
+            return
+        process = await start_process([sys.executable, "-P", "-m", "kilocam.run.roles.retention"])
+        try:
+            start = {"parent": os.getpid(), "config": self._installation.to_json()}
+            process.stdin.write(json.dumps(start).encode() + b"\n")
+            async with in_background(_report_failures(process.stdout)):
+                while await asyncio.to_thread(self._needs_process):
+                    if process.returncode is not None:
+                        raise KilocamError(f"its process ended with status {process.returncode}")
+                    await asyncio.sleep(_FOLLOW_EVERY_S)
+        finally:
+            process.kill()
+            with suppress(TimeoutError):  # a disk that hangs must not hold up the recorder
+                async with asyncio.timeout(_FOLLOW_EVERY_S):
+                    await process.wait()
+
+
+async def _report_failures(lines: asyncio.StreamReader) -> None:
+    """Report the lasting failures that the process `retention` prints."""
+    async for line in lines:
+        with suppress(ValueError):  # half a line, if it was killed
+            for task, detail in json.loads(line).items():
+                failure = LastingFailure(TASK_FAILING, "disks", task, after_s=0)
+                failure.report(detail, valid_s=_FAILURE_VALID_S)
