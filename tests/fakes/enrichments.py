@@ -9,6 +9,7 @@ from kilocam.analysis import PieceSource
 from kilocam.analysis.analyst.corrections import CorrectionCache
 from kilocam.analysis.analyst.enrichment_switches import EnrichmentSwitches
 from kilocam.analysis.analyst.enrichments import EnrichmentParts, enrichment_runner
+from kilocam.analysis.analyst.live_results import LiveResultStorage
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.enrichments.declaration import Enrichment, EnrichmentService
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
@@ -17,7 +18,6 @@ from kilocam.core.database import TenantDatabase
 from kilocam.core.settings import Settings
 from kilocam.events import DisabledClassLog
 from kilocam.fleet import Keyring
-from kilocam.run.roles.analyst.main import LiveResultStorage
 
 
 def runner_of(service: EnrichmentService, share: float = 1.0, **declared: Any) -> EnrichmentRunner:

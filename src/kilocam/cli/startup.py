@@ -322,10 +322,7 @@ def check_cameras(settings: Settings) -> None:
 
 _MODULES = {
     "streams": "outputs",
-    **{
-        role: f"{role}.main"
-        for role in ("analyst", "api", "control", "machine", "onvif", "recorder", "restream")
-    },
+    **{role: f"{role}.main" for role in ("analyst", "api", "control", "onvif", "recorder")},
 }
 """The entry module of a role in `kilocam.run.roles`, unless it has the name of the role."""
 

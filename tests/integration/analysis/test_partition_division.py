@@ -28,13 +28,14 @@ from kilocam.analysis.detection.pipeline import (
     DetectionState,
     WindowFindings,
 )
+from kilocam.cameras.recorders.window_publisher import gop_subject, gops_message_id
 from kilocam.core import CameraKey, GopRef, GopRefs, SystemClock, now_us
 from kilocam.core.bus import Bus, StreamPosition
 from kilocam.core.database import TenantDatabase
 from kilocam.core.ids import subpartitions_of
 from kilocam.events import WindowWriter
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.run.installation.message_schemas import SCHEMAS, gop_subject, gops_message_id
+from kilocam.run.installation.message_schemas import SCHEMAS
 
 pytestmark = pytest.mark.asyncio
 CAMERAS = [

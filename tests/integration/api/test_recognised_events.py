@@ -10,6 +10,7 @@ from pyarrow import parquet
 from testlib.clock import FakeClock
 from testlib.sample_windows import make_contribution, window_at
 from tests.fakes.known_people import know_people, pass_by
+from tests.fakes.tenant_home import home_of
 from tests.fakes.whole_api import GATE, ok
 from tests.integration.api.test_incidents import get
 
@@ -17,7 +18,6 @@ from kilocam.alerts.outputs.cursors import make_dead_letter
 from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge
 from kilocam.alerts.outputs.parquet import ParquetOutput
 from kilocam.alerts.outputs.sources import EventChangeSource
-from kilocam.alerts.sending.tenant_home import TenantHome
 from kilocam.core import format_time, now_us
 from kilocam.core.settings import StreamSettings
 from kilocam.events import EnrichmentStore, EventFilter
@@ -120,7 +120,7 @@ async def test_home_assistant_gets_sensors_for_all_four(api):
     boxes, states = StateBoxStore(api.stores.database), ("open", "closed")
     box = await boxes.add(GATE, "Garden gate", (0, 0, 1, 1), [BoxState(name=e) for e in states])
     stream = StreamSettings(name="home", kind="mqtt", url="mqtt://broker")
-    home = TenantHome(api.installation, api.stores.database, api.stores.audit_log, stream)
+    home = home_of(api, stream)
     bridge = HomeBridge(stream, home, clock := FakeClock(T0 + 20 * S), "status")
 
     async def update(items):

@@ -7,6 +7,7 @@ import ssl
 from collections import defaultdict
 from contextlib import AsyncExitStack
 from dataclasses import replace
+from functools import partial
 
 import pytest
 import pytest_asyncio
@@ -15,7 +16,9 @@ from testlib.restream_clients import PlainClient, plain_client
 from tests.fakes.pieces import GATE, YARD, piece, session, track
 from tests.fakes.shard_outage import refusing_connections
 
+from kilocam.api.app import PROBLEMS
 from kilocam.api.https.listener import HttpsListener
+from kilocam.api.problems import ProblemTranslator
 from kilocam.cameras.restream import connection, service, streams
 from kilocam.cameras.restream.access import MAX_GUESSES, RestreamAccess
 from kilocam.cameras.restream.ports import RestreamPort, RestreamUdpPorts
@@ -30,6 +33,7 @@ from kilocam.media.rtsp import RtpPacket, build_rtp, parse_rtp
 from kilocam.recording.footage_server import FootageServerError
 from kilocam.recording.log import Archive, LogOptions, LogWriter
 from kilocam.recording.types.sub_streams import sub_stream_key
+from kilocam.run.roles.restream import load_tls_context
 
 pytestmark = pytest.mark.asyncio
 SOUND = replace(track("pcma", "audio"), index=1, payload_type=8, rtp_channel=2, rtcp_channel=3)
@@ -77,7 +81,9 @@ class Restream:
         self.queues, self.followed = defaultdict(asyncio.Queue), []
         own_fleet = Fleet(database, keyring)  # as in another process
         access = RestreamAccess(own_fleet, self.audit_log, self._statuses, self.masks_file)
-        self.service = service.RestreamService(access, streams.SharedStreams(self._follow), 4)
+        self.service = service.RestreamService(
+            access, streams.SharedStreams(self._follow), 4, ProblemTranslator(PROBLEMS).problem
+        )
         stack.push_async_callback(self.service.close)
 
     async def _statuses(self):
@@ -95,7 +101,8 @@ class Restream:
             self.queues[key].task_done()
 
     async def listen(self, number=0, https=None):
-        self.port = RestreamPort(f"127.0.0.1:{number or free_port()}", self.service.serve, https)
+        tls = https and partial(load_tls_context, https)
+        self.port = RestreamPort(f"127.0.0.1:{number or free_port()}", self.service.serve, tls)
         self.stack.push_async_callback(self.port.close)
         await self.port.refresh()
 

@@ -18,6 +18,7 @@ from tests.integration.cli.test_own_database_backup import Site, new_site
 from tests.integration.cli.test_shard_backup import CAMERA, problems, sharded_site, started
 from tests.integration.fleet.test_tenant_moves import move_during_own_operation
 
+from kilocam.alerts.sending.runner import OutputRunner
 from kilocam.core import CameraKey, SystemClock, now_us, parse_time
 from kilocam.core.background import in_background
 from kilocam.core.data_dir import DataDir
@@ -40,7 +41,7 @@ from kilocam.fleet import FleetControl
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.run.installation.installation import MIGRATION_PACKAGES
 from kilocam.run.installation.installation import Installation as Machine
-from kilocam.run.roles.outputs import OutputRunner
+from kilocam.run.roles.outputs import output_machine
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.full]
 LOGIN = "create role operator login createrole password 'secret'"
@@ -124,7 +125,7 @@ async def test_outage_keeps_masks_and_outputs_and_erasure_leaves_no_copy(
             return [await it.value("home", f"select count(*) from {each}") for each in tables]
 
         await copies_at_home()
-        runner = OutputRunner(machine, it.database, SystemClock())
+        runner = OutputRunner(output_machine(machine), it.database, SystemClock())
         async with in_background(runner.run(control, 0.05)):
             await until(lambda: len(runner.outputs) == 2)
             async with refusing_connections(far), open_api(machine, home.database()) as restarted:

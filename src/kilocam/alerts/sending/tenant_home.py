@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
@@ -18,6 +18,7 @@ from kilocam.alerts.outputs.home_assistant.interfaces import (
     HomeStateBox,
 )
 from kilocam.alerts.outputs.home_assistant.sensor_states import is_shown
+from kilocam.alerts.outputs.home_assistant.site_states import ReportedStates
 from kilocam.core import CameraKey, now_us
 from kilocam.core.database import TenantDatabase
 from kilocam.core.languages import use_language
@@ -34,8 +35,7 @@ from kilocam.events.types import AttributeFilter
 from kilocam.fleet import AuditEntry, AuditLog, Fleet
 from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.fleet.people.directory import PeopleDirectory
-from kilocam.run.installation.installation import Installation
-from kilocam.sites.state_reports import ReportedStates
+from kilocam.recording.log import Archive
 
 if TYPE_CHECKING:
     from kilocam.recording.playback.footage_cache import FootageCache
@@ -48,17 +48,20 @@ class TenantHome:
 
     def __init__(
         self,
-        installation: Installation,
         database: TenantDatabase,
+        fleet: Fleet,
         audit_log: AuditLog,
         stream: StreamSettings,
+        *,
+        language: str,
+        open_archive: Callable[[], Archive],
     ) -> None:
-        self._installation = installation
+        self._language, self._open_archive = language, open_archive
         self._database = database
         self._audit_log = audit_log
         self._stream = stream
         self._tenant = stream.tenant
-        self._fleet = Fleet(database, installation.keyring)
+        self._fleet = fleet
         self._events = EventQueries(database)
         self._sites = SiteDirectory(database)
         self._faults = CameraFaultStore(database)
@@ -69,7 +72,7 @@ class TenantHome:
         tenant, documents, cameras = self._tenant, self._fleet.documents, await self._load_cameras()
         presence = await documents.get_or(tenant, Presence())
         published = await documents.get_or(tenant, PublishedProblems())
-        with use_language(self._installation.settings.site.language):
+        with use_language(self._language):
             has_problems, problems = published.describe(now_us())
         return HomeState(
             cameras=cameras,
@@ -204,10 +207,9 @@ class TenantHome:
         from kilocam.analysis import RedactionDetector, models_directory
         from kilocam.recording.playback.browser_transcoding import TranscoderPool
         from kilocam.recording.playback.footage_cache import FootageCache
-        from kilocam.run.installation.archives import open_archive
 
         transcoders = TranscoderPool(find=RedactionDetector(models_directory()).find)
-        return FootageCache(open_archive(self._installation), transcoders)
+        return FootageCache(self._open_archive(), transcoders)
 
 
 async def _only_shown(events: Sequence[Event]) -> Sequence[Event]:

@@ -7,7 +7,7 @@ not start, SSDLite takes its place; both changes need no restart.
 
 import asyncio
 import logging
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -51,10 +51,8 @@ from kilocam.analysis.workers.worker_pool import WorkerPool
 from kilocam.core import Clock
 from kilocam.core.bus import Bus, BusError
 from kilocam.core.failures import task_failure
-from kilocam.core.metrics import counts_by_label
 from kilocam.core.settings import AnalysisSettings
 from kilocam.core.types.accelerators import with_accelerator
-from kilocam.run.supervisor.role_process import RoleProcess
 
 _DetectingPool = AnalysisPool | WorkerPool[ImportTask, ImportOutcome]
 _log = logging.getLogger(__name__)
@@ -106,7 +104,7 @@ class DetectorSelection:
         self._switched = asyncio.Event()
         self._footage: PieceSource | None = None
         self._active: ModelManifest | None = None
-        self._canary: CanaryService | None = None
+        self.canary: CanaryService | None = None
         self._canary_pool: ComparisonPool | None = None
 
     async def start(self, options: PoolOptions) -> AnalysisPool:
@@ -153,7 +151,7 @@ class DetectorSelection:
 
     def follow(self, footage: PieceSource) -> None:
         """Begin the canary's trial on this footage, if there is an undecided one."""
-        self._footage, self._canary, self._canary_pool = footage, None, None
+        self._footage, self.canary, self._canary_pool = footage, None, None
         undecided = self._trial is not None and self._trial.verdict is CanaryVerdict.UNDECIDED
         if not undecided or not (self._current and self._candidate and self._trials):
             return
@@ -162,7 +160,7 @@ class DetectorSelection:
         self._canary_pool = ComparisonPool(
             with_accelerator(command, self._settings.accelerator), _COMPARISON_OPTIONS
         )
-        self._canary = CanaryService(
+        self.canary = CanaryService(
             footage=footage,
             workers=self._canary_pool,
             trials=self._trials,
@@ -174,17 +172,17 @@ class DetectorSelection:
     @property
     def is_comparing(self) -> bool:
         """Whether `follow` has begun a trial."""
-        return self._canary is not None
+        return self.canary is not None
 
     def looked(self, summary: AnalysisSummary) -> None:
         """Pass an analysed window to the canary."""
-        if self._canary is not None:
-            self._canary.looked(summary)
+        if self.canary is not None:
+            self.canary.looked(summary)
 
     def dropped(self, partition: int) -> None:
         """Tell the canary that the lease of a partition has ended."""
-        if self._canary is not None:
-            self._canary.dropped(partition)
+        if self.canary is not None:
+            self.canary.dropped(partition)
 
     def add_pool(self, pool: _DetectingPool, command: Callable[[str], tuple[str, ...]]) -> None:
         """Make a further pool run the detector in use, now and after each change."""
@@ -214,7 +212,7 @@ class DetectorSelection:
                     self.follow(self._footage)
 
     async def _run_canary(self) -> None:
-        if (canary := self._canary) is not None and (pool := self._canary_pool) is not None:
+        if (canary := self.canary) is not None and (pool := self._canary_pool) is not None:
             try:
                 await canary.run()
             finally:
@@ -276,55 +274,13 @@ class DetectorSelection:
     @property
     def problem(self) -> str:
         """Why the default detector or the canary does not run; analysis works all the same."""
-        canary = self._problem or (self._canary.problem if self._canary is not None else "")
+        canary = self._problem or (self.canary.problem if self.canary is not None else "")
         return "; ".join(filter(None, [self.fallback, canary]))
 
     @property
     def fallback(self) -> str:
         """The notice that SSDLite runs in place of the default detector; empty if it does not."""
         return fallback_notice(self._fallback) if self._fallback and not self._promoted else ""
-
-    def show_metrics(self, child: RoleProcess) -> None:
-        """Publish the counters of the canary and its trial."""
-        metrics = child.metrics("analyse")
-
-        def requests() -> Iterable[tuple[tuple[str], float]]:
-            counts = self._canary.counts if self._canary is not None else {}
-            return counts_by_label(counts)
-
-        def tally() -> Iterable[tuple[tuple[str, str], float]]:
-            trial = self._trial_now()
-            if trial is None:
-                return
-            yield ("", "looks"), trial.tally.looks
-            yield ("", "failed"), trial.tally.failed
-            yield ("", "cost_us"), trial.tally.cost_us
-            yield ("", "candidate_cost_us"), trial.tally.candidate_cost_us
-            for kind, count in trial.tally.kinds.items():
-                yield (kind, "known"), count.known
-                yield (kind, "missed"), count.missed
-                yield (kind, "found"), count.found
-                yield (kind, "extra"), count.extra
-
-        def verdict() -> Iterable[tuple[tuple[str, str], float]]:
-            trial = self._trial_now()
-            return [((trial.candidate, str(trial.verdict)), 1)] if trial is not None else []
-
-        metrics.watch_counters(
-            "canary", "Pictures to compare with the canary, by result.", ("what",), requests
-        )
-        metrics.watch_gauges(
-            "trial",
-            "Counts of the canary's trial, of all analysis processes.",
-            ("kind", "what"),
-            tally,
-        )
-        metrics.watch_gauges(
-            "trial_verdict",
-            "1 for the present verdict on the canary.",
-            ("candidate", "verdict"),
-            verdict,
-        )
 
     async def _load_canary(self, current: ModelManifest) -> None:
         """Load the canary's model and the state of its trial."""
@@ -379,8 +335,10 @@ class DetectorSelection:
         if self._promoted is not None:
             self._use(self._promoted)
 
-    def _trial_now(self) -> CanaryTrial | None:
-        return (self._canary and self._canary.trial) or self._trial
+    @property
+    def trial(self) -> CanaryTrial | None:
+        """The newest state of the canary's trial."""
+        return (self.canary and self.canary.trial) or self._trial
 
     async def _write_status_regularly(self, likeness_problem: Callable[[], str]) -> None:
         while True:
@@ -398,7 +356,7 @@ class DetectorSelection:
             configured=self._current,
             looking=self._active,
             candidate=self._candidate,
-            trial=self._trial_now(),
+            trial=self.trial,
             likeness=likeness,
             problem="; ".join(
                 filter(None, [problem, *(e for e in unreadable if e not in problem)])

@@ -8,14 +8,9 @@ from dataclasses import asdict
 from pathlib import Path
 
 from kilocam.analysis.sub_stream_finder import NoSubStream, SubStreamFinder
-from kilocam.api.endpoints.camera_setup.camera_setup import (
-    FoundStreamsOut,
-    ProbeOut,
-    SubStreamOut,
-    TrackOut,
-)
 from kilocam.cameras.ingest import CertificatePins, ConnectFailed, advise_on_track
 from kilocam.cameras.ingest.probe import CameraSample
+from kilocam.cameras.setup.probe_results import FoundStreamsOut, ProbeOut, SubStreamOut, TrackOut
 from kilocam.cameras.setup.stream_finder import (
     LoginRefused,
     StreamFinder,

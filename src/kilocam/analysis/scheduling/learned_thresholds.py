@@ -6,13 +6,15 @@ Without them a new process would take the first windows of a busy camera for its
 import json
 import logging
 import math
-from collections.abc import Mapping
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
 from kilocam.analysis.scheduling.types import ActivityBaseline
 from kilocam.core import CameraKey
 from kilocam.core.files import write_atomic
+from kilocam.core.ids import subpartitions_of
+from kilocam.recording.types.sub_streams import camera_of
 
 _log = logging.getLogger(__name__)
 MAX_CAMERAS = 20_000
@@ -60,3 +62,24 @@ def save_thresholds(file: Path, learnt: Mapping[CameraKey, ActivityBaseline]) ->
 
 def _rounded(levels: tuple[float, ...]) -> list[float]:
     return [round(level, 3) for level in levels]
+
+
+def load_machine_thresholds(files: Iterable[Path]) -> dict[CameraKey, ActivityBaseline]:
+    """The baselines of all analysts of this machine, because cameras change between them."""
+    saved: list[tuple[int, Path]] = []
+    for file in files:
+        with suppress(OSError):
+            saved.append((file.stat().st_mtime_ns, file))
+    return {key: each for _, file in sorted(saved) for key, each in load_thresholds(file).items()}
+
+
+def own_thresholds(
+    learnt: Mapping[CameraKey, ActivityBaseline], partitions: Collection[int]
+) -> dict[CameraKey, ActivityBaseline]:
+    """The baselines of the cameras in some partitions or subpartitions, with their sub streams."""
+
+    def is_own(camera: CameraKey) -> bool:
+        possible = camera.partition, *subpartitions_of(camera.partition)
+        return any(each in partitions and camera.is_in(each) for each in possible)
+
+    return {key: each for key, each in learnt.items() if is_own(camera_of(key))}

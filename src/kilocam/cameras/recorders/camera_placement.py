@@ -1,4 +1,4 @@
-"""The part of the role `control` that places cameras on several machines.
+"""Places cameras on several machines, in the process `control`.
 
 Of several control processes, the one with the lease acts. It copies the cameras from the database
 to the queue, and makes plans from that copy. So cameras also move while the database is down.
@@ -14,7 +14,6 @@ from contextlib import suppress
 from kilocam.cameras.exchange.assignment_file import AssignedCamera, camera_item
 from kilocam.core import CameraKey, RetryDelay
 from kilocam.core.bus import Bus, BusError
-from kilocam.core.database import has_other_keys
 from kilocam.core.errors import skip_partial_outage
 from kilocam.fleet import AddressCipher, CameraDetails, Fleet
 from kilocam.fleet.machines import (
@@ -30,8 +29,6 @@ from kilocam.fleet.machines import (
     make_plan,
 )
 from kilocam.fleet.machines.declared_cameras import DeclaredCameras, merge_declarations
-from kilocam.run.installation.installation import Installation
-from kilocam.run.supervisor.role_process import RoleProcess
 
 _PLAN_EVERY_S = 0.1
 _FIRST_PLAN_S = 3.0
@@ -46,16 +43,14 @@ _log = logging.getLogger(__name__)
 
 
 class CameraPlacement:
-    """Create it before the bus is entered."""
+    """Create it before the bus is entered; `key_ids` tells the machine's key file from others."""
 
-    def __init__(self, child: RoleProcess, installation: Installation, bus: Bus) -> None:
-        self._child = child
-        self._installation = installation
-        self._cipher = AddressCipher(installation.keyring)
+    def __init__(self, bus: Bus, machine: str, key_ids: str, cipher: AddressCipher) -> None:
+        self._machine = machine
+        self._key_ids = key_ids
+        self._cipher = cipher
         self._registry = MachineRegistry(bus)
-        self._lease = bus.leases(
-            "control", holder=installation.machine_name, ttl_s=LEASE_S, partitions=1
-        )
+        self._lease = bus.leases("control", holder=machine, ttl_s=LEASE_S, partitions=1)
         self._admitted = asyncio.Event()
         self._planned_for = -1
         self._no_plan_since_s: float | None = None
@@ -83,21 +78,18 @@ class CameraPlacement:
             async with self._lease:
                 await placing.repeat(self._place, every_s=_PLAN_EVERY_S)
 
-    async def check_keys(self) -> None:
-        """Wait while this machine has a wrong key file, with which it would lock all others out.
+    async def wait_admitted(self, report: Callable[[str], None]) -> None:
+        """Wait while others have another key file, as this one would lock them out.
 
         A new key file counts once no machine with the old one runs.
         """
-        installation = self._installation
-        if not await has_other_keys(installation.database_url, installation.database_secrets):
-            return
         while not self._admitted.is_set():
             waiting = "the database has another key file; waiting for the queue to ask the others"
-            self._child.report(self._key_problem() or waiting, ready=False)
+            report(self._key_problem() or waiting)
             await asyncio.sleep(0.5)
 
     def _key_problem(self) -> str:
-        holders = self._registry.view.holders_of_other_keys(self._installation.key_ids)
+        holders = self._registry.view.holders_of_other_keys(self._key_ids)
         if not holders:
             return ""
         return f"machine {holders[0]} has another key file: copy keys.json from it, and restart"
@@ -113,7 +105,7 @@ class CameraPlacement:
             return
         with suppress(BusError):  # also if the plan is not the newest; the next round has that one
             if (changes := view.changes) != self._planned_for:
-                before, plan = view.plan, make_plan(view, self._installation.key_ids)
+                before, plan = view.plan, make_plan(view, self._key_ids)
                 if plan != before:
                     await self._registry.replace(PLAN_NAME, plan, view.plan_revision)
                     _log_moves(before, plan)
@@ -138,7 +130,7 @@ class CameraPlacement:
     ) -> None:
         """Pass the cameras of all settings files to `store`, after a change or `again`."""
         view = self._registry.view
-        if not (self.is_acting and self._installation.machine_name in view.declarations):
+        if not (self.is_acting and self._machine in view.declarations):
             self._applied, self._published = None, {}
             return
         declarations = {name: d for name, d in view.declarations.items() if d.cameras or d.dropped}

@@ -4,20 +4,22 @@ A file works without queue and database. `camera_status_reader.py` reads it; the
 that a recorder does not import the API.
 """
 
+import asyncio
 import json
+import logging
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from types import MappingProxyType
 
 from kilocam.cameras.ingest import CameraStatus
-from kilocam.cameras.recorders.recorded_cameras import SubStreamStatus
-from kilocam.core import CameraKey
+from kilocam.cameras.recorders.recorded_cameras import RecordedCameras, SubStreamStatus
+from kilocam.core import CameraKey, SystemClock
+from kilocam.core.failures import task_failure
 from kilocam.core.status_file import StatusFile
 
-WRITE_EVERY_S = 2.0
-
-
+_WRITE_EVERY_S = 2.0
+_log = logging.getLogger(__name__)
 _LASTING = (
     "tenant", "camera", "state", "since_us", "reason", "transport", "pipeline", "graph",
     "clock_offset_s", "cause", "sub_state", "sub_problem",
@@ -54,6 +56,21 @@ class CameraStatusWriter:
         self._has_disk_error = has_disk_error
         self._before: dict[tuple[str, str], _Line] = {}
         self._before_us = 0
+
+    async def run(self, cameras: RecordedCameras) -> None:
+        """Write regularly, until cancelled."""
+        clock, problem = SystemClock(), ""
+        while True:
+            await asyncio.sleep(_WRITE_EVERY_S)
+            try:
+                await asyncio.to_thread(
+                    self.write, cameras.status(), clock.monotonic_us(), cameras.sub_streams()
+                )
+                problem = ""
+            except OSError as error:
+                if problem != (problem := str(error)):
+                    _log.warning("camera states cannot be written: %s", error)
+            task_failure("writing the states of cameras", "disks").update(problem)
 
     def write(
         self,

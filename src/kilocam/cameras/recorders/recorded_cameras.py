@@ -23,17 +23,17 @@ class RecordedCameras:
 
     Args:
         ingest: has a connection for each stream.
-        analysis_problem: gives the reason why a camera's sub stream cannot be analysed, or "".
         networks: is told where the cameras are.
+        analysis_problem: gives the reason why a camera's sub stream cannot be analysed, or "".
     """
 
     def __init__(
         self,
         ingest: ConnectionManager,
+        networks: TenantNetworks,
         analysis_problem: Callable[[CameraKey], str] = lambda _: "",
-        networks: TenantNetworks | None = None,
     ) -> None:
-        self._ingest = ingest
+        self.ingest = ingest
         self._networks = networks
         self._analysis_problem = analysis_problem
         self._sub_streams: dict[CameraKey, CameraKey] = {}
@@ -42,48 +42,37 @@ class RecordedCameras:
     def apply(self, cameras: Sequence[AssignedCamera]) -> None:
         """Replace the cameras; unchanged streams are not interrupted."""
         specs = [spec for camera in cameras if not camera.paused for spec in camera.specs]
-        if self._networks is not None:
-            share_places(self._networks, cameras)
-        self._ingest.apply(specs)
+        share_places(self._networks, cameras)
+        self.ingest.apply(specs)
         keys = (spec.key for spec in specs)
         self._sub_streams = {key: camera_of(key) for key in keys if is_sub_stream(key)}
 
     @property
     def cameras(self) -> int:
         """Number of cameras to record."""
-        return max(0, self._ingest.cameras - len(self._sub_streams))
+        return max(0, self.ingest.cameras - len(self._sub_streams))
 
     @property
     def recording(self) -> int:
         """Number of cameras whose recorded stream plays."""
         if not self._sub_streams:
-            return self._ingest.recording
-        reasons = self._ingest.reasons().items()
+            return self.ingest.recording
+        reasons = self.ingest.reasons().items()
         return sum(reason is None and key not in self._sub_streams for key, reason in reasons)
 
     @property
     def failed_sub_streams(self) -> int:
         """Number of sub streams with a `SubStreamStatus.problem`."""
-        reasons = self._ingest.reasons().items() if self._sub_streams else ()
+        reasons = self.ingest.reasons().items() if self._sub_streams else ()
         return sum(
             bool(self._problem(camera, reason))
             for key, reason in reasons
             if (camera := self._sub_streams.get(key))
         )
 
-    @property
-    def lag_us(self) -> int:
-        """Delay of the last round of reads."""
-        return self._ingest.lag_us
-
-    @property
-    def lost_packets(self) -> int:
-        """Packets that UDP has lost, of all streams."""
-        return self._ingest.lost_packets
-
     def status(self) -> list[CameraStatus]:
         """The state of each camera."""
-        statuses = self._ingest.status()
+        statuses = self.ingest.status()
         if not self._sub_streams:
             return statuses
         return [each for each in statuses if not is_sub_stream(_key(each))]
@@ -91,7 +80,7 @@ class RecordedCameras:
     def sub_streams(self) -> dict[CameraKey, SubStreamStatus]:
         """The state of the sub streams, by camera."""
         found: dict[CameraKey, SubStreamStatus] = {}
-        for status in self._ingest.status() if self._sub_streams else ():
+        for status in self.ingest.status() if self._sub_streams else ():
             if is_sub_stream(key := _key(status)):
                 camera, plays = camera_of(key), status.state is CameraState.RECORDING
                 problem = self._problem(camera, None if plays else status.reason)

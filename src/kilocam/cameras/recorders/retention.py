@@ -8,11 +8,11 @@ import json
 import logging
 import math
 import os
-import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
+from typing import NamedTuple
 
 from kilocam.cameras.exchange.assignment_file import AssignedCamera
 from kilocam.cameras.ingest import CameraStatus
@@ -20,7 +20,6 @@ from kilocam.core import CameraKey, KilocamError, RetryDelay, now_us
 from kilocam.core.background import in_background, start_in_thread
 from kilocam.core.child_process import start_process
 from kilocam.core.failures import TASK_FAILING, LastingFailure
-from kilocam.core.metrics import ReadLabelled
 from kilocam.core.status_file import StatusFile
 from kilocam.events.retention.report_builder import (
     StorageReporter,
@@ -32,9 +31,8 @@ from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.recording.log import LogWriter, StorageUsage
 from kilocam.recording.log.disk_identity import hidden_footage_problem
 from kilocam.recording.log.erase.checked_files import CheckedFiles
+from kilocam.recording.log.local_storage import LocalStorage
 from kilocam.recording.types.sub_streams import camera_of, is_sub_stream
-from kilocam.run.installation.installation import Installation
-from kilocam.run.supervisor.role_process import RoleProcess
 
 _FOLLOW_EVERY_S = 1.0
 _FAILURE_VALID_S = 15.0
@@ -44,35 +42,54 @@ _WARN_EVERY_S = 6 * 3600.0
 _log = logging.getLogger(__name__)
 
 
+class RetentionProcess(NamedTuple):
+    """The command of the process `retention`, and its settings."""
+
+    command: Sequence[str]
+    config: Callable[[], Mapping[str, object]]
+
+
 class RecorderRetention:
-    """The retention of the recorder `name`; `statuses` gives the streams that it receives."""
+    """The retention of a recorder.
+
+    Args:
+        storage: of its machine.
+        name: of the recorder.
+        writer: its log.
+        statuses: gives the streams that it receives.
+        machine: the name in reports; empty on a single machine.
+        process: only the first recorder of a machine has it.
+    """
 
     def __init__(
         self,
-        installation: Installation,
+        storage: LocalStorage,
         name: str,
         writer: LogWriter,
         statuses: Callable[[], Sequence[CameraStatus]],
+        *,
+        machine: str,
+        process: RetentionProcess | None,
     ) -> None:
-        self._installation = installation
+        self._storage = storage
         self._name = name
         self._writer = writer
         self._statuses = statuses
         self._first_seen: dict[CameraKey, tuple[float, int]] = {}
         """When each camera was first seen, and its bytes until then."""
-        self._rules = RetentionRuleFile(installation.data, installation.settings)
+        self._rules = RetentionRuleFile(storage.data, storage.settings)
         self._following = asyncio.Lock()
         self._assigned: Mapping[CameraKey, int] | None = None
         self._recorded_sub_streams: set[CameraKey] = set()
         """Cameras whose sub stream stays as long as their main stream."""
         self._followed: MachineRules | None = None
-        machine = installation.machine_name if installation.is_shared else ""
-        self._reporter = StorageReporter(installation.settings.storage, machine, name)
-        self._file = StorageReport.file(installation.data.run, name)
+        self._process = process
+        self._reporter = StorageReporter(storage.settings.storage, machine, name)
+        self._file = StorageReport.file(storage.data.run, name)
         self._reported_for: tuple[StorageUsage | None, MachineRules | None] = None, None
-        self._report: StorageReport | None = None
-        self._thinning = ThinningStatus()
-        self._checked = CheckedFiles(installation.data.run, installation.footage)
+        self.report: StorageReport | None = None
+        self.thinning = ThinningStatus()
+        self._checked = CheckedFiles(storage.data.run, storage.paths)
         self._warned_s = self._reported_s = -math.inf
 
     def set_sub_streams(self, cameras: Sequence[AssignedCamera]) -> None:
@@ -92,56 +109,6 @@ class RecorderRetention:
             for key, keep_us in keeps.items():
                 self._writer.set_keep(key, keep_us)  # for the names of new files only
 
-    def show_metrics(self, child: RoleProcess) -> None:
-        """Register the metrics; only the recorder that deletes has values."""
-
-        def of_report(read: Callable[[StorageReport], float | None]) -> ReadLabelled:
-            def samples() -> list[tuple[tuple[()], float]]:
-                value = read(self._report) if self._report else None
-                return [] if value is None else [((), value)]
-
-            return samples
-
-        metrics = child.metrics("retention")
-        metrics.watch_gauges(
-            "short",
-            "1 if footage goes, or will go, earlier than its rule says.",
-            (),
-            of_report(lambda report: bool(report.warning)),
-        )
-        metrics.watch_gauges(
-            "fits_seconds",
-            "Age that footage can reach on the disks of the machine.",
-            (),
-            of_report(lambda report: report.fits_us and report.fits_us / 1e6),
-        )
-        metrics.watch_gauges(
-            "promised_seconds",
-            "Longest retention of the recorded cameras.",
-            (),
-            of_report(lambda report: report.promised_us / 1e6),
-        )
-        metrics.watch_gauges(
-            "used_bytes", "Footage on the disks.", (), of_report(lambda report: report.used_bytes)
-        )
-        metrics.watch_gauges(
-            "capacity_bytes",
-            "Space that footage may take on the disks.",
-            (),
-            of_report(lambda report: report.capacity_bytes),
-        )
-        metrics.watch_gauges(
-            "waiting_files",
-            "Files that are not thinned because their events are not known.",
-            (),
-            of_report(lambda _: self._thinning.waiting_files),
-        )
-        metrics.watch_counter(
-            "deleted_early_bytes",
-            "Footage that was deleted for space before its time.",
-            lambda: usage.early.bytes if (usage := self._writer.retention.usage) else 0,
-        )
-
     async def run(self) -> None:
         """Work until cancelled."""
         steps = [
@@ -149,8 +116,10 @@ class RecorderRetention:
             ("sealing files for an erasure", self._follow_erasures, _FOLLOW_EVERY_S),
             ("reporting disk space", self._write_report, _FOLLOW_EVERY_S),
         ]
-        if self._name == self._installation.recorder_names[0]:
-            steps.append(("thinning footage", self._run_process, _FOLLOW_EVERY_S))
+        if self._process is not None:
+            steps.append(
+                ("thinning footage", partial(self._run_process, self._process), _FOLLOW_EVERY_S)
+            )
             steps.append(("looking for hidden footage", self._report_hidden, _REPORT_EVERY_S))
         async with asyncio.TaskGroup() as group:
             for name, step, every_s in steps:
@@ -159,13 +128,13 @@ class RecorderRetention:
 
     async def _report_hidden(self) -> None:
         # Not a thread of the loop: a disk that hangs would keep the process from ending.
-        find = partial(hidden_footage_problem, self._installation.footage)
+        find = partial(hidden_footage_problem, self._storage.paths)
         problem = await asyncio.shield(asyncio.wrap_future(start_in_thread(find, "log-path")))
         LastingFailure("footage_hidden", "disks").update(problem)
 
     async def _follow_erasures(self) -> None:
         """Only sealed files can be rewritten, so the process `retention` may ask for a seal."""
-        request = self._installation.data.seal_request(self._name)
+        request = self._storage.data.seal_request(self._name)
         if await asyncio.to_thread(request.exists):
             accepted = self._writer.status().accepted
             self._writer.seal_soon()
@@ -189,21 +158,21 @@ class RecorderRetention:
         self._reported_s = time.monotonic()
         usage, rules = self._writer.retention.usage, self._followed
         if usage is None or rules is None:
-            if self._report is not None:
-                self._report = None
+            if self.report is not None:
+                self.report = None
                 await asyncio.to_thread(self._file.unlink, missing_ok=True)
             return
-        is_measured = usage.bytes_per_s and self._report and self._report.fits_us is not None
+        is_measured = usage.bytes_per_s and self.report and self.report.fits_us is not None
         if is_measured and (usage, rules) == self._reported_for:
             return
         self._reported_for = usage, rules
-        self._thinning = (
-            await asyncio.to_thread(read_thinning_status, self._installation.data)
+        self.thinning = (
+            await asyncio.to_thread(read_thinning_status, self._storage.data)
             if rules.policy.thins
             else ThinningStatus()
         )
-        report = self._reporter.report(usage, rules, self._bitrates(), self._thinning, now_us())
-        self._report = report
+        report = self._reporter.report(usage, rules, self._bitrates(), self.thinning, now_us())
+        self.report = report
         if report.warning and time.monotonic() - self._warned_s > _WARN_EVERY_S:
             self._warned_s = time.monotonic()
             _log.warning("retention: %s", report.warning)
@@ -226,17 +195,17 @@ class RecorderRetention:
 
     def _needs_process(self) -> bool:
         """Blocks."""
-        if self._installation.is_shared or (self._followed and self._followed.policy.thins):
+        if self._storage.settings.is_shared or (self._followed and self._followed.policy.thins):
             return True
-        return self._checked.has_work(self._installation.erasures.current().erasures, now_us())
+        return self._checked.has_work(self._storage.erasures.current().erasures, now_us())
 
-    async def _run_process(self) -> None:
+    async def _run_process(self, wanted: RetentionProcess) -> None:
         """Run the process `retention` as long as it is needed."""
         if not await asyncio.to_thread(self._needs_process):
             return
-        process = await start_process([sys.executable, "-P", "-m", "kilocam.run.roles.retention"])
+        process = await start_process(wanted.command)
         try:
-            start = {"parent": os.getpid(), "config": self._installation.to_json()}
+            start = {"parent": os.getpid(), "config": wanted.config()}
             process.stdin.write(json.dumps(start).encode() + b"\n")
             async with in_background(_report_failures(process.stdout)):
                 while await asyncio.to_thread(self._needs_process):

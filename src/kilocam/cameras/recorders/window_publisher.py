@@ -11,23 +11,24 @@ import asyncio
 import itertools
 import json
 import logging
+import sys
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import lru_cache
 from pathlib import Path
 from typing import Protocol
 
 from kilocam.cameras.recorders.window_selector import SILENT_US, WindowSelector
-from kilocam.core import GopRef, GopRefs, now_us
+from kilocam.core import CameraKey, GopRef, GopRefs, now_us
 from kilocam.core.bus import Bus, BusError, BusUnavailable
 from kilocam.core.failures import task_failure
 from kilocam.core.ids import PARTITIONS
 from kilocam.core.status_file import StatusFile
+from kilocam.core.tracing import begin_window_trace, is_tracing
 from kilocam.core.units import HOUR_US
 from kilocam.recording.log import NO_KEYS, LogPosition, LogStatus, RecordCipher, replay
-from kilocam.run.installation.message_schemas import gop_subject, gops_message_id
-from kilocam.run.roles.recorder.published_windows import trace_published
 
 _log = logging.getLogger(__name__)
 
@@ -54,12 +55,13 @@ _WARN_AFTER_S = 5.0
 _SEND_S = 10.0
 _FLUSH_S = 10.0
 _RETRY_DISKS_S = 30.0
+_CACHED_SUBJECTS = 16_384
 
 _BySubject = Mapping[str, tuple[GopRef, ...]]
 
 
 class RecorderLog(Protocol):
-    """The methods of `record.LogWriter` that the publisher uses."""
+    """The methods of `LogWriter` that the publisher uses."""
 
     def status(self) -> LogStatus:
         """The position up to which footage was accepted."""
@@ -203,7 +205,7 @@ class WindowPublisher:
             await asyncio.sleep(_WRITE_POLL_S)
         if unstored := await self._publish(together):
             await self._repeat(unstored)
-        trace_published(together.values(), replayed=False)
+        _trace_published(together.values(), replayed=False)
         self._acknowledged = upto
         self.announced += len(batch)
         # Recorders that share the partitions together send as many messages as a single one.
@@ -293,7 +295,7 @@ class WindowPublisher:
             oldest_us = now_us() - MAX_WINDOW_AGE_US
             together = _by_subject(ref for ref, _ in batch if ref.start_us >= oldest_us)
             await self._send(together)
-            trace_published(together.values(), replayed=True)
+            _trace_published(together.values(), replayed=True)
             self.announced += sum(map(len, together.values()))
             self._note_unread(failed, start, upto)
             self._mark = max(self._mark, batch[-1][1])
@@ -396,3 +398,27 @@ def _by_subject(refs: Iterable[GopRef]) -> dict[str, tuple[GopRef, ...]]:
     for ref in refs:
         together.setdefault(gop_subject(ref), []).append(ref)
     return {subject: tuple(each) for subject, each in together.items()}
+
+
+def gop_subject(ref: GopRef) -> str:
+    """The subject of a window: `gops.<partition>.<tenant>`."""
+    return _camera_subject(ref.tenant, ref.camera)
+
+
+@lru_cache(_CACHED_SUBJECTS)
+def _camera_subject(tenant: str, camera: str) -> str:
+    return sys.intern(f"gops.{CameraKey(tenant, camera).partition}.{tenant}")
+
+
+def gops_message_id(refs: Sequence[GopRef]) -> str:
+    """The message id of some windows; the queue ignores a second message with the same id."""
+    first = refs[0]
+    onset = "/onset" if first.onset else ""
+    return f"{first.tenant}/{first.camera}/{first.epoch}/{first.start_us}{onset}+{len(refs)}"
+
+
+def _trace_published(messages: Iterable[Sequence[GopRef]], *, replayed: bool) -> None:
+    """Trace windows that the queue has; `replayed` ones were read from stored footage."""
+    for refs in messages if is_tracing() else ():
+        for ref in refs:
+            begin_window_trace(ref, {"kilocam.codec": ref.codec, "kilocam.replayed": replayed})

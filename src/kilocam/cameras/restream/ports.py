@@ -4,9 +4,9 @@ import asyncio
 import logging
 import os
 import ssl
+from collections.abc import Callable
 from contextlib import ExitStack
 
-from kilocam.api.https.listener import HttpsListener
 from kilocam.cameras.restream.service import RestreamService
 from kilocam.cameras.restream.udp import bind_shared, udp_ports
 from kilocam.core import ConfigError
@@ -46,21 +46,23 @@ class PortState:
 
 
 class RestreamPort(PortState):
-    """Listens at an address; with `https`, by TLS with the certificate of that port."""
+    """Listens at an address; by TLS if `load_tls` gives the context for that address."""
 
-    def __init__(self, listen: str, serve: Serve, https: HttpsListener | None = None) -> None:
-        setting, scheme = ("rtsp.tls_listen", "rtsps") if https else ("rtsp.listen", "rtsp")
+    def __init__(
+        self, listen: str, serve: Serve, load_tls: Callable[[str], ssl.SSLContext] | None = None
+    ) -> None:
+        setting, scheme = ("rtsp.tls_listen", "rtsps") if load_tls else ("rtsp.listen", "rtsp")
         super().__init__(setting, f"{scheme}://{listen}")
         self._listen = listen
-        self._https = https
+        self._load_tls = load_tls
         self._context: ssl.SSLContext | None = None
         self._server = StreamServer(serve)
 
     async def refresh(self) -> None:
         """Load the certificate again, and open the port unless it is open."""
         try:
-            if self._https is not None:
-                self._context = await asyncio.to_thread(self._load_context, self._https)
+            if self._load_tls is not None:
+                self._context = await asyncio.to_thread(self._load_context, self._load_tls)
             if not self.is_open:
                 await self._open()
         except (ConfigError, OSError, ValueError) as error:
@@ -73,15 +75,16 @@ class RestreamPort(PortState):
         self._clear_problem()
         await self._server.close()
 
-    def _load_context(self, https: HttpsListener) -> ssl.SSLContext:
-        # With different addresses, both processes would replace the self-signed one in turn.
-        context = https.prepare(https.read_choice() or self._listen).context
+    def _load_context(self, load: Callable[[str], ssl.SSLContext]) -> ssl.SSLContext:
+        context = load(self._listen)
         # The port keeps its first context. OpenSSL calls this also for clients without SNI.
         context.sni_callback = lambda tls, *_: setattr(tls, "context", self._context)
         return context
 
     async def _open(self) -> None:
-        tls = {"ssl": self._context, "ssl_handshake_timeout": _HANDSHAKE_S} if self._https else {}
+        tls = (
+            {"ssl": self._context, "ssl_handshake_timeout": _HANDSHAKE_S} if self._load_tls else {}
+        )
         host, port = split_address(self._listen)
         try:
             await self._server.listen(host, port, backlog=_BACKLOG, **tls)

@@ -2,9 +2,8 @@
 
 import asyncio
 import logging
+from collections.abc import Callable
 
-from kilocam.api.app import PROBLEMS
-from kilocam.api.problems import ProblemTranslator
 from kilocam.cameras.restream.access import RestreamAccess, StreamGrant
 from kilocam.cameras.restream.connection import RestreamConnection
 from kilocam.cameras.restream.streams import SharedStreams
@@ -28,13 +27,19 @@ class RestreamService:
         udp_ports: for RTP and RTCP; None while new clients cannot have UDP.
     """
 
-    def __init__(self, access: RestreamAccess, streams: SharedStreams, max_clients: int) -> None:
+    def __init__(
+        self,
+        access: RestreamAccess,
+        streams: SharedStreams,
+        max_clients: int,
+        problem_of: Callable[[KilocamError], Problem],
+    ) -> None:
         self.access = access
         self.streams = streams
         self.udp_ports: tuple[int, int] | None = None
         self._max_clients = max_clients
         self._connections: dict[RestreamConnection, asyncio.WriteTransport] = {}
-        self._translator = ProblemTranslator(PROBLEMS)
+        self._problem_of = problem_of
         self._logged = Cache[tuple[str, str], None](1000)
         self._log_lines = TokenBucket(1 / SECOND_US, 100, SystemClock())
 
@@ -89,7 +94,7 @@ class RestreamService:
 
     def note_refusal(self, address: str, error: KilocamError) -> Problem:
         """Count and log a refusal; returns what the client may know of it."""
-        problem = self._translator.problem(error)
+        problem = self._problem_of(error)
         self.streams.counts.refusals[problem.kind] += 1
         self.log_once(address, f"refused: {problem}")
         return problem

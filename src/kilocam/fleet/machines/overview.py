@@ -1,14 +1,13 @@
-"""Shows the state of all machines on one of them: in its files, its log and its metrics."""
+"""Shows the state of all machines on one of them: in its files and its log."""
 
 import logging
-from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 
 from kilocam.core.data_dir import DataDir
 from kilocam.core.files import write_atomic
 from kilocam.core.machine_list import KnownMachine, read_machines, write_machines
-from kilocam.fleet.machines import MachineState, MachineStates, MachinesView
-from kilocam.run.supervisor.role_process import RoleProcess
+from kilocam.fleet.machines.states import MachineState, MachineStates
+from kilocam.fleet.machines.view import MachinesView
 
 _log = logging.getLogger(__name__)
 
@@ -16,61 +15,13 @@ _log = logging.getLogger(__name__)
 class MachineOverview:
     """The last known states; `show` blocks."""
 
-    def __init__(self, data: DataDir, child: RoleProcess) -> None:
+    def __init__(self, data: DataDir) -> None:
         self._data = data
         self.known = read_machines(data.machines)
         """The machines with footage."""
-        self._states = MachineStates()
+        self.states = MachineStates()
         self._written: MachineStates | None = None
         self._logged: set[tuple[str, str]] = set()
-        metrics = child.metrics("machine")
-        metrics.watch_gauges(
-            "away",
-            "1 while a machine is away.",
-            ("machine",),
-            self._samples(lambda each: each.state == "away"),
-        )
-        metrics.watch_gauges(
-            "draining",
-            "1 while a machine is drained.",
-            ("machine",),
-            self._samples(lambda each: each.is_drained),
-        )
-        metrics.watch_gauges(
-            "cameras",
-            "Cameras that a machine has to record.",
-            ("machine",),
-            self._samples(lambda each: each.cameras),
-        )
-        metrics.watch_gauges(
-            "recording",
-            "Cameras whose packets arrive at a machine.",
-            ("machine",),
-            self._samples(lambda each: each.recording),
-        )
-        metrics.watch_gauges(
-            "problems",
-            "Problems of a machine; see /v1/machines.",
-            ("machine",),
-            self._samples(lambda each: len(each.problems)),
-        )
-        metrics.watch_gauges(
-            "clock_offset_seconds",
-            "How far the clock of a machine is ahead of the others.",
-            ("machine",),
-            self._samples(lambda each: each.clock_offset_us / 1e6),
-        )
-        metrics.watch_gauge(
-            "unplaced_cameras", "Cameras that no machine may record.", lambda: self._states.unplaced
-        )
-        metrics.watch_counter(
-            "moves", "Cameras that have moved to another machine.", lambda: self._states.moves
-        )
-
-    def _samples(
-        self, read: Callable[[MachineState], float]
-    ) -> Callable[[], Iterable[tuple[Sequence[str], float]]]:
-        return lambda: [((each.name,), read(each)) for each in self._states.machines]
 
     def with_footage(self, view: MachinesView, keys: str, own_name: str) -> list[KnownMachine]:
         """The next value of `known`. A machine stays in it if the queue has lost its data."""
@@ -98,7 +49,7 @@ class MachineOverview:
         names = {each.name for each in states.machines}
         lost = [_lost_machine(each) for each in known if each.name not in names]
         states = states.model_copy(update={"machines": (*states.machines, *lost)})
-        self._states = states
+        self.states = states
         self._log_changes(states)
         if known != self.known:
             write_machines(self._data.machines, known)

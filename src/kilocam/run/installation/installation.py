@@ -25,6 +25,7 @@ from kilocam.core.settings import Settings, StorageSettings
 from kilocam.core.settings.machine import DatabaseSettings, ShardSettings
 from kilocam.fleet import FootageKeys, Keyring, KeyUse
 from kilocam.recording.log import RecordCipher
+from kilocam.recording.log.local_storage import LocalStorage
 from kilocam.recording.types.erasures import ErasureList
 from kilocam.run.engines.postgres import EmbeddedPostgres
 from kilocam.run.installation.local_machine import machine_name
@@ -118,6 +119,18 @@ class Installation:
         paths = self.settings.storage.path
         named = [paths] if isinstance(paths, str) else paths
         return [Path(path) for path in named if path] or [self.data.footage]
+
+    @property
+    def storage(self) -> LocalStorage:
+        """The footage of this machine."""
+        return LocalStorage(
+            data=self.data,
+            settings=self.settings,
+            paths=self.footage,
+            cipher=self.record_cipher,
+            erasures=self.erasures,
+            recorders=self.used_recorders,
+        )
 
     @property
     def recorder_names(self) -> list[str]:

@@ -1,10 +1,8 @@
-"""The queue for all roles: its client, and the schemas, subjects and ids of messages."""
+"""The queue for all roles: its client, the schemas of messages, and the subjects of events."""
 
-import sys
-from collections.abc import Mapping, Sequence
-from functools import lru_cache
+from collections.abc import Mapping
 
-from kilocam.core import CameraKey, GopRef, GopRefs
+from kilocam.core import GopRef, GopRefs
 from kilocam.core.bus import Bus, BusTarget, Schema
 from kilocam.events import EventChange
 from kilocam.run.supervisor.role_process import RoleProcess
@@ -17,24 +15,6 @@ SCHEMAS = (
     Schema("event", 1, EventChange),
     Schema("event", 2, EventChange),
 )
-_CACHED_SUBJECTS = 16_384
-
-
-def gop_subject(ref: GopRef) -> str:
-    """The subject of a window: `gops.<partition>.<tenant>`."""
-    return _camera_subject(ref.tenant, ref.camera)
-
-
-@lru_cache(_CACHED_SUBJECTS)
-def _camera_subject(tenant: str, camera: str) -> str:
-    return sys.intern(f"gops.{CameraKey(tenant, camera).partition}.{tenant}")
-
-
-def gops_message_id(refs: Sequence[GopRef]) -> str:
-    """The message id of some windows; the queue ignores a second message with the same id."""
-    first = refs[0]
-    onset = "/onset" if first.onset else ""
-    return f"{first.tenant}/{first.camera}/{first.epoch}/{first.start_us}{onset}+{len(refs)}"
 
 
 def event_subject(change: EventChange) -> str:

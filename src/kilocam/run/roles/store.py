@@ -5,40 +5,28 @@ It is a process of its own and always counts as ready: recording needs neither i
 
 import asyncio
 import logging
-from collections.abc import Callable
 from contextlib import AsyncExitStack, suppress
 from functools import partial
 from pathlib import Path
 
 from kilocam.cameras.exchange.assignment_file import read_assignment
-from kilocam.core import ConfigError, RetryDelay, now_us
+from kilocam.core import ConfigError, RetryDelay
 from kilocam.core.background import start_in_thread, wait_for_event
-from kilocam.core.database import SYSTEM, ControlDatabase, PoolLimits, TenantDatabase
+from kilocam.core.database import ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.core.metrics import Metrics
-from kilocam.core.retry import backoff
-from kilocam.core.status_file import StatusFile
 from kilocam.core.units import format_size
-from kilocam.events.retention.erasure_copy import ErasureStatusFile
 from kilocam.events.retention.event_times import DatabaseEventTimes
 from kilocam.events.retention.rule_file import RetentionRuleFile
-from kilocam.events.retention.storage_reports import FootageAge
-from kilocam.events.retention.store_reports import StoreReport
-from kilocam.fleet import AddressCipher, DocumentStore, FleetUnavailable
+from kilocam.events.retention.store_tasks import StoreTasks
+from kilocam.fleet import AddressCipher, DocumentStore
 from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.recording.log import BootTimeClock, RetentionPolicy
-from kilocam.recording.log.erase.file_erasure import erase_file
 from kilocam.recording.log.maintain.rewrite import rewrite_file
 from kilocam.recording.object_store import StoreMachine, StoreService, Thinning
-from kilocam.recording.object_store.erasure import StoreEraser
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.run.supervisor.role_process import RoleProcess
 
 _LOOK_S = 2.0
-_ERASE_S = 1.0
-_REPORT_S = 30.0
-_EXPIRE_S = 30.0
-_SHARE_S = 10.0
-_LONGEST_RETRY_S = 10.0
 _LIMITS = PoolLimits(connections=1)
 _log = logging.getLogger(__name__)
 
@@ -59,16 +47,8 @@ async def main(child: RoleProcess) -> None:
         if service is None:
             return
         _watch_metrics(child.metrics("store"), service)
-        tenth_s = installation.settings.storage.copy_every / 1e7
-        await child.until_stopped(
-            _repeat(service, service.copy, _LOOK_S),
-            _repeat(service, service.copy_tails, min(max(tenth_s, 0.5), _REPORT_S)),
-            _repeat(service, service.report, _REPORT_S),
-            _repeat(service, service.expire, _EXPIRE_S),
-            _erase(installation, service),
-            _show(child, installation, service),
-            _share(installation, service, documents),
-        )
+        tasks = StoreTasks(installation.storage, installation.machine_name, service)
+        await child.until_stopped(*tasks.loops(documents), _show(child, tasks, service))
 
 
 async def _open_service(
@@ -87,7 +67,7 @@ async def _open_service(
         thinning=Thinning(rewrite=rewrite, events=events, work_dir=state_dir / "thinning"),
         erasures=installation.erasures,
     )
-    retry = RetryDelay(_log, f"preparing {state_dir}", first_s=1, longest_s=_LONGEST_RETRY_S)
+    retry = RetryDelay(_log, f"preparing {state_dir}", first_s=1, longest_s=10)
     while not child.stopping.is_set():
         try:
             return StoreService(installation.settings.storage, machine, BootTimeClock())
@@ -109,59 +89,9 @@ def _read_policy(installation: Installation, rules: RetentionRuleFile) -> Retent
     return None
 
 
-async def _repeat(service: StoreService, task: Callable[[], bool], every_s: float) -> None:
-    failures = 0
+async def _show(child: RoleProcess, tasks: StoreTasks, service: StoreService) -> None:
     while True:
-        running = start_in_thread(partial(service.attempt, task), f"store-{task.__name__}")
-        has_more = await asyncio.wrap_future(running)
-        failures = failures + 1 if has_more is None else 0
-        if failures:
-            await asyncio.sleep(backoff(failures, _LOOK_S, _LONGEST_RETRY_S))
-        elif not has_more:
-            await asyncio.sleep(every_s)
-
-
-async def _erase(installation: Installation, service: StoreService) -> None:
-    erase = partial(erase_file, cutter=RtpFrameCutter(), cipher=installation.record_cipher)
-    data = installation.data
-    eraser = StoreEraser(service, erase, data.object_store / "erasing", BootTimeClock())
-    status = ErasureStatusFile(data, "store")
-
-    def work_off() -> None:
-        while True:
-            found = eraser.run_once(installation.erasures.current().erasures, status.confirmed)
-            status.update(found, eraser.remains)
-            if not found.has_rewritten:
-                return
-
-    retry = RetryDelay(_log, "following erasures", first_s=1, longest_s=_LONGEST_RETRY_S)
-    await retry.repeat(
-        lambda: asyncio.wrap_future(start_in_thread(work_off, "store-erase")), every_s=_ERASE_S
-    )
-
-
-def _report_of(installation: Installation, service: StoreService) -> StoreReport:
-    return StoreReport(
-        id=installation.machine_name,
-        at_us=now_us(),
-        stored_bytes=service.stored_bytes,
-        waiting_bytes=service.waiting_bytes,
-        problem=service.health.problem,
-    )
-
-
-async def _show(child: RoleProcess, installation: Installation, service: StoreService) -> None:
-    file = StatusFile(StoreReport.file(installation.data.run))
-
-    def update() -> StoreReport:
-        service.scan()
-        report = _report_of(installation, service)
-        with suppress(OSError):  # the recorder reports a full disk
-            file.write(report.model_dump_json())
-        return report
-
-    while True:
-        report = await asyncio.wrap_future(start_in_thread(update, "store-scan"))
+        report = await asyncio.wrap_future(start_in_thread(tasks.scan, "store-scan"))
         child.report(
             report.problem or f"{format_size(report.waiting_bytes)} wait for their copy",
             ready=True,
@@ -169,23 +99,6 @@ async def _show(child: RoleProcess, installation: Installation, service: StoreSe
             copied_bytes=service.copied_bytes,
         )
         await asyncio.sleep(_LOOK_S)
-
-
-async def _share(
-    installation: Installation, service: StoreService, documents: DocumentStore
-) -> None:
-    """Tell other machines the state, and control how old the footage is that events belong to."""
-    shared_age: FootageAge | None = None
-    while True:
-        await asyncio.sleep(_SHARE_S)
-        with suppress(FleetUnavailable):  # other processes report the database
-            if installation.is_shared:
-                await documents.put(SYSTEM, _report_of(installation, service))
-            if (times := service.stored_times()) is not None:
-                age = FootageAge(id="object store", oldest_us=times[0], until_us=times[1])
-                if age != shared_age:
-                    await documents.put(SYSTEM, age)
-                    shared_age = age
 
 
 def _watch_metrics(metrics: Metrics, service: StoreService) -> None:

@@ -7,11 +7,11 @@ from types import SimpleNamespace
 
 import pytest
 from testlib.clock import FakeClock
+from tests.fakes.tenant_home import home_of
 from tests.fakes.whole_api import GATE, T0, VAULT, YARD, S, ok
 
 from kilocam.alerts.outputs.cursors import OutputCursorStore
 from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge
-from kilocam.alerts.sending.tenant_home import TenantHome
 from kilocam.api.endpoints.health import wall
 from kilocam.api.endpoints.health.overview import HealthEndpoints, HealthIn
 from kilocam.cameras.types.analysis_effort import Effort, EffortReport, EffortReports, FailingCamera
@@ -329,7 +329,7 @@ async def test_home_assistant_gets_the_list_of_its_tenant_without_details(api):
 
     async def published(tenant="default"):
         stream = StreamSettings(name="home", kind="mqtt", url="mqtt://broker", tenant=tenant)
-        home = TenantHome(api.installation, api.stores.database, api.stores.audit_log, stream)
+        home = home_of(api, stream)
         topics = dict(await HomeBridge(stream, home, clock, "status").update([]))
         config = json.loads(topics[f"homeassistant/binary_sensor/kilocam-{tenant}/problem/config"])
         return topics[config["state_topic"]], json.loads(topics[config["json_attributes_topic"]])

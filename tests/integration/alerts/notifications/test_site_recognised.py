@@ -8,6 +8,7 @@ import pytest_asyncio
 from testlib.sample_windows import T0, S
 from tests.fakes.known_people import know_people
 from tests.fakes.linked_sites import linked_sites
+from tests.fakes.tenant_home import home_of
 from tests.fakes.whole_api import GATE, ok
 from tests.integration.alerts.notifications.recognised_scenes import (
     ANNA,
@@ -80,7 +81,7 @@ async def test_home_assistant_follows_a_box_of_a_site_without_any_event(linked, 
     store = StateBoxStore(shop.api.stores.database)
     reporter = StateReporter(store, "default", SimpleNamespace(post=post))
     stream = StreamSettings(name="home", kind="mqtt", url="mqtt://127.0.0.1")
-    home = tenant_home.TenantHome(centre.installation, centre.stores.database, None, stream)
+    home = home_of(centre, stream)
     box = await store.add(GATE, "Bar", (0, 0, 1, 1), [BoxState(name=e) for e in states])
     assert await shown() == [("", states)]
     for at_us, state in enumerate(states):

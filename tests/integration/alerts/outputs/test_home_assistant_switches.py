@@ -3,12 +3,12 @@
 import asyncio
 
 import pytest
+from tests.fakes.tenant_home import home_of
 from tests.fakes.whole_api import ok
 from tests.integration.alerts.outputs.conftest import until
 from tests.integration.alerts.outputs.test_mqtt import broker, subscribed  # noqa: F401 - a fixture
 
 from kilocam.alerts.outputs.mqtt import MqttOutput
-from kilocam.alerts.sending.tenant_home import TenantHome
 from kilocam.core import SystemClock
 
 pytestmark = pytest.mark.asyncio
@@ -16,7 +16,7 @@ AWAY, GATE = "kilocam/default/away", "kilocam/default/gate/notifications"
 
 
 def output_of(api, stream) -> MqttOutput:
-    home = TenantHome(api.installation, api.stores.database, api.stores.audit_log, stream)
+    home = home_of(api, stream)
     return MqttOutput(stream, SystemClock(), home)
 
 

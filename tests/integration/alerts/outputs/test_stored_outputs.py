@@ -19,12 +19,13 @@ from tests.integration.alerts.outputs.test_mqtt import Broker, retained
 from kilocam.alerts.outputs import OutputCursorStore, OutputUnavailable, create_output
 from kilocam.alerts.outputs.cursors import make_dead_letter
 from kilocam.alerts.outputs.stored_outputs import load_announced_outputs, load_stored_outputs
+from kilocam.alerts.sending.runner import OutputRunner
 from kilocam.core import SystemClock
 from kilocam.core.background import in_background
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings, StreamSettings
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
-from kilocam.run.roles.outputs import OutputRunner
+from kilocam.run.roles.outputs import output_machine
 
 pytestmark = pytest.mark.asyncio
 SECRET = "nobody-may-see-this"
@@ -55,7 +56,7 @@ async def parts(postgres, tmp_path):
 
 def runner_of(api, **settings) -> OutputRunner:
     installation = replace(api.installation, settings=Settings(**settings))
-    return OutputRunner(installation, api.stores.database, SystemClock())
+    return OutputRunner(output_machine(installation), api.stores.database, SystemClock())
 
 
 async def wait_for_state(client, state: str) -> dict:

@@ -24,6 +24,7 @@ from kilocam.analysis import (
     cache_directory,
     models_directory,
 )
+from kilocam.analysis.analyst.live_results import LiveResultStorage
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask, DetectionState
 from kilocam.analysis.models.manifest import DETECTOR_MODEL, load_manifest
 from kilocam.core import Window
@@ -40,7 +41,6 @@ from kilocam.events import (
     EventQueries,
 )
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.run.roles.analyst.main import LiveResultStorage
 from kilocam.run.roles.analyst.worker import analysis_worker_command
 
 pytestmark = pytest.mark.asyncio

@@ -19,6 +19,7 @@ from tests.fakes.enrichments import analyst_enrichments
 from tests.integration.analysis.enrichments.test_making_up import GATE, Footage, database, result
 
 from kilocam.analysis import Contribution, PoolOptions, TimedBox, event_id
+from kilocam.analysis.analyst.live_results import LiveResultStorage
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.analysis.enrichments.tags.engine import check_tags
 from kilocam.core.background import in_background
@@ -29,7 +30,6 @@ from kilocam.events import EventFilter, EventQueries
 from kilocam.events.public_event import event_out
 from kilocam.fleet import CameraInput, Fleet, Keyring
 from kilocam.fleet.rules import CameraRuleStore
-from kilocam.run.roles.analyst.main import LiveResultStorage
 
 __all__ = ["database"]
 EXAMPLES = Path(__file__).parents[4] / "examples"

@@ -9,12 +9,15 @@ from tests.integration.api.test_several_servers import until
 
 from kilocam.analysis import ModelError, WorkerError
 from kilocam.analysis.model_catalogue.trial import known_picture
-from kilocam.analysis.on_demand.vision_worker import LocalVisionModel
+from kilocam.analysis.on_demand.vision_worker import (
+    LocalVisionModel,
+    SharedVisionModel,
+    share_vision_model,
+)
 from kilocam.core.failures import current_failures
 from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.events.visual_search.picture_checks.questions import PictureConditions
 from kilocam.media.codecs import crop_object
-from kilocam.run.roles.api.vision_socket import SharedVisionModel, share_vision_model
 
 pytestmark = pytest.mark.asyncio
 FITS = {

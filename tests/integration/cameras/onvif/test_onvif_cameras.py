@@ -10,6 +10,7 @@ from tests.fakes.onvif_schema import check_answers
 
 from kilocam.cameras.exchange.assignment_file import AssignedCamera, write_assignment
 from kilocam.cameras.exchange.device_report_exchange import DeviceReportSender
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.onvif import detection_joiner, subscription
 from kilocam.cameras.onvif.service.cameras import OnvifCameras, OnvifServices
 from kilocam.cameras.onvif.service.event_writer import CameraEventWriter, EventJournal
@@ -19,7 +20,6 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.events.kinds.analysis_results import ResultDeferred, ResultRejected
 from kilocam.events.kinds.reported_events import EventSource, ReportedEvent
-from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.local_assignments import recorded_elsewhere
 from kilocam.run.installation.onvif_demand import OnvifDemand
 
@@ -46,15 +46,13 @@ class Process:
     def __init__(self, device, tasks):
         self.device, self.events, self.offsets = device, {}, []
         self.services = OnvifServices(
-            installation=Installation(DataDir(Path("unused")), None),
-            child=None,
-            bus=None,
+            pin_folder=Path("unused"),
             clock=SystemClock(),
             events=CameraEventWriter(self._save),
             reports=DeviceReportSender(),
             report_clock_offset=self._note_offset,
         )
-        self.cameras = OnvifCameras(self.services, tasks)
+        self.cameras = OnvifCameras(self.services, tasks, TenantNetworks({}))
 
     async def _save(self, events):
         self.events |= {event.label: event for event in events}

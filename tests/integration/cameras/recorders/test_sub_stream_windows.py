@@ -9,12 +9,12 @@ import pytest
 from testlib.footage import FootageSpec, store_footage
 from tests.fakes.pieces import GATE, YARD, piece, session
 
+from kilocam.analysis.analyst.archive_footage import ArchiveSound
 from kilocam.cameras.recorders.window_publisher import WindowPublisher
 from kilocam.cameras.recorders.window_selector import WindowSelector
 from kilocam.core import GopRef, now_us
 from kilocam.recording.log import Archive, LogPosition, LogWriter
 from kilocam.recording.types.sub_streams import sub_stream_key
-from kilocam.run.roles.analyst.main import ArchiveSound
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000

@@ -10,11 +10,11 @@ from testlib.nats import Server
 from tests.fakes.pieces import GATE, piece, session
 
 from kilocam.cameras.recorders import window_publisher
-from kilocam.cameras.recorders.window_publisher import RecorderLog, WindowPublisher
+from kilocam.cameras.recorders.window_publisher import RecorderLog, WindowPublisher, gops_message_id
 from kilocam.core import CameraKey, GopRef, GopRefs, now_us
 from kilocam.core.bus import WINDOWS_STREAM, Bus
 from kilocam.recording.log import Archive, LogPosition, LogStatus, LogWriter, log_files
-from kilocam.run.installation.message_schemas import SCHEMAS, gops_message_id
+from kilocam.run.installation.message_schemas import SCHEMAS
 
 RECORDER = "recorder-0"
 

@@ -29,6 +29,7 @@ from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.events import WindowWriter
 from kilocam.events.retention.event_expiry import EventRetention
 from kilocam.events.retention.event_times import DatabaseEventTimes
+from kilocam.events.retention.passes import report_storage
 from kilocam.events.retention.rule_file import RetentionRuleCopy, load_rules, rules_file
 from kilocam.events.retention.rule_store import CameraRetention, RetentionValues
 from kilocam.events.retention.storage_reports import (
@@ -40,7 +41,6 @@ from kilocam.events.retention.store_reports import StoreReport
 from kilocam.fleet import FleetControl
 from kilocam.fleet.reports import ReportReader
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
-from kilocam.run.roles.retention import report_storage
 
 pytestmark = pytest.mark.asyncio
 DAY = 86_400 * S
@@ -253,7 +253,7 @@ async def test_reports_of_other_machines_warn_and_keep_events(parts: Parts, tmp_
         longest_keep_us=30 * DAY,
     )
     (other.data.run / "recorder-0.storage.json").write_text(report.model_dump_json())
-    await report_storage(other, documents)
+    await report_storage(other.data.run, documents)
     reports = ReportReader(StorageReport, api.installation.data.run, documents)
     async with asyncio.timeout(60):  # it does not wait long for the database
         while not (current := await reports.current()):

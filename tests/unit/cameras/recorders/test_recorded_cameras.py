@@ -7,6 +7,7 @@ from tests.fakes.memory_sink import MemoryPieceSink
 
 from kilocam.cameras.exchange.assignment_file import AssignedCamera
 from kilocam.cameras.ingest import ConnectionManager, TcpDialler
+from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.recorders.recorded_cameras import RecordedCameras
 from kilocam.core import CameraKey, SystemClock
 from kilocam.core.types.camera_options import CameraOptions
@@ -42,7 +43,7 @@ def test_sub_stream_is_not_counted_as_a_camera() -> None:
     ingest = ConnectionManager(
         sink=MemoryPieceSink(), clock=SystemClock(), random=Random(1), dialler=TcpDialler(), epoch=1
     )
-    cameras = RecordedCameras(ingest)
+    cameras = RecordedCameras(ingest, TenantNetworks({}))
     cameras.apply([camera("gate"), camera("yard", detect_url="")])
     assert (ingest.cameras, cameras.cameras, cameras.recording) == (3, 2, 0)
     assert [each.camera for each in cameras.status()] == ["gate", "yard"]

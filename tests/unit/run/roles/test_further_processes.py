@@ -7,7 +7,11 @@ from dataclasses import replace
 import pytest
 from tests.unit.run.roles.test_machine_files import camera, installed, recorded
 
-from kilocam.analysis.scheduling.learned_thresholds import save_thresholds
+from kilocam.analysis.scheduling.learned_thresholds import (
+    load_machine_thresholds,
+    own_thresholds,
+    save_thresholds,
+)
 from kilocam.analysis.scheduling.types import ActivityBaseline
 from kilocam.cli.startup import Startup
 from kilocam.core import CameraKey
@@ -16,11 +20,7 @@ from kilocam.core.ids import subpartitions_of
 from kilocam.recording.types.sub_streams import sub_stream_key
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.local_assignments import LocalAssignments
-from kilocam.run.roles.analyst.machine_share import (
-    follow_shares,
-    load_machine_thresholds,
-    own_thresholds,
-)
+from kilocam.run.roles.analyst.machine_share import follow_shares
 from kilocam.run.supervisor.child_spec import ChildState, ChildStatus
 from kilocam.run.supervisor.status import write_status
 
@@ -128,7 +128,8 @@ def test_analyst_starts_with_the_newest_baselines_of_all(tmp_path):
     save_thresholds(home.data.learned_thresholds("analyst-0"), {gate: new})
     save_thresholds(home.data.learned_thresholds("analyst-1"), {gate: old, yard: old})
     os.utime(home.data.learned_thresholds("analyst-1"), (1, 1))
-    assert load_machine_thresholds(home) == {gate: new, yard: old}
+    files = map(home.data.learned_thresholds, home.analyst_names)
+    assert load_machine_thresholds(files) == {gate: new, yard: old}
 
 
 def test_analyst_saves_baselines_of_sub_streams_and_subpartitions() -> None:

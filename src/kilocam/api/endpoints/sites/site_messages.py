@@ -5,12 +5,12 @@ from uuid import UUID
 
 from pydantic import AfterValidator, Field
 
+from kilocam.alerts.outputs.home_assistant.site_states import SiteBoxState
 from kilocam.api.catalogue import Body
 from kilocam.core.settings.site import SiteAllowance, SiteEventMode
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
 from kilocam.events.public_event import ReadSiteEventIn, SiteEventIn, TaggedSiteEventIn
 from kilocam.events.state_boxes.store import MAX_BOXES
-from kilocam.sites.state_reports import SiteBoxState
 
 Count = Annotated[int, Field(ge=0, le=2**53)]
 Why = Annotated[str, AfterValidator(lambda text: text[:500])]

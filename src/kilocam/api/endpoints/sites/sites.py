@@ -12,6 +12,7 @@ from errno import ENOSPC
 from typing import Protocol
 from uuid import UUID
 
+from kilocam.alerts.outputs.home_assistant.site_states import ReportedStates
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.sites.site_messages import (
     HourIn,
@@ -52,7 +53,6 @@ from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.fleet.site_cameras import SiteCameraNames
 from kilocam.recording.log import FormatError, tolerated_ahead_us
 from kilocam.sites.link_health import note_clock
-from kilocam.sites.state_reports import ReportedStates
 
 SITE_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {FormatError: (422, "invalid")}
 """HTTP status and problem type for errors of these operations."""

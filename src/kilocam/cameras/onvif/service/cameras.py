@@ -6,6 +6,7 @@ import time
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import Any, TypeAlias
 
 from kilocam.cameras.exchange.assignment_file import AssignedCamera, share_places
@@ -28,10 +29,7 @@ from kilocam.cameras.onvif.subscription import PullPoint, SubscriptionBackoff
 from kilocam.cameras.types.card_fills import CardReport
 from kilocam.cameras.types.device_reports import DeviceReport
 from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay
-from kilocam.core.bus import Bus
 from kilocam.core.failures import LastingFailure
-from kilocam.run.installation.installation import Installation
-from kilocam.run.supervisor.role_process import RoleProcess
 
 CLOCK_EVERY_S = 60.0
 LOGIN_RETRY_S = 600.0
@@ -49,10 +47,7 @@ _log = logging.getLogger(__name__)
 class OnvifServices:
     """What the cameras of the process share."""
 
-    installation: Installation
-    child: RoleProcess
-    bus: Bus | None
-    """None on a machine that only records."""
+    pin_folder: Path
     clock: Clock
     """Has the time of the footage."""
     events: CameraEventWriter
@@ -122,9 +117,7 @@ class OnvifCamera:
 
     async def _connect(self) -> OnvifDevice:
         url, clock = self.assigned.options.onvif_url, self.services.clock
-        pins = CertificatePins(
-            self.services.installation.data.certificate_pins, self.assigned.tenant
-        )
+        pins = CertificatePins(self.services.pin_folder, self.assigned.tenant)
         device = OnvifDevice.for_camera(url, self.assigned.url, pins=pins, clock=clock)
         await device.open()
         information = await device.read_information()
@@ -241,12 +234,9 @@ class OnvifCameras:
     """Runs the work of each camera that has `onvif_url` and is not recorded elsewhere."""
 
     def __init__(
-        self,
-        services: OnvifServices,
-        tasks: Sequence[CameraTask] = (),
-        networks: TenantNetworks | None = None,
+        self, services: OnvifServices, tasks: Sequence[CameraTask], networks: TenantNetworks
     ) -> None:
-        self._networks = networks or TenantNetworks({})
+        self._networks = networks
         self._services = services
         self._tasks = tasks
         self._running: dict[CameraKey, tuple[AssignedCamera, asyncio.Task[None]]] = {}

@@ -15,18 +15,18 @@ from kilocam.cameras.ingest import CertificatePins
 from kilocam.cameras.onvif.card.gap_filler import GapFiller, SharedFilling
 from kilocam.cameras.onvif.card.replay import ReplayOptions
 from kilocam.cameras.onvif.card.transfer import FootageLog
-from kilocam.cameras.onvif.service.cameras import OnvifCamera, OnvifServices
-from kilocam.cameras.types.card_fills import CardLedger, CardReport, FillState
-from kilocam.core import CameraKey, GopRef, GopRefs
-from kilocam.core.bus import BusError
+from kilocam.cameras.onvif.service.cameras import OnvifCamera
+from kilocam.cameras.recorders.window_publisher import gop_subject, gops_message_id
+from kilocam.cameras.types.card_fills import CardLedger, CardReport
+from kilocam.core import CameraKey, Clock, GopRef, GopRefs
+from kilocam.core.bus import Bus, BusError
 from kilocam.core.units import HOUR_US
 from kilocam.events.retention.rule_file import RetentionRuleFile
 from kilocam.recording.log import Archive, DiskIdentities
 from kilocam.recording.log.gop_tracker import GopTracker
 from kilocam.recording.log.late_writer import delete_unfinished_files
+from kilocam.recording.log.local_storage import LocalStorage
 from kilocam.recording.types.late_footage import LATE_EPOCH
-from kilocam.run.installation.archives import open_archive
-from kilocam.run.installation.message_schemas import gop_subject, gops_message_id
 
 _MIN_INTERVAL_S = 5.0
 _INTERVAL_PER_CAMERA_S = 0.1
@@ -43,53 +43,59 @@ _log = logging.getLogger(__name__)
 class CardFilling:
     """The filling of all cameras; `fill_gaps` is the task of each one."""
 
-    def __init__(self, services: OnvifServices) -> None:
-        self._services = services
-        self._installation = services.installation
-        self._rules = RetentionRuleFile(services.installation.data, services.installation.settings)
-        self._ledgers: dict[CameraKey, CardLedger] = {}
+    def __init__(
+        self,
+        storage: LocalStorage,
+        open_archive: Callable[[], Archive],
+        bus: Bus | None,
+        clock: Clock,
+    ) -> None:
+        """`bus` is None on a machine that only records; `clock` has the time of the footage."""
+        self._storage, self._open_archive = storage, open_archive
+        self._bus, self._clock = bus, clock
+        self._rules = RetentionRuleFile(storage.data, storage.settings)
+        self.ledgers: dict[CameraKey, CardLedger] = {}
         self._opening = asyncio.Lock()
-        self._show_metrics()
 
     @cached_property
     def _shared(self) -> SharedFilling:
         """Made on first use, in a thread."""
-        installation = self._installation
-        for path in installation.footage:
+        storage = self._storage
+        for path in storage.paths:
             with suppress(OSError):
                 delete_unfinished_files(path)
         log = FootageLog(
-            archive=open_archive(installation),
-            paths=installation.footage,
-            cipher=installation.record_cipher,
-            marks=DiskIdentities(installation.data.storage_marks),
+            archive=self._open_archive(),
+            paths=storage.paths,
+            cipher=storage.cipher,
+            marks=DiskIdentities(storage.data.storage_marks),
         )
-        return SharedFilling(log=log, options=ReplayOptions(clock=self._services.clock))
+        return SharedFilling(log=log, options=ReplayOptions(clock=self._clock))
 
     async def fill_gaps(self, camera: OnvifCamera) -> None:
         """Fill the gaps of a camera until cancelled; returns at once if it does not want that."""
         key = camera.assigned.key
-        file = ledger_file(self._installation.data, key)
+        file = ledger_file(self._storage.data, key)
         if not fills_gaps(camera.assigned):
             await asyncio.to_thread(file.unlink, missing_ok=True)
             return
         async with self._opening:
             shared = await asyncio.to_thread(lambda: self._shared)
         stored = await asyncio.to_thread(load_ledger, file)
-        ledger = copy.deepcopy(stored) or CardLedger(since_us=self._services.clock.wall_us())
+        ledger = copy.deepcopy(stored) or CardLedger(since_us=self._clock.wall_us())
         filler = GapFiller(
             shared=shared,
             key=key,
             url=camera.assigned.url,
             device=camera.device,
             ledger=ledger,
-            pins=CertificatePins(self._installation.data.certificate_pins, key.tenant),
+            pins=CertificatePins(self._storage.data.certificate_pins, key.tenant),
         )
-        self._ledgers[key] = ledger
+        self.ledgers[key] = ledger
         try:
             await self._run(camera, filler, _LedgerStore(file, ledger, stored, camera.report_card))
         finally:
-            del self._ledgers[key]
+            del self.ledgers[key]
 
     async def _run(self, camera: OnvifCamera, filler: GapFiller, store: "_LedgerStore") -> None:
         await store.save()
@@ -105,19 +111,19 @@ class CardFilling:
             await store.save()
             if not has_worked:
                 await asyncio.sleep(
-                    max(_MIN_INTERVAL_S, _INTERVAL_PER_CAMERA_S * len(self._ledgers))
+                    max(_MIN_INTERVAL_S, _INTERVAL_PER_CAMERA_S * len(self.ledgers))
                 )
 
     def _keep_us(self, camera: AssignedCamera) -> int:
         """How long the camera's complete footage stays."""
         policy = self._rules.policy()
         rule = policy.cameras.get(camera.key) if policy else None
-        default_us = self._installation.settings.storage.keep
+        default_us = self._storage.settings.storage.keep
         return rule.keep_us if rule else camera.retention_us(default_us)
 
     async def _announce(self, filler: GapFiller) -> None:
         """Publish the windows of new late footage; analysis takes them into its backlog."""
-        archive, bus = filler.shared.log.archive, self._services.bus
+        archive, bus = filler.shared.log.archive, self._bus
         for fill in filler.ledger.fills:
             while fill.announced_us < fill.position_us:
                 times = fill.announced_us, min(fill.announced_us + _ANNOUNCED_US, fill.position_us)
@@ -134,28 +140,9 @@ class CardFilling:
                         return
                 fill.announced_us = times[1]
 
-    def _show_metrics(self) -> None:
-        def count(name: str) -> int:
-            return self._shared.counts[name] if "_shared" in vars(self) else 0
-
-        finished = FillState.FILLED, FillState.PARTLY, FillState.FAILED
-        metrics = self._services.child.metrics("card")
-        metrics.watch_counters(
-            "gaps",
-            "Gaps for which a camera's card was asked, by result.",
-            ("result",),
-            lambda: [((state.value,), count(state)) for state in finished],
-        )
-        metrics.watch_counter(
-            "filled_seconds",
-            "Footage that was filled from cameras' cards.",
-            lambda: count("filled_us") / 1e6,
-        )
-        metrics.watch_gauge(
-            "gaps_waiting",
-            "Gaps that wait to be filled from a camera's card.",
-            lambda: sum(CardReport.of(each).waiting for each in list(self._ledgers.values())),
-        )
+    def count(self, name: str) -> int:
+        """One of the counts of `SharedFilling`."""
+        return self._shared.counts[name] if "_shared" in vars(self) else 0
 
 
 class _LedgerStore:

@@ -2,18 +2,17 @@
 
 import asyncio
 import time
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
 
 from kilocam.analysis import AnalysisService
-from kilocam.analysis.scheduling.learned_thresholds import load_thresholds, save_thresholds
-from kilocam.analysis.scheduling.types import ActivityBaseline
-from kilocam.core import CameraKey
-from kilocam.core.ids import subpartitions_of
+from kilocam.analysis.scheduling.learned_thresholds import (
+    own_thresholds,
+    save_thresholds,
+)
 from kilocam.core.machine.limits import CoreShares, MachineLimits
-from kilocam.recording.types.sub_streams import camera_of
 from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.role_process import RoleProcess
 from kilocam.run.supervisor.status import read_readiness
@@ -58,28 +57,6 @@ async def report_load(child: RoleProcess, pools: Sequence[tuple[BusyWorkers, int
             (pool.busy_s - busy_s) / workers / (time.monotonic() - began_s)
             for (pool, workers), busy_s in zip(pools, before, strict=True)
         )
-
-
-def load_machine_thresholds(installation: Installation) -> dict[CameraKey, ActivityBaseline]:
-    """The baselines of all analysts of this machine, because cameras change between them."""
-    saved: list[tuple[int, Path]] = []
-    for name in installation.analyst_names:
-        file = installation.data.learned_thresholds(name)
-        with suppress(OSError):
-            saved.append((file.stat().st_mtime_ns, file))
-    return {key: each for _, file in sorted(saved) for key, each in load_thresholds(file).items()}
-
-
-def own_thresholds(
-    learnt: Mapping[CameraKey, ActivityBaseline], partitions: Collection[int]
-) -> dict[CameraKey, ActivityBaseline]:
-    """The baselines of the cameras in some partitions or subpartitions, with their sub streams."""
-
-    def is_own(camera: CameraKey) -> bool:
-        possible = camera.partition, *subpartitions_of(camera.partition)
-        return any(each in partitions and camera.is_in(each) for each in possible)
-
-    return {key: each for key, each in learnt.items() if is_own(camera_of(key))}
 
 
 async def save_thresholds_regularly(

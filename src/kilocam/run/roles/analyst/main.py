@@ -11,12 +11,10 @@ import logging
 import os
 import time
 from collections.abc import Callable, Coroutine, Iterable, Sequence
-from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
+from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-
-from typing_extensions import override
 
 from kilocam.analysis import (
     LEASE_GROUP,
@@ -29,18 +27,17 @@ from kilocam.analysis import (
     ModelError,
     PoolOptions,
     SchedulerOptions,
-    StoredPieces,
     WorkerError,
     models_directory,
 )
-from kilocam.analysis.analyst.archive_footage import ArchiveFootage
-from kilocam.analysis.analyst.backfill import backfill_service, show_metrics
+from kilocam.analysis.analyst.archive_footage import ArchiveFootage, ArchiveSound
 from kilocam.analysis.analyst.camera_settings import CameraAnalysisSettings
 from kilocam.analysis.analyst.corrections import CorrectingWorkers, CorrectionCache
 from kilocam.analysis.analyst.detector_selection import DetectorSelection
 from kilocam.analysis.analyst.enrichment_switches import EnrichmentSwitches
 from kilocam.analysis.analyst.enrichments import EnrichmentParts, enrichment_runner
 from kilocam.analysis.analyst.imports import ImportAnalysis, ImportAnalysisPool
+from kilocam.analysis.analyst.live_results import LiveResultStorage
 from kilocam.analysis.analyst.picture_health import picture_health_service
 from kilocam.analysis.analyst.skipped_windows import SkippedWindowAnalysis
 from kilocam.analysis.analyst.state_history import StateHistory
@@ -51,13 +48,13 @@ from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.analysis.enrichments.worker_turns import WorkerTurns
 from kilocam.analysis.machine_models.model_manager import manage_models
 from kilocam.analysis.machine_models.shared_models import share_models
-from kilocam.analysis.types import has_supported_audio
+from kilocam.analysis.scheduling.learned_thresholds import load_machine_thresholds
 from kilocam.analysis.workers.task_batcher import TaskBatcher
 from kilocam.cameras.exchange.device_report_exchange import receive_device_reports
 from kilocam.cameras.exchange.effort_exchange import send_effort_reports
 from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.cameras.types.device_reports import DeviceReport, DeviceReports
-from kilocam.core import CameraKey, SystemClock, Window
+from kilocam.core import CameraKey, SystemClock
 from kilocam.core.bus import Bus, BusError, LeaseSet
 from kilocam.core.database import DatabaseError, PoolLimits, TenantDatabase
 from kilocam.core.machine.limits import CoreShares
@@ -65,15 +62,12 @@ from kilocam.core.machine.system_calls import create_memory_file
 from kilocam.core.operations import OperationKind, OperationStore, OperationWorker
 from kilocam.core.types.accelerators import with_accelerator
 from kilocam.core.types.operation_kinds import HISTORY_KIND
-from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
+from kilocam.events import BackfillQueue, DisabledClassLog, WindowWriter, enabled_labels
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ORDER_TOPIC
-from kilocam.events.backfill.skipped_windows import load_objects
-from kilocam.events.kinds.analysis_results import Contribution, UnwrittenResults, WindowResult
 from kilocam.events.store.enrichment_progress import EnrichmentProgress
 from kilocam.fleet import DocumentStore
-from kilocam.fleet.rules import find_cameras_with_rules, load_camera_rules
+from kilocam.fleet.rules import load_camera_rules
 from kilocam.recording.log import Archive
-from kilocam.recording.types.sub_streams import sub_stream_key
 from kilocam.run.installation.archives import is_plain, open_archive, recorder_sockets
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.message_schemas import create_bus
@@ -81,11 +75,10 @@ from kilocam.run.roles.analyst.enrichment_metrics import show_enrichment_metrics
 from kilocam.run.roles.analyst.machine_share import (
     BusyWorkers,
     follow_shares,
-    load_machine_thresholds,
     report_load,
     save_thresholds_regularly,
 )
-from kilocam.run.roles.analyst.metrics import show_analysis_metrics
+from kilocam.run.roles.analyst.metrics import show_analysis_metrics, show_model_metrics
 from kilocam.run.roles.analyst.worker import analysis_worker_command, installation_worker_command
 from kilocam.run.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
@@ -99,62 +92,9 @@ _SHORT_PEAK_S, _START_PEAK_S = 4.0, 30.0
 """At the start, all processes load their code and models at once."""
 _DATABASE_LIMITS = PoolLimits(grow_after_s=0.5)
 """Many loops begin at the same moment, and each would open a connection."""
+_BACKFILL_POOL = PoolOptions(workers=1, idle_s=120.0, start_s=300.0, task_s=120.0)
+"""Long timeouts, because the worker has the lowest priority."""
 _Loop = Callable[[], Coroutine[object, object, None]]
-
-
-class ArchiveSound(ArchiveFootage):
-    """Reads footage from the requested time on, of the stream that has sound."""
-
-    def __init__(self, archive: Archive) -> None:
-        super().__init__(archive, exact=True)
-
-    @override
-    def _read(self, key: CameraKey, from_us: int, to_us: int) -> StoredPieces:
-        main = super()._read(key, from_us, to_us)
-        if not main or any(has_supported_audio(session) for session, _ in main):
-            return main
-        sub = super()._read(sub_stream_key(key), from_us, to_us)
-        return sub if any(has_supported_audio(session) for session, _ in sub) else main
-
-
-class LiveResultStorage(WindowWriter):
-    """Stores live analysis. It first records which classes were not searched for."""
-
-    def __init__(self, database: TenantDatabase, disabled_classes: DisabledClassLog) -> None:
-        super().__init__(
-            database,
-            PIPELINE_VERSION,
-            rules_of=load_camera_rules,
-            with_rules=find_cameras_with_rules,
-        )
-        self._disabled_classes = disabled_classes
-        self.on_saved: Callable[[Window, Sequence[Contribution]], None] = lambda *_: None
-        """Gets the objects of each window that `write_all` has written."""
-
-    @override
-    async def write_all(self, results: Sequence[WindowResult]) -> None:
-        """Record disabled classes, then write; earlier results are replaced."""
-        await self._disabled_classes.save([each.window for each in results])
-        await super().write_all(results)
-        for each in results:
-            self.on_saved(each.window, each.objects)
-
-    @override
-    async def write_many(self, results: Sequence[WindowResult]) -> UnwrittenResults:
-        """Record disabled classes, then write many windows."""
-        await self._disabled_classes.save([each.window for each in results])
-        return await super().write_many(results)
-
-    @override
-    async def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
-        """Store the objects of a strong look, and pass them on like all others."""
-        await super().add_objects(window, objects)
-        self.on_saved(window, objects)
-
-    async def load_objects(self, key: CameraKey, from_us: int, to_us: int) -> list[Contribution]:
-        """The stored detections of the windows in a range."""
-        async with self._database.for_tenant(key.tenant) as transaction:
-            return await load_objects(transaction, key, from_us, to_us)
 
 
 async def main(child: RoleProcess) -> None:
@@ -217,11 +157,10 @@ class _AnalystProcess:
             storage, enrichments = await self._enrichments(stack, archive)
             await asyncio.to_thread(_save_lease_holder, lease_file, leases.name)
             analyst, loops = await self._live_analysis(leases, pool, archive, storage, enrichments)
-            backfill = await stack.enter_async_context(self._backfill(analyst, enrichments))
+            backfill = self._backfill(stack, analyst, enrichments)
             loops += self._operations(stack, analyst, archive, backfill, enrichments)
             show_enrichment_metrics(child, enrichments)
-            models.show_metrics(child)
-            show_metrics(child, backfill)
+            show_model_metrics(child, models, backfill)
             freeze_garbage_collector()
 
             def problems() -> Iterable[str]:
@@ -299,6 +238,7 @@ class _AnalystProcess:
             is_adaptive=settings.quiet_rule == "adaptive",
         )
 
+        saved = map(self._installation.data.learned_thresholds, self._installation.analyst_names)
         _follow_camera_count(pool, self._workers, lambda: analyst.status().cameras)
         analyst = AnalysisService(
             source=BusWindowSource(self._bus, leases),
@@ -315,7 +255,7 @@ class _AnalystProcess:
                 worker_count=pool.max_size,
             ),
             clock=self._clock,
-            learnt=await asyncio.to_thread(load_machine_thresholds, self._installation),
+            learnt=await asyncio.to_thread(load_machine_thresholds, saved),
             companions=[by_camera, health, enrichments, self._models],
             states=self._states,
         )
@@ -376,21 +316,23 @@ class _AnalystProcess:
         return pool
 
     def _backfill(
-        self, analyst: AnalysisService, enrichments: EnrichmentRunner
-    ) -> AbstractAsyncContextManager[BackfillService]:
-        command = partial(self._command, kind="seek")
-
-        def add_pool(pool: AnalysisPool) -> None:
-            self._models.add_pool(pool, command)
-            self._side_pools.append(pool)
-
-        return backfill_service(
-            with_accelerator(command(self._models.looking), self._settings.analysis.accelerator),
-            self._database,
-            self._clock,
+        self, stack: AsyncExitStack, analyst: AnalysisService, enrichments: EnrichmentRunner
+    ) -> BackfillService:
+        command, accelerator = (
+            partial(self._command, kind="seek"),
+            self._settings.analysis.accelerator,
+        )
+        pool = AnalysisPool(
+            with_accelerator(command(self._models.looking), accelerator), _BACKFILL_POOL
+        )
+        self._models.add_pool(pool, command)
+        self._side_pools.append(pool)
+        stack.push_async_exit(pool)  # not entered, because that would start a worker
+        return BackfillService(
+            workers=CorrectingWorkers(pool, CorrectionCache(self._database, self._clock)),
+            sink=BackfillQueue(self._database, self._clock, load_camera_rules),
             partitions=lambda: analyst.partitions,
             on_saved=enrichments.add_objects,
-            on_created=add_pool,
         )
 
 

@@ -2,7 +2,8 @@
 
 from collections.abc import Iterable
 
-from kilocam.analysis import AnalysisPool, AnalysisService, StageCount
+from kilocam.analysis import AnalysisPool, AnalysisService, BackfillService, StageCount
+from kilocam.analysis.analyst.detector_selection import DetectorSelection
 from kilocam.core import wilson_interval
 from kilocam.core.metrics import Metrics, counts_by_label
 from kilocam.events import WindowWriter
@@ -113,4 +114,58 @@ def _show_failures(metrics: Metrics, pool: AnalysisPool, windows: WindowWriter) 
     )
     metrics.watch_counter(
         "workers_overdue", "Worker processes ended by a timeout.", lambda: pool.counts.overdue
+    )
+
+
+def show_model_metrics(
+    child: RoleProcess, models: DetectorSelection, backfill: BackfillService
+) -> None:
+    """Register the counters of the canary, its trial, and back-fill."""
+    metrics = child.metrics("analyse")
+    _show_canary(metrics, models)
+    metrics.watch_counters(
+        "seeking",
+        "Back-fill: ranges by result, their windows, and CPU time.",
+        ("what",),
+        lambda: counts_by_label(backfill.counts),
+    )
+
+
+def _show_canary(metrics: Metrics, models: DetectorSelection) -> None:
+    def requests() -> Iterable[tuple[tuple[str], float]]:
+        counts = models.canary.counts if models.canary is not None else {}
+        return counts_by_label(counts)
+
+    def tally() -> Iterable[tuple[tuple[str, str], float]]:
+        trial = models.trial
+        if trial is None:
+            return
+        yield ("", "looks"), trial.tally.looks
+        yield ("", "failed"), trial.tally.failed
+        yield ("", "cost_us"), trial.tally.cost_us
+        yield ("", "candidate_cost_us"), trial.tally.candidate_cost_us
+        for kind, count in trial.tally.kinds.items():
+            yield (kind, "known"), count.known
+            yield (kind, "missed"), count.missed
+            yield (kind, "found"), count.found
+            yield (kind, "extra"), count.extra
+
+    def verdict() -> Iterable[tuple[tuple[str, str], float]]:
+        trial = models.trial
+        return [((trial.candidate, str(trial.verdict)), 1)] if trial is not None else []
+
+    metrics.watch_counters(
+        "canary", "Pictures to compare with the canary, by result.", ("what",), requests
+    )
+    metrics.watch_gauges(
+        "trial",
+        "Counts of the canary's trial, of all analysis processes.",
+        ("kind", "what"),
+        tally,
+    )
+    metrics.watch_gauges(
+        "trial_verdict",
+        "1 for the present verdict on the canary.",
+        ("candidate", "verdict"),
+        verdict,
     )

@@ -8,7 +8,11 @@ from kilocam.alerts.check_queue import MAX_CHECK_S
 from kilocam.analysis import models_directory
 from kilocam.analysis.enrichments.strong_look.crop_classifier import CropClassifier
 from kilocam.analysis.on_demand.embedding_workers import EmbeddingWorkers, embedding_workers
-from kilocam.analysis.on_demand.vision_worker import LocalVisionModel
+from kilocam.analysis.on_demand.vision_worker import (
+    LocalVisionModel,
+    SharedVisionModel,
+    share_vision_model,
+)
 from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.core import SystemClock
 from kilocam.core.llm import llm_endpoint
@@ -22,7 +26,6 @@ from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
 from kilocam.events.visual_search.picture_checks.service import PictureCheckService
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.stores import ApiStores
-from kilocam.run.roles.api.vision_socket import SharedVisionModel, share_vision_model
 from kilocam.sites.regions.questions.queries import SharedQueries
 
 _log = logging.getLogger(__name__)

@@ -3,7 +3,7 @@
 It migrates the database, adds the cameras of the settings file, and writes which cameras each
 recorder records. It creates the first token, runs `shard_work.py` for each shard, and
 sends digests. It waits for the database; recorders need neither. Among several machines,
-`camera_placement.py` decides which of them records a camera.
+`CameraPlacement` decides which of them records a camera.
 """
 
 import asyncio
@@ -25,6 +25,7 @@ from kilocam.core.database import (
     DatabaseUnavailable,
     StatementTimeout,
     TenantDatabase,
+    has_other_keys,
 )
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import task_failure
@@ -34,6 +35,7 @@ from kilocam.events.retention.rule_file import RetentionRuleCopy
 from kilocam.events.store.parked_windows import deliver_parked_windows
 from kilocam.fleet import (
     DEFAULT_TENANT,
+    AddressCipher,
     Assignments,
     Fleet,
     FleetConflict,
@@ -78,7 +80,12 @@ async def main(child: RoleProcess) -> None:
         if installation.is_shared:
             from kilocam.cameras.recorders.camera_placement import CameraPlacement
 
-            placement = CameraPlacement(child, installation, bus)
+            placement = CameraPlacement(
+                bus,
+                installation.machine_name,
+                installation.key_ids,
+                AddressCipher(installation.keyring),
+            )
         await stack.enter_async_context(bus)
         fleet = Fleet(database, installation.keyring)
         settings = installation.settings
@@ -189,8 +196,9 @@ class _ControlLoop:
                 return
 
     async def _migrate_home(self) -> None:
-        if self._placement is not None:
-            await self._placement.check_keys()
+        url, secrets = self._installation.database_url, self._installation.database_secrets
+        if self._placement is not None and await has_other_keys(url, secrets):
+            await self._placement.wait_admitted(partial(self._child.report, ready=False))
         await self._shards[0].migrate()
 
     async def _prepare(self) -> None:

@@ -6,6 +6,7 @@ nor database to start, and no other process waits for it.
 
 import asyncio
 from contextlib import AsyncExitStack, suppress
+from functools import partial
 
 from kilocam.cameras.exchange.assignment_file import POLL_S
 from kilocam.cameras.exchange.device_report_exchange import DeviceReportSender
@@ -19,10 +20,12 @@ from kilocam.core.database import TenantDatabase
 from kilocam.events import CameraFaultStore, ReportedEventStore
 from kilocam.fleet.control_leases import ControlLeases
 from kilocam.recording.machines.corrected_clock import ClockCorrection, CorrectedClock
+from kilocam.run.installation.archives import open_archive
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.local_assignments import LocalAssignments
 from kilocam.run.installation.message_schemas import create_bus
 from kilocam.run.installation.onvif_demand import assignment_versions
+from kilocam.run.roles.onvif.card_metrics import show_card_metrics
 from kilocam.run.supervisor.role_process import RoleProcess
 
 _LAST_EVENTS_S = 3.0
@@ -44,9 +47,7 @@ async def main(child: RoleProcess) -> None:
             clock = CorrectedClock(correction, clock)
             work.append(correction.follow())
         services = OnvifServices(
-            installation=installation,
-            child=child,
-            bus=bus,
+            pin_folder=installation.data.certificate_pins,
             clock=clock,
             events=CameraEventWriter(ReportedEventStore(database, clock).save),
             reports=DeviceReportSender(),
@@ -54,7 +55,9 @@ async def main(child: RoleProcess) -> None:
         )
         networks = TenantNetworks(installation.settings.security.tenant_networks)
         guard = MoveGuard(ControlLeases(database))
-        cameras = OnvifCameras(services, [CardFilling(services).fill_gaps, guard.watch], networks)
+        cards = CardFilling(installation.storage, partial(open_archive, installation), bus, clock)
+        show_card_metrics(child, cards)
+        cameras = OnvifCameras(services, [cards.fill_gaps, guard.watch], networks)
         journal = EventJournal(installation.data.waiting_detections, services.events)
         await journal.load()
         _show_metrics(child, services)
@@ -63,7 +66,7 @@ async def main(child: RoleProcess) -> None:
             journal.run(),
             guard.run(),
             _follow_assignments(installation, cameras),
-            _report(services),
+            _report(child, services),
         ]
         if bus is not None:
             work.append(services.reports.run(bus))
@@ -88,14 +91,14 @@ async def _follow_assignments(installation: Installation, cameras: OnvifCameras)
         await asyncio.sleep(POLL_S)
 
 
-async def _report(services: OnvifServices) -> None:
+async def _report(child: RoleProcess, services: OnvifServices) -> None:
     while True:
         reports = services.reports.reports.values()
         connected = sum(each.is_connected for each in reports)
         state = f"connected to {connected} of {len(reports)} ONVIF cameras"
         if services.events.problem:
             state += f"; their detections wait for the database: {services.events.problem}"
-        services.child.report(state, ready=True, cameras=len(reports), connected=connected)
+        child.report(state, ready=True, cameras=len(reports), connected=connected)
         await asyncio.sleep(1)
 
 

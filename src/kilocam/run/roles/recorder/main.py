@@ -1,6 +1,6 @@
 """The role `recorder`: records cameras. It needs no other process.
 
-The event loop reads from the cameras (`ingest`), and a thread for each disk writes (`record`). A
+The event loop reads from the cameras (`ingest`), and a thread for each disk writes (`log`). A
 server gives other processes the footage that is not complete on disk yet (`footage_server`).
 """
 
@@ -16,27 +16,29 @@ from typing import TYPE_CHECKING
 from kilocam.cameras.exchange.assignment_file import watch_assignment
 from kilocam.cameras.ingest import ConnectionManager, PipelineHandle, TcpDialler
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
-from kilocam.cameras.recorders.camera_status_writer import WRITE_EVERY_S, CameraStatusWriter
+from kilocam.cameras.recorders.camera_status_writer import CameraStatusWriter
 from kilocam.cameras.recorders.recorded_cameras import RecordedCameras
-from kilocam.cameras.recorders.retention import RecorderRetention
+from kilocam.cameras.recorders.retention import RecorderRetention, RetentionProcess
 from kilocam.cameras.recorders.window_publisher import WindowPublisher
 from kilocam.core import GapCause, GStreamerPipeline, KilocamError, RetryDelay, SystemClock
-from kilocam.core.failures import LastingFailure, task_failure
+from kilocam.core.failures import LastingFailure
 from kilocam.core.machine.heap import keep_freed_memory
 from kilocam.events.retention.rule_store import size_in_settings
 from kilocam.fleet import AddressCipher, Keyring
 from kilocam.recording.footage_server import FootageServer
 from kilocam.recording.log import Archive, BootTimeClock, DiskIdentities, LogOptions, LogWriter
 from kilocam.recording.machines.corrected_clock import ClockCorrection, CorrectedClock
-from kilocam.run.installation.installation import Installation
+from kilocam.run.installation.installation import RECORDER_NAME, Installation
 from kilocam.run.installation.last_time import report_clock
 from kilocam.run.installation.message_schemas import create_bus
 from kilocam.run.roles.recorder.metrics import show_recorder_metrics
+from kilocam.run.roles.recorder.retention_metrics import show_retention_metrics
 from kilocam.run.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
 if TYPE_CHECKING:
     from kilocam.media.codecs import GStreamerPipelines
 
+_RETENTION_COMMAND = sys.executable, "-P", "-m", "kilocam.run.roles.retention"
 _log = logging.getLogger(__name__)
 
 
@@ -104,10 +106,19 @@ async def _record(
     server = FootageServer(data.recorder_socket(child.name), writer, archive, ingest.watch)
     await server.start()
     problem = publisher.selector.problem if publisher else lambda _: ""
-    cameras = RecordedCameras(ingest, problem, networks)
+    cameras = RecordedCameras(ingest, networks, problem)
     show_recorder_metrics(child, cameras, writer)
-    retention = RecorderRetention(installation, child.name, writer, ingest.status)
-    retention.show_metrics(child)
+    process = RetentionProcess(_RETENTION_COMMAND, installation.to_json)
+    retention = RecorderRetention(
+        installation.storage,
+        child.name,
+        writer,
+        ingest.status,
+        machine=installation.machine_name if installation.is_shared else "",
+        process=process if child.name == RECORDER_NAME else None,
+    )
+    show_retention_metrics(child, retention, writer)
+    status = CameraStatusWriter(data.camera_status(child.name), writer.not_stored, writer.trouble)
     freeze_garbage_collector()
     keep_freed_memory()
     try:
@@ -119,7 +130,7 @@ async def _record(
                 ),
                 group.create_task(retention.run()),
                 group.create_task(_report(child, cameras, writer)),
-                group.create_task(_show_cameras(data.camera_status(child.name), cameras, writer)),
+                group.create_task(status.run(cameras)),
             ]
             if publisher is not None:
                 tasks.append(group.create_task(publisher.run(writer)))
@@ -197,22 +208,6 @@ async def _report(child: RoleProcess, cameras: RecordedCameras, writer: LogWrite
             ready=writer.stores(),
             cameras=cameras.cameras,
             recording=recording,
-            lag_ms=cameras.lag_us / 1000,
+            lag_ms=cameras.ingest.lag_us / 1000,
         )
         await asyncio.sleep(1)
-
-
-async def _show_cameras(file: Path, cameras: RecordedCameras, writer: LogWriter) -> None:
-    status = CameraStatusWriter(file, writer.not_stored, writer.trouble)
-    clock, problem = SystemClock(), ""
-    while True:
-        await asyncio.sleep(WRITE_EVERY_S)
-        try:
-            await asyncio.to_thread(
-                status.write, cameras.status(), clock.monotonic_us(), cameras.sub_streams()
-            )
-            problem = ""
-        except OSError as error:
-            if problem != (problem := str(error)):
-                _log.warning("camera states cannot be written: %s", error)
-        task_failure("writing the states of cameras", "disks").update(problem)

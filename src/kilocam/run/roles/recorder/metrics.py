@@ -8,7 +8,7 @@ from kilocam.recording.log.unsealed_files import DiskStatus
 from kilocam.run.supervisor.role_process import RoleProcess
 
 
-def show_recorder_metrics(child: RoleProcess, ingest: RecordedCameras, writer: LogWriter) -> None:
+def show_recorder_metrics(child: RoleProcess, cameras: RecordedCameras, writer: LogWriter) -> None:
     """Register the metrics of cameras and disks."""
 
     def by_disk(read: Callable[[DiskStatus], float]) -> Iterable[tuple[tuple[str], float]]:
@@ -17,19 +17,23 @@ def show_recorder_metrics(child: RoleProcess, ingest: RecordedCameras, writer: L
 
     metrics = child.metrics("recorder")
     metrics.watch_gauge(
-        "cameras", "Cameras that this process has to record.", lambda: ingest.cameras
+        "cameras", "Cameras that this process has to record.", lambda: cameras.cameras
     )
-    metrics.watch_gauge("cameras_recording", "Cameras that send footage.", lambda: ingest.recording)
+    metrics.watch_gauge(
+        "cameras_recording", "Cameras that send footage.", lambda: cameras.recording
+    )
     metrics.watch_gauge(
         "sub_streams_failed",
         "Cameras whose sub stream is down or cannot be analysed.",
-        lambda: ingest.failed_sub_streams,
+        lambda: cameras.failed_sub_streams,
     )
     metrics.watch_gauge(
-        "lag_seconds", "Delay in reading the cameras' sockets.", lambda: max(0, ingest.lag_us) / 1e6
+        "lag_seconds",
+        "Delay in reading the cameras' sockets.",
+        lambda: max(0, cameras.ingest.lag_us) / 1e6,
     )
     metrics.watch_counter(
-        "lost_packets", "Packets of cameras that UDP has lost.", lambda: ingest.lost_packets
+        "lost_packets", "Packets of cameras that UDP has lost.", lambda: cameras.ingest.lost_packets
     )
     metrics.watch_counters(
         "stored_bytes",

@@ -1,10 +1,14 @@
 """The process `restream-0`, which runs beside the API if the section `rtsp` names a port."""
 
 import asyncio
+import ssl
 from collections.abc import Sequence
 from contextlib import AsyncExitStack
+from functools import partial
 
+from kilocam.api.app import PROBLEMS
 from kilocam.api.https.listener import HttpsListener
+from kilocam.api.problems import ProblemTranslator
 from kilocam.cameras.restream.access import RestreamAccess
 from kilocam.cameras.restream.ports import RestreamPort, RestreamUdpPorts
 from kilocam.cameras.restream.service import RestreamService
@@ -37,8 +41,9 @@ async def main(child: RoleProcess) -> None:
             RestreamAccess(fleet, audit_log, statuses.figures, data.masks),
             SharedStreams(open_live_footage(installation).follow, open_archive(installation)),
             settings.rtsp.max_clients,
+            ProblemTranslator(PROBLEMS).problem,
         )
-        https = HttpsListener(settings.http, data.https)
+        https = partial(load_tls_context, HttpsListener(settings.http, data.https))
         chosen = (settings.rtsp.listen, None), (settings.rtsp.tls_listen, https)
         ports: list[_Port] = [RestreamPort(at, service.serve, tls) for at, tls in chosen if at]
         if settings.rtsp.listen and settings.rtsp.udp:
@@ -50,6 +55,12 @@ async def main(child: RoleProcess) -> None:
         freeze_garbage_collector()
         revoked = follow_revoked_tokens(fleet.tokens, data.ended_sessions)
         await child.until_stopped(_keep_open(child, ports), service.run(), audit_log.run(), revoked)
+
+
+def load_tls_context(https: HttpsListener, listen: str) -> ssl.SSLContext:
+    """The context with the certificate of the HTTPS port."""
+    # With different addresses, both processes would replace the self-signed one in turn.
+    return https.prepare(https.read_choice() or listen).context
 
 
 async def _keep_open(child: RoleProcess, ports: Sequence[_Port]) -> None:

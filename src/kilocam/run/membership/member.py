@@ -1,4 +1,4 @@
-"""The process `machine`: makes this machine one of several, whatever its roles are.
+"""The work of the process `machine`.
 
 It renews the machine's lease, writes the plan of the control process into the assignment files of
 the recorders, and keeps the list of all machines on disk. Recorders only read files, so they go on
@@ -11,6 +11,7 @@ import socket
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import suppress
+from pathlib import Path
 
 import psutil
 
@@ -41,9 +42,7 @@ from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.local_machine import announced_address
 from kilocam.run.installation.machine_erasures import follow_erasures
 from kilocam.run.installation.machine_identity import remember_declared
-from kilocam.run.installation.message_schemas import create_bus
 from kilocam.run.membership.recording import MachineRecording, RecordingState
-from kilocam.run.supervisor.role_process import RoleProcess
 from kilocam.run.supervisor.status import read_failures, read_readiness
 
 HANDOVER_S = 10.0
@@ -68,38 +67,29 @@ _OLD_RELEASE = (
 _log = logging.getLogger(__name__)
 
 
-async def main(child: RoleProcess) -> None:
-    """Run until the process must stop; then hand the cameras over."""
-    installation = Installation.from_json(child.config)
-    bus = create_bus(child)
-    machine = _Machine(child, installation, bus)
-    async with bus, asyncio.TaskGroup() as group:
-        child.report("joining", ready=True)  # no process has to wait for the queue
-        tasks = [group.create_task(each) for each in machine.tasks()]
-        await child.stopping.wait()
-        await machine.hand_over()
-        for task in tasks:
-            task.cancel()
-        await asyncio.wait(tasks)
-        await machine.leave()
-
-
-class _Machine:
+class MachineMember:
     """The steps of the process; each is repeated by itself, so that none delays the lease."""
 
-    def __init__(self, child: RoleProcess, installation: Installation, bus: Bus) -> None:
+    def __init__(
+        self,
+        installation: Installation,
+        bus: Bus,
+        roles: Sequence[str],
+        lease_file: Path,
+        report: Callable[[str], None],
+    ) -> None:
         data = installation.data
-        self._child, self._installation, self._bus = child, installation, bus
+        self._show_state, self._installation, self._bus = report, installation, bus
         self._name, self._keys = installation.machine_name, installation.key_ids
-        self._roles = tuple(str(child.config["roles"]).split(","))
+        self._roles = roles
         self._registry = MachineRegistry(bus)
-        self._lease_file = data.lease(child.name)
+        self._lease_file = lease_file
         self._stored_instance = read_text_or_empty(self._lease_file)
         self._lease = MachineLease(
             self._registry, self._name, BootTimeClock(), predecessor=self._stored_instance
         )
         self._recording = MachineRecording(installation) if "recorder" in self._roles else None
-        self._overview = MachineOverview(data, child)
+        self.overview = MachineOverview(data)
         self._clock = ClockCheck(ClockCorrection(data.clock_correction))
         self._state = RecordingState()
         self._files = UncopiedFiles(
@@ -203,10 +193,10 @@ class _Machine:
         self._address = await asyncio.to_thread(announced_address, self._installation.settings)
 
     async def _read_failures(self) -> None:
-        found = await asyncio.to_thread(read_failures, self._child.run_dir)
+        found = await asyncio.to_thread(read_failures, self._installation.data.run)
         self._failures = tuple(found[:_MAX_FAILURES])
         with suppress(OSError, ValueError, KeyError):  # no current status.json
-            readiness = await asyncio.to_thread(read_readiness, self._child.run_dir)
+            readiness = await asyncio.to_thread(read_readiness, self._installation.data.run)
             self._not_ready = tuple(name for name, is_ready in readiness.items() if not is_ready)
 
     async def _measure_cpu(self) -> None:
@@ -268,7 +258,7 @@ class _Machine:
     # -- the other machines ----------------------------------------------------------------------
 
     async def _show(self) -> None:
-        view, lease, overview = self._registry.view, self._lease, self._overview
+        view, lease, overview = self._registry.view, self._lease, self.overview
         states, known = describe_machines(view, self._keys), overview.known
         if view.is_synced:
             known = overview.with_footage(view, self._keys, self._name)
@@ -283,7 +273,7 @@ class _Machine:
             states = states.model_copy(update={"problems": {"queue": text}})
         own = next((each.problems for each in states.machines if each.name == self._name), {})
         running = f"machine {self._name}, one of {len(view.running())} that run"
-        self._child.report("; ".join(filter(None, (running, problem, *own.values()))), ready=True)
+        self._show_state("; ".join(filter(None, (running, problem, *own.values()))))
         await asyncio.to_thread(overview.show, states, known)
         if self._recording is not None and lease.is_held and lease.queue_zero_us is not None:
             await self._clock.check(view, self._name, lease.queue_zero_us)
@@ -301,7 +291,7 @@ class _Machine:
     async def _probe(self) -> None:
         """Find the machines that the queue reaches, and this machine does not."""
         others: Sequence[KnownMachine] = [
-            each for each in self._overview.known if not (each.is_local or each.is_away)
+            each for each in self.overview.known if not (each.is_local or each.is_away)
         ]
         answers = await asyncio.gather(*(_answers(each.address) for each in others))
         self._missed_probes = {

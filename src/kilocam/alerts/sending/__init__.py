@@ -1,0 +1,1 @@
+"""Runs the outputs of all tenants. Start reading at `runner.py`."""

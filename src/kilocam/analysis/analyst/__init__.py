@@ -1,0 +1,1 @@
+"""Connects analysis and its enrichments with the log and the database."""

@@ -1,0 +1,1 @@
+"""Models and decoders that work for a request to the API."""

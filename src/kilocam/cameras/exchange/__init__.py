@@ -1,0 +1,1 @@
+"""Files and messages by which processes share cameras and reports about them."""

@@ -1,0 +1,1 @@
+"""Makes this machine one of several. Start reading at `member.py`."""

@@ -1,1 +1,0 @@
-"""The role `machine`: makes this machine one of several. Start at `main.py`."""
