@@ -46,7 +46,6 @@ from kilocam.core import CameraKey, SystemClock, Window, failures
 from kilocam.core.bus import Bus, BusUnavailable
 from kilocam.core.settings import AnalysisSettings
 from kilocam.fleet.model_report import ModelList
-from kilocam.run.roles.analyst import detector_selection
 
 pytestmark = pytest.mark.asyncio
 ONE = PoolOptions(workers=1)
