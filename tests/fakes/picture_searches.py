@@ -2,9 +2,12 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 
-from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
+from tests.fakes.image_files import no_picture
+
+from kilocam.ask.reads.choice import CallerReads
+from kilocam.ask.reads.local_reads import ReadSources
 from kilocam.core import SystemClock
 from kilocam.core.database import TenantDatabase
 from kilocam.events import (
@@ -17,10 +20,12 @@ from kilocam.events import (
 )
 from kilocam.events.kinds.analysis_results import EmbeddingOutcome
 from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.similar_objects import SimilarObjects
 from kilocam.events.visual_search.embeddings.description_search import DescriptionSearch
 from kilocam.events.visual_search.embeddings.nearest_vectors import NearestVectors
 from kilocam.events.visual_search.embeddings.on_demand import OnDemandEmbeddings
 from kilocam.events.visual_search.embeddings.same_object import SameObjectSearch
+from kilocam.fleet import Fleet
 from kilocam.fleet.documents import DocumentStore
 
 
@@ -66,6 +71,14 @@ class FakeEmbedder:
         return None if vector is None else EmbeddingOutcome(vector=vector, model=model, cost_us=1)
 
 
+async def _no_problem() -> str:
+    return ""
+
+
+async def _no_sites(_tenant):
+    return ()
+
+
 class PictureSearches:
     """Missing embeddings are made only within `missing.serving`."""
 
@@ -76,18 +89,35 @@ class PictureSearches:
         self.missing = OnDemandEmbeddings(database, self.embedder, clock)
         self.same_objects = SameObjectSearch(database, self.missing)
         self.nearest = NearestVectors(database, clock, 1 << 30)
-        descriptions = DescriptionSearch(database, self.embedder, self.missing, self.nearest, clock)
-        self.hybrid = HybridSearch(self.events, descriptions)
+        self.descriptions = DescriptionSearch(
+            database, self.embedder, self.missing, self.nearest, clock
+        )
+        self.hybrid = HybridSearch(self.events, self.descriptions)
 
-    def operations(
-        self, cameras: CameraLookup, problem: Callable[[], Awaitable[str]], encode: EncodeImage
-    ) -> SimilarityEndpoints:
-        return SimilarityEndpoints(
-            index=SimilarityIndex(self.database),
+    def reads(
+        self,
+        fleet: Fleet,
+        cameras: CameraLookup,
+        problem: Callable[[], Awaitable[str]] = _no_problem,
+        encode: EncodeImage = no_picture,
+        **sources,
+    ) -> CallerReads:
+        """Those of an installation without sites; `sources` replace or complete the default."""
+        database = self.database
+        similarity = SimilarObjects(
+            index=SimilarityIndex(database),
             same_objects=self.same_objects,
-            events=self.events,
             cameras=cameras,
             problem=problem,
             encode=encode,
-            documents=DocumentStore(self.database),
+            documents=DocumentStore(database),
         )
+        default = {
+            **dict.fromkeys(each.name for each in fields(ReadSources)),
+            "fleet": fleet,
+            "cameras": cameras,
+            "events": EventQueries(database),
+            "descriptions": self.descriptions,
+            "similarity": similarity,
+        }
+        return CallerReads(ReadSources(**default | sources), _no_sites, None)

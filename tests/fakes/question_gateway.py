@@ -25,10 +25,10 @@ from testlib.sample_windows import (
     make_result,
     make_skipped_window,
 )
-from tests.fakes.image_files import no_picture
 from tests.fakes.long_calls import long_calls
 from tests.fakes.picture_searches import PictureSearches
 
+from kilocam.alerts.abilities import AbilityReader
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import Contribution, SkipReason, TimedBox
 from kilocam.analysis.on_demand.vision_worker import LocalVisionModel
@@ -36,19 +36,19 @@ from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.endpoints.ask.ask import AskEndpoints
-from kilocam.api.endpoints.ask.reads import AnswerSources
 from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
 from kilocam.api.endpoints.events.backfill import BackfillEndpoints
 from kilocam.api.endpoints.events.events import EventEndpoints
 from kilocam.api.endpoints.events.rules import RuleEndpoints
 from kilocam.api.endpoints.footage.footage import FootageEndpoints
-from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.api.endpoints.search.by_words import SearchEndpoints
+from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
 from kilocam.api.endpoints.system.operation_states import OperationStateEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_endpoints
 from kilocam.ask import AskService
+from kilocam.ask.reads.permitted_data import RequestRules
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import CameraKey, GapCause
 from kilocam.core.database import TenantDatabase
@@ -61,7 +61,9 @@ from kilocam.events import (
     WindowWriter,
 )
 from kilocam.events.reports.digest.daily_digest import DigestService
+from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.events.reports.story.facts import PathStore
+from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.picture_checks import PictureChecks
 from kilocam.events.visual_search.picture_checks.service import PictureCheckService
@@ -72,8 +74,6 @@ from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.recording.log import Archive
 from kilocam.recording.playback import MediaUrlKeys, Playback
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.object_paths import PathLookup
 
 YARD = CameraKey("default", "yard")
 VAULT = CameraKey("other", "vault")
@@ -205,10 +205,7 @@ async def question_gateway(
             ).register(catalogue)
             FootageEndpoints(playback, cameras).register(catalogue)
             EventEndpoints(events, feed, cameras).register(catalogue)
-            SearchEndpoints(events, cameras).register(catalogue)
             searches = PictureSearches(database)
-            similarity = searches.operations(cameras, _nothing, no_picture)
-            similarity.register(catalogue)
             backfills = BackfillRequestStore(database, share=0.5)
             AnalysisEndpoints(events, cameras, backfills).register(catalogue)
             backfill = BackfillEndpoints(backfills, cameras)
@@ -220,32 +217,28 @@ async def question_gateway(
             judge = PictureCheckService(
                 database, searches.embedder, searches.missing, vision or LocalVisionModel(folder)
             )
-            digests = DigestEndpoints(
-                DigestService(database, UTC, FakeClock(NOW)), fleet, cameras, zone_of=lambda _: UTC
-            )
-            sources = AnswerSources(
-                fleet=fleet,
+            reads = searches.reads(
+                fleet,
+                cameras,
                 statuses=_NoRecorders(),
-                cameras=cameras,
-                events=events,
-                similarity=similarity,
                 backfills=backfills,
                 hits=hits,
                 playback=playback,
-                paths=PathLookup(PathStore(database), Regions()),
-                digests=digests,
+                paths=PathStore(database),
+                digests=DigestCache(DigestService(database, UTC, FakeClock(NOW)), fleet),
                 searches=SavedSearchStore(database, events),
                 pictures=PictureChecks(judge, cameras, playback),
+                abilities=AbilityReader(database, lambda _: ""),
+                state_boxes=StateBoxStore(database),
             )
-            AskEndpoints(asking, sources, translator, limit).register(catalogue)
+            SearchEndpoints(reads, lambda _: UTC).register(catalogue)
+            SimilarityEndpoints(reads).register(catalogue)
+            rules = RequestRules(limit, translator.problem)
+            AskEndpoints(asking, reads, rules, lambda _: asking.zone).register(catalogue)
             mount_endpoints(app, catalogue, CallerAuthenticator(fleet.tokens, sessions, limit))
             windows = WindowWriter(database, VERSION, rules_of=load_camera_rules)
             enrichments = EnrichmentStore(database)
             yield QuestionGateway(app, sessions, windows, enrichments, fleet, catalogue, database)
-
-
-async def _nothing() -> str:
-    return ""
 
 
 def store_two_minutes(folder: Path) -> Path:

@@ -6,7 +6,6 @@ Start reading at: `service.py`, then `question_reader.py` and `planner.py`.
 """
 
 from kilocam.ask.alert_conditions import AlertReading
-from kilocam.ask.answers.unmatched_words import describe_search_limits, describe_unapplied
 from kilocam.ask.caller_data import (
     PAGE_SIZE,
     AnalysisCoverage,
@@ -56,6 +55,4 @@ __all__ = [
     "Step",
     "TooManyCalls",
     "ToolRefused",
-    "describe_search_limits",
-    "describe_unapplied",
 ]

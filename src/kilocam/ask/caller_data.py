@@ -1,6 +1,6 @@
 """Cameras, events and footage that a caller may see, as answers read them.
 
-The API implements `CallerData` with the caller's permissions, and reports each read as a step.
+`reads/permitted_data.py` implements `CallerData` with the caller's permissions.
 """
 
 from collections.abc import Callable, Sequence

@@ -15,7 +15,6 @@ from fastapi import FastAPI
 from prometheus_client import CollectorRegistry
 from testlib.footage import Change, FootageSpec, Loss, Outage, Truth, store_footage
 from testlib.postgres import SECRETS
-from tests.fakes.image_files import no_picture
 from tests.fakes.picture_searches import PictureSearches
 
 from kilocam.api import ApiServices, Catalogue, HealthSources, make_app
@@ -24,6 +23,7 @@ from kilocam.api.endpoints.accounts.sign_in_links import SignInLinkEndpoints
 from kilocam.api.endpoints.accounts.tokens import TokenEndpoints
 from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
 from kilocam.api.endpoints.footage.footage import FootageEndpoints
+from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.api.endpoints.system.models import ModelEndpoints
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import CameraKey, CameraSession, GapCause, Piece
@@ -142,10 +142,6 @@ class GatewayFixture:
         return client
 
 
-async def _nothing() -> str:
-    return ""
-
-
 @asynccontextmanager
 async def open_gateway(
     stored: Stored, folder: Path, database: TenantDatabase, limit: RateLimit | None = None
@@ -172,7 +168,7 @@ async def open_gateway(
         SignInLinkEndpoints(sessions).register(catalogue)
         FootageEndpoints(playback, cameras).register(catalogue)
         TokenEndpoints(fleet, sessions).register(catalogue)
-        PictureSearches(database).operations(cameras, _nothing, no_picture).register(catalogue)
+        SimilarityEndpoints(PictureSearches(database).reads(fleet, cameras)).register(catalogue)
 
         async def told() -> str | None:
             file = folder / "models.json"

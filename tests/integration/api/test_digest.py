@@ -14,6 +14,7 @@ from testlib.clock import FakeClock
 from testlib.postgres import Installation, PostgresServer
 from testlib.sample_windows import GATE, VERSION, S
 from tests.fakes.database_templates import filled_installation
+from tests.fakes.picture_searches import PictureSearches
 from tests.fakes.sql_injection import run_as_admin
 from tests.integration.events.camera_days import (
     BERLIN,
@@ -34,6 +35,7 @@ from kilocam.api.rest import mount_endpoints
 from kilocam.core import CameraKey, format_time
 from kilocam.events import WindowWriter
 from kilocam.events.reports.digest.daily_digest import DigestService
+from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role
 from kilocam.fleet.access.rate_limit import RateLimit
@@ -86,9 +88,9 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
         install_error_handlers(app, ProblemTranslator(PROBLEMS))
         clock = FakeClock(site_time_us(7, day=NEXT))
         cameras = CameraLookup(NoRecorders(), frozenset, fleet)
-        DigestEndpoints(
-            DigestService(database, BERLIN, clock), fleet, cameras, clock, zone_of=lambda _: BERLIN
-        ).register(catalogue)
+        digests = DigestCache(DigestService(database, BERLIN, clock), fleet, clock)
+        reads = PictureSearches(database).reads(fleet, cameras, digests=digests)
+        DigestEndpoints(reads, lambda _: BERLIN).register(catalogue)
         mount_endpoints(app, catalogue, CallerAuthenticator(fleet.tokens, sessions, RateLimit()))
         who = Principal(tenant="default", role=Role.VIEWER, subject="user/test")
         async with httpx.AsyncClient(

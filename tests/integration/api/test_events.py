@@ -6,6 +6,7 @@ import socket
 from collections.abc import AsyncGenerator, AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, replace
+from datetime import UTC
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
@@ -44,6 +45,7 @@ from kilocam.api.endpoints.search.by_words import SearchEndpoints
 from kilocam.api.endpoints.search.similarity import (
     MAX_UPLOADS,
     MAX_UPLOADS_PER_TENANT,
+    SimilarityEndpoints,
 )
 from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
 from kilocam.api.endpoints.system.privacy import PrivacyEndpoints
@@ -157,9 +159,10 @@ async def open_gateway(postgres: PostgresServer, folder: Path) -> AsyncIterator[
             model = FakeEmbedder(description="eye@1", words={"umbrella": (1.0, 0.0)})
             pictures = PictureSearches(database, model)
             EventEndpoints(insight, feed, cameras).register(catalogue)
-            SearchEndpoints(insight, cameras, pictures.hybrid).register(catalogue)
             eye = FakeImageModel()
-            pictures.operations(cameras, _likeness_problem, eye.encode).register(catalogue)
+            reads = pictures.reads(fleet, cameras, _likeness_problem, eye.encode, events=insight)
+            SearchEndpoints(reads, lambda _: UTC).register(catalogue)
+            SimilarityEndpoints(reads).register(catalogue)
             PrivacyEndpoints(fleet).register(catalogue)
             AnalysisEndpoints(insight, cameras, BackfillRequestStore(database, 1.0)).register(
                 catalogue

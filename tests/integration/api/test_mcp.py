@@ -7,6 +7,7 @@ import json
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
+from datetime import UTC
 from pathlib import Path
 from typing import Any, Literal
 
@@ -23,6 +24,7 @@ from PIL import Image
 from testlib.footage import FootageSpec, Outage, store_footage
 from testlib.postgres import Installation, PostgresServer
 from testlib.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
+from tests.fakes.picture_searches import PictureSearches
 from tests.integration.api.conftest import FakeCameraStatuses, Replay
 from tests.integration.api.test_events import served
 
@@ -119,7 +121,9 @@ async def gateway(
             ).register(catalogue)
             FootageEndpoints(playback, cameras).register(catalogue)
             EventEndpoints(insight, feed, cameras).register(catalogue)
-            SearchEndpoints(insight, cameras).register(catalogue)
+            SearchEndpoints(
+                PictureSearches(database).reads(fleet, cameras), lambda _: UTC
+            ).register(catalogue)
             identity = CallerAuthenticator(fleet.tokens, SessionManager(keyring), RateLimit())
             mount_endpoints(app, catalogue, identity)
             McpEndpoint(catalogue, identity, translator).mount(app)

@@ -18,6 +18,7 @@ from tests.fakes.whole_api import ok
 from tests.integration.alerts.notifications import test_digest_mailer as mail
 
 from kilocam.alerts.notifications.digest_mailer import DigestMailer
+from kilocam.ask.reads.choice import ReadPurpose
 from kilocam.core import format_time
 from kilocam.events.kinds.analysis_results import EmbeddingOutcome
 from kilocam.events.reports.digest.daily_digest import DigestService
@@ -221,7 +222,7 @@ async def test_work_begins_without_a_late_region_and_again_when_it_answers(twins
     run = partial(
         inquiries.Inquiries(stores.regions, stores.fleet).run,
         caller,
-        inquiries.InquirySubject("ask"),
+        ReadPurpose("ask"),
         answer,
     )
     with twins.linked.sites["south"].frozen():

@@ -39,8 +39,6 @@ class TypedTimes(ApiModel):
         AfterValidator(check_zone_name),
     ] = ""
 
-    def zone(self, tenant: str, zone_of: ZoneOf | None) -> tzinfo | None:
-        """The zone of the request, or else the tenant's; None if neither is known."""
-        if self.timezone:
-            return ZoneInfo(self.timezone)
-        return zone_of(tenant) if zone_of else None
+    def zone(self, tenant: str, zone_of: ZoneOf) -> tzinfo:
+        """The zone of the request, or else the tenant's."""
+        return ZoneInfo(self.timezone) if self.timezone else zone_of(tenant)

@@ -8,8 +8,8 @@ request waits for no other server.
 import asyncio
 import math
 from collections import Counter
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager
 
 from kilocam.core import Clock, SystemClock
 from kilocam.core.cache import Cache
@@ -126,3 +126,22 @@ class GuessLimit:
             await asyncio.gather(*(limit.share_now() for limit in self._limits.values()))
         async with self._hashing:
             yield
+
+
+class ConcurrencyLimit:
+    """At most `most` requests at once for each key; a further one gets the problem of `refuse`."""
+
+    def __init__(self, most: int, refuse: Callable[[], Problem]) -> None:
+        self._most, self._refuse = most, refuse
+        self._running: Counter[str] = Counter()
+
+    @contextmanager
+    def hold(self, key: str = "") -> Iterator[None]:
+        """Count a request during the block."""
+        if self._running[key] >= self._most:
+            raise self._refuse()
+        self._running[key] += 1
+        try:
+            yield
+        finally:
+            self._running -= Counter([key])

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 
+from kilocam.ask.reads.local_reads import load_visible_boxes
 from kilocam.core import KilocamError, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Nothing
@@ -87,11 +88,4 @@ class StateBoxLookup:
             self._saved.put(key, boxes, lifetime_us=MINUTE_US)
 
     async def _visible(self, caller: Caller, _given: Nothing) -> list[StateBox]:
-        """The boxes of a removed camera wait for it to be restored."""
-        found = [
-            e for e in await self.store.boxes(caller.tenant) if caller.principal.sees(e.camera)
-        ]
-        cameras = (
-            {each.id for each in await self._fleet.camera_names(caller.tenant)} if found else ()
-        )
-        return [each for each in found if each.camera in cameras]
+        return await load_visible_boxes(self.store, self._fleet, caller)

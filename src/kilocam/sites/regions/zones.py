@@ -3,9 +3,9 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Sequence
 
+from kilocam.ask.reads.local_reads import load_drawn_rules
 from kilocam.core import KilocamError
 from kilocam.core.types.api_model import Nothing
-from kilocam.core.types.camera_rules import KINDS, KINDS_WITHOUT_HITS
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
@@ -78,8 +78,7 @@ class AllZones:
         return [each for part in parts for each in part]
 
     async def _with_hits(self, caller: Caller, _given: Nothing) -> list[CameraZone]:
-        _, rules = await self._rules.zones(caller.tenant, [*KINDS.keys() - KINDS_WITHOUT_HITS])
-        return [each for each in rules if caller.principal.sees(each.camera)]
+        return await load_drawn_rules(self._rules, caller)
 
     async def _visible(self, caller: Caller, _given: Nothing) -> list[CameraZone]:
         _, zones = await self._rules.zones(caller.tenant)

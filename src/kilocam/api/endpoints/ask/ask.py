@@ -2,26 +2,22 @@
 
 import asyncio
 import json
-from collections import Counter
-from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import AsyncGenerator
+from contextlib import suppress
 from dataclasses import asdict, replace
 from datetime import tzinfo
 from functools import partial
-from typing import Annotated, Any, Literal, Self, TypeVar
+from typing import Annotated, Any, Literal, Self
 from urllib.parse import quote
 
 from pydantic import Field, model_validator
 
 from kilocam.alerts.condition import Condition
+from kilocam.alerts.notifications.rules import RuleConditions
 from kilocam.alerts.request_words import name_alert
 from kilocam.api.catalogue import Catalogue, Endpoint, RegionalAnswer
-from kilocam.api.endpoints.ask.caller_data import PermittedData
-from kilocam.api.endpoints.ask.reads import AnswerSources
-from kilocam.api.endpoints.ask.regional_reads import RegionalReads
-from kilocam.api.endpoints.ask.shared_reads import SharedReads
+from kilocam.api.endpoints.alerts.notification_rules import PreviewNotificationRule, RulePreviewOut
 from kilocam.api.endpoints.typed_times import TypedTimes, ZoneOf
-from kilocam.api.problems import ProblemTranslator
 from kilocam.ask import (
     AlertReading,
     AskService,
@@ -36,6 +32,9 @@ from kilocam.ask import (
     ToolRefused,
 )
 from kilocam.ask.plan import TEXT_CLASSES
+from kilocam.ask.reads.choice import Answer, CallerReads, ReadPurpose, UseReads
+from kilocam.ask.reads.local_reads import LocalReads
+from kilocam.ask.reads.permitted_data import PermittedData, RequestRules
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, parse_language, use_language
 from kilocam.core.types.api_model import ApiModel, Moment
@@ -44,15 +43,10 @@ from kilocam.events.search.back_translation import translate_back
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
-from kilocam.fleet.access.rate_limit import RateLimit
-from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.questions.inquiries import Inquiry, InquirySubject
-from kilocam.sites.regions.questions.queries import SharedQueries
-from kilocam.sites.regions.zones import AllZones
+from kilocam.fleet.access.rate_limit import ConcurrencyLimit
 
 MAX_QUESTIONS, MAX_QUESTIONS_PER_CALLER = 8, 2
 """Largest number of questions at once, of all callers and of one."""
-_Answer = TypeVar("_Answer")
 
 
 class AskIn(TypedTimes):
@@ -235,41 +229,20 @@ class AskOut(RegionalAnswer):
 
 
 class AskEndpoints:
-    """The endpoints `ask` and `read_condition`.
-
-    Args:
-        asking: answers questions.
-        sources: the data that answers use.
-        translator: translates errors to problems.
-        limit: each call counts as one of the caller's requests.
-        zone_of: the time zone of a tenant; without it that of `asking`.
-        queries: reach the regions.
-    """
+    """The endpoints `ask` and `read_condition`."""
 
     def __init__(
-        self,
-        asking: AskService,
-        sources: AnswerSources,
-        translator: ProblemTranslator,
-        limit: RateLimit,
-        *,
-        zone_of: ZoneOf | None = None,
-        queries: SharedQueries | None = None,
+        self, asking: AskService, reads: CallerReads, rules: RequestRules, zone_of: ZoneOf
     ) -> None:
-        self._queries = queries or SharedQueries(Regions(), sources.events, sources.cameras)
-        self._shared = SharedReads(self._queries.regions, sources)
-        self._zones = AllZones(sources.fleet.rules, self._queries.regions)
-        self._catalogue = Catalogue()
-        self._zone_of = zone_of
-        self._asking = asking
-        self._sources = sources
-        self._translator = translator
-        self._limit = limit
-        self._running: Counter[str] = Counter()
+        self._asking, self._reads, self._rules, self._zone_of = asking, reads, rules, zone_of
+        own = f"{MAX_QUESTIONS_PER_CALLER} questions of yours are being answered; try again soon"
+        refuse = partial(Problem, 429, "too-many-requests", own, headers={"Retry-After": "1"})
+        self._own_questions = ConcurrencyLimit(MAX_QUESTIONS_PER_CALLER, refuse)
+        busy = f"{MAX_QUESTIONS} questions are being answered; ask again soon"
+        self._questions = ConcurrencyLimit(MAX_QUESTIONS, partial(Problem, 503, "busy", busy))
 
     def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
-        self._catalogue = catalogue
+        """Add the endpoints to the catalogue."""
         catalogue.add(
             Endpoint(
                 name="ask",
@@ -314,27 +287,27 @@ class AskEndpoints:
     async def read_alert(
         self, caller: Caller, question: Question, times: TypedTimes
     ) -> AlertReading:
-        """The condition of a sentence or a plan, for all operations that take one."""
-        question = replace(question, zone=self._zone(caller, times))
+        """The condition of a sentence or a plan, for all endpoints that take one."""
+        question = replace(question, zone=times.zone(caller.tenant, self._zone_of))
         return await self._inquire(
             caller,
             question.text,
-            lambda open_data, *_: self._asking.read_alert(question, open_data),
+            lambda reads: self._asking.read_alert(question, self._open_data(reads)),
         )
 
     async def ask(self, caller: Caller, given: AskIn) -> AskOut:
         """The answer, with all steps."""
         steps: list[Step] = []
-        zone = self._zone(caller, given)
-        with self._count_question(caller):
+        zone = given.zone(caller.tenant, self._zone_of)
+        with self._own_questions.hold(_name(caller)), self._questions.hold():
             return _out(await self._reply(caller, given, zone, steps.append), steps, str(zone))
 
     async def stream(self, caller: Caller, given: AskIn) -> AsyncGenerator[tuple[str, str], None]:
         """Server-sent events: each `step`, then the `answer` or the `problem`; names and JSON."""
-        with self._count_question(caller):
+        with self._own_questions.hold(_name(caller)), self._questions.hold():
             queue: asyncio.Queue[Step | None] = asyncio.Queue()  # a question has few steps
             steps: list[Step] = []
-            zone = self._zone(caller, given)
+            zone = given.zone(caller.tenant, self._zone_of)
             task = asyncio.create_task(self._reply(caller, given, zone, queue.put_nowait))
             task.add_done_callback(lambda _: queue.put_nowait(None))
             try:
@@ -343,13 +316,10 @@ class AskEndpoints:
                     yield "step", _step(step).model_dump_json()
                 yield "answer", _out(task.result(), steps, str(zone)).model_dump_json(by_alias=True)
             except Exception as error:  # noqa: BLE001 - it becomes the last event
-                yield "problem", json.dumps(self._translator.problem(error).body())
+                yield "problem", json.dumps(self._rules.problem_of(error).body())
             finally:
                 task.cancel()
                 await asyncio.wait({task})
-
-    def _zone(self, caller: Caller, given: TypedTimes) -> tzinfo:
-        return given.zone(caller.tenant, self._zone_of) or self._asking.zone
 
     async def _reply(
         self, caller: Caller, given: AskIn, zone: tzinfo, report_step: ReportStep
@@ -363,63 +333,34 @@ class AskEndpoints:
             last_visit_us=given.last_visit,
         )
 
-        async def answer(open_data: OpenData, reads: RegionalReads) -> Reply:
-            without_plates = reads.inquiry.caller.regions_without_plates
-            reply = await self._asking.ask(question, open_data, report_step, without_plates)
-            return replace(reply, silent_regions=reads.inquiry.settle(reads.cameras))
+        async def answer(reads: LocalReads) -> Reply:
+            data, without_plates = self._open_data(reads), reads.caller.regions_without_plates
+            reply = await self._asking.ask(question, data, report_step, without_plates)
+            return replace(reply, silent_regions=reads.settle())
 
         return await self._inquire(caller, given.question, answer)
 
-    async def _inquire(
-        self,
-        caller: Caller,
-        text: str,
-        answer: Callable[[OpenData, RegionalReads], Awaitable[_Answer]],
-    ) -> _Answer:
-        """Call a function with the data that the caller may see here and in the regions."""
-        preview = next((e for e in self._catalogue if e.name == "preview_notification_rule"), None)
+    def _open_data(self, reads: LocalReads) -> OpenData:
+        return partial(PermittedData, reads, self._rules)
 
-        async def run(inquiry: Inquiry) -> _Answer:
-            reads = RegionalReads(self._shared, inquiry, self._queries.open(inquiry))
-            open_data = partial(
-                PermittedData,
-                sources=self._sources,
-                caller=inquiry.caller,
-                limit=self._limit,
-                translator=self._translator,
-                reads=reads if inquiry.regions else None,
-                zones=self._zones,
-                preview=preview,
-            )
-            return await answer(open_data, reads)
-
+    async def _inquire(self, caller: Caller, text: str, use: UseReads[Answer]) -> Answer:
         try:
-            return await self._queries.inquiries.run(caller, InquirySubject("ask", text), run)
+            return await self._reads.run(caller, ReadPurpose("ask", text), use)
         except ToolRefused as error:
             raise Problem(error.status, error.kind, str(error)) from error
 
-    @contextmanager
-    def _count_question(self, caller: Caller) -> Iterator[None]:
-        """Count a question; raise 429 if the caller has too many, 503 if all callers have."""
-        caller_name = f"{caller.principal.tenant} {caller.actor}"
-        if self._running[caller_name] >= MAX_QUESTIONS_PER_CALLER:
-            raise Problem(
-                429,
-                "too-many-requests",
-                f"{MAX_QUESTIONS_PER_CALLER} questions of yours are being answered; try again soon",
-                headers={"Retry-After": "1"},
-            )
-        if self._running.total() >= MAX_QUESTIONS:
-            raise Problem(
-                503, "busy", f"{MAX_QUESTIONS} questions are being answered; ask again soon"
-            )
-        self._running[caller_name] += 1
-        try:
-            yield
-        finally:
-            self._running[caller_name] -= 1
-            if not self._running[caller_name]:
-                del self._running[caller_name]
+
+async def preview_alert(catalogue: Catalogue, caller: Caller, alert: Condition) -> tuple[int, bool]:
+    """`RequestRules.preview` by the endpoint that tries a rule."""
+    preview = next(each for each in catalogue if each.name == "preview_notification_rule")
+    rule = RuleConditions(name="preview", **dict(alert))
+    found = await preview.call(caller, PreviewNotificationRule(rule=rule))
+    assert isinstance(found, RulePreviewOut)
+    return found.messages, found.since is None
+
+
+def _name(caller: Caller) -> str:
+    return f"{caller.principal.tenant} {caller.actor}"
 
 
 def _known_language(code: str) -> str:

@@ -1,46 +1,31 @@
 """The digest of a day: unusual events, totals and gaps."""
 
-import asyncio
 import re
-from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
-from datetime import date, tzinfo
+from collections.abc import Mapping, Sequence
+from datetime import date
 from typing import Annotated
-from zoneinfo import ZoneInfo
 
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
-from kilocam.core import Clock, format_time
-from kilocam.core.cache import Cache
+from kilocam.api.endpoints.typed_times import ZoneOf
+from kilocam.ask.reads.choice import CallerReads
+from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
-from kilocam.events import DayNotStored, Event
+from kilocam.events import Event
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.events.reports.digest.anomalies import describe_anomaly
 from kilocam.events.reports.digest.daily_digest import (
-    FIRST_DAY,
     CameraDay,
     Digest,
     DigestAnomaly,
-    DigestService,
 )
-from kilocam.events.reports.digest.merging import merge_digests
 from kilocam.events.search.silent_regions import describe_silent_regions
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.fleet import Fleet, Role
-from kilocam.fleet.access.caller import NO_CAMERA, Caller
-from kilocam.fleet.access.problem import Problem
-from kilocam.sites.calls.region_calls import Regions
+from kilocam.fleet import Role
+from kilocam.fleet.access.caller import Caller
 
 MAX_CAMERAS = 50
 """Largest number in each list; the totals include all cameras."""
-_MAX_REQUESTS = 8
-"""Largest number of requests of a tenant at once."""
-_CACHE_US = 60_000_000
-"""A digest is cached for this time."""
-_MAX_CACHED = 50
-_LONGEST_S = 30.0
 _DAY = re.compile(r"\d{4}-\d\d-\d\d")
 
 
@@ -163,43 +148,11 @@ class DigestOut(RegionalAnswer):
     ] = ""
 
 
-@dataclass(frozen=True, slots=True)
-class _RegionDay:
-    day: date
-    timezone: ZoneInfo
-    cameras: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class _RegionDigest:
-    digest: Digest
-    is_stored: bool
-
-
 class DigestEndpoints(EndpointSet):
     """The endpoint for digests."""
 
-    def __init__(
-        self,
-        digests: DigestService,
-        fleet: Fleet,
-        cameras: CameraLookup,
-        clock: Clock | None = None,
-        *,
-        zone_of: Callable[[str], tzinfo],
-        regions: Regions | None = None,
-    ) -> None:
-        self._regions = regions or Regions()
-        self._parts = self._regions.share(
-            "digest", _RegionDay, _RegionDigest, self._load_part, longest_s=_LONGEST_S
-        )
-        self._zone_of = zone_of
-        self.digests = digests
-        self._fleet = fleet
-        self._cameras = cameras
-        self._build_lock = asyncio.Lock()
-        self._requests: Counter[str] = Counter()
-        self._cache = Cache[tuple[object, ...], Digest](_MAX_CACHED, clock)
+    def __init__(self, reads: CallerReads, zone_of: ZoneOf) -> None:
+        self._reads, self._sources, self._zone_of = reads, reads.sources, zone_of
 
     @endpoint(
         name="show_digest",
@@ -212,70 +165,11 @@ class DigestEndpoints(EndpointSet):
     async def digest(self, caller: Caller, given: DigestIn) -> DigestOut:
         """The digest of a day."""
         tenant, zone = caller.tenant, self._zone_of(caller.tenant)
-        day = given.day or self.digests.in_zone(zone).yesterday()
-        digest = await self.load_all(caller, zone, day)
+        day = given.day or self._sources.digests.service.in_zone(zone).yesterday()
+        digest = await (await self._reads.open(caller)).digest(day, zone, ())
         shown = [each.event for each in digest.unusual if each.event is not None]
-        names = {each.id: each.name for each in await self._fleet.camera_names(tenant)}
-        return _digest_out(digest, await self._cameras.redact_events(caller, shown), names)
-
-    async def load_all(
-        self, caller: Caller, zone: tzinfo, day: date, cameras: tuple[str, ...] = ()
-    ) -> Digest:
-        """The digest of this server and of the regions, which count by the same time zone."""
-        regions = await self._regions.concerned(caller, cameras)
-        if not regions or day < FIRST_DAY:
-            return await self.load(caller.tenant, zone, day, cameras)
-        request = _RegionDay(day, ZoneInfo(str(zone)), cameras)
-        parts = await self._parts.gather(caller, request, cameras)
-        silent = tuple(sorted({each.name for each in regions} - parts.keys()))
-        if not (silent or any(each.is_stored for each in parts.values())):
-            raise DayNotStored(f"nothing is stored of {day}")
-        merged = merge_digests([each.digest for each in parts.values()])
-        return replace(merged, silent_regions=silent)
-
-    async def _load_part(self, caller: Caller, request: _RegionDay) -> _RegionDigest:
-        tenant, zone, day = caller.tenant, request.timezone, request.day
-        cameras = caller.narrow(request.cameras)
-        expected = await self._fleet.enabled_cameras(tenant)
-        foreign = {id_ for each in await self._regions.concerned(caller) for id_ in each.cameras}
-        try:
-            digest, is_stored = await self.load(tenant, zone, day, cameras), True
-            if not foreign.isdisjoint(dict(digest.cameras)):  # sent before the site became a region
-                own = {*(cameras or expected), *dict(digest.cameras)} - foreign
-                digest = await self.load(tenant, zone, day, (NO_CAMERA, *sorted(own)))
-        except DayNotStored:
-            digest, is_stored = self.digests.in_zone(zone).build_empty(day, expected), False
-        events = [each.event for each in digest.unusual if each.event]
-        visible = {each.id: each for each in await self._cameras.redact_events(caller, events)}
-        unusual = (replace(e, event=e.event and visible.get(e.event.id)) for e in digest.unusual)
-        accounts = [
-            e
-            for e in digest.accounts
-            if caller.principal.sees(e.camera) and e.camera not in foreign
-        ]
-        return _RegionDigest(
-            replace(digest, unusual=tuple(unusual), accounts=tuple(accounts)), is_stored
-        )
-
-    async def load(
-        self, tenant: str, zone: tzinfo, day: date, cameras: tuple[str, ...] = ()
-    ) -> Digest:
-        """This server's cached digest. One is built at a time: a large one takes over a second."""
-        if self._requests[tenant] >= _MAX_REQUESTS:
-            raise Problem(
-                503, "busy", f"{_MAX_REQUESTS} digests are requested already; try again soon"
-            )
-        self._requests[tenant] += 1
-        try:
-            async with self._build_lock:
-                key = (tenant, zone, day, cameras, await self.digests.erasure_version(tenant))
-                if (digest := self._cache.get(key)) is None:
-                    expected = await self._fleet.enabled_cameras(tenant)
-                    digest = await self.digests.in_zone(zone).build(tenant, day, expected, cameras)
-                    self._cache.put(key, digest, lifetime_us=_CACHE_US)
-                return digest
-        finally:
-            self._requests[tenant] -= 1
+        names = {each.id: each.name for each in await self._sources.fleet.camera_names(tenant)}
+        return _digest_out(digest, await self._sources.cameras.redact_events(caller, shown), names)
 
 
 def _digest_out(digest: Digest, visible: Sequence[Event], names: Mapping[str, str]) -> DigestOut:

@@ -10,7 +10,6 @@ from zoneinfo import ZoneInfo
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import EventList, event_filter, split_names
-from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.api.endpoints.review.notes import ReviewDigests, blind_times_out
 from kilocam.api.endpoints.review.regional import (
     MAX_COUNT,
@@ -51,6 +50,7 @@ from kilocam.core.types.api_model import Nothing
 from kilocam.events import CYCLIST
 from kilocam.events.public_event import event_out
 from kilocam.events.reports.digest.anomalies import describe_anomaly
+from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.events.reports.review.neighbours import find_neighbours
 from kilocam.events.reports.review.service import ReviewService
 from kilocam.events.reports.review.types import LEFT_OUT, IncidentCard, Position
@@ -118,7 +118,7 @@ class IncidentEndpoints(EndpointSet):
         fleet: Fleet,
         cameras: CameraLookup,
         users: UserDirectory,
-        digests: DigestEndpoints,
+        digests: DigestCache,
         *,
         regions: Regions | None = None,
     ) -> None:

@@ -6,13 +6,13 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import date, tzinfo
 
-from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.api.endpoints.review.schemas import BlindTimeOut
 from kilocam.core import Span, format_time, merge_spans, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Micro
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
 from kilocam.events.reports.digest.daily_digest import Digest
+from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.events.reports.review.ranges import CameraRange
 from kilocam.fleet.access.caller import Caller
 
@@ -39,13 +39,13 @@ class BlindTime:
 class ReviewDigests:
     """Digests for the cameras of a caller. Those of busy days are cached for ten minutes."""
 
-    def __init__(self, digests: DigestEndpoints) -> None:
+    def __init__(self, digests: DigestCache) -> None:
         self._digests = digests
         self._cache = Cache[tuple[object, ...], Digest](_MAX_CACHED)
 
     async def load(self, caller: Caller, zone: tzinfo, days: Iterable[date]) -> list[Digest]:
         """The digests of those days that have begun and are stored."""
-        found, version = [], await self._digests.digests.erasure_version(caller.tenant)
+        found, version = [], await self._digests.service.erasure_version(caller.tenant)
         for day in days:
             key = caller.tenant, zone, day, caller.narrow(())
             with suppress(DayNotStored, InvalidEventRequest):

@@ -1,9 +1,7 @@
 """Similarity search: events that look like an event or like a picture, and routes."""
 
 import asyncio
-from collections import Counter
-from collections.abc import Awaitable, Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Annotated
@@ -14,45 +12,25 @@ from pydantic import Field
 from kilocam.api.catalogue import Body, EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import Limit, Restricted, event_filter, split_names
 from kilocam.api.endpoints.footage.footage import parse_picture_part
-from kilocam.api.endpoints.search.picture_matches import (
-    DEFAULT_WAIT_S,
-    ProgressOut,
-    Wait,
-    progress_out,
-)
+from kilocam.api.endpoints.search.word_schemas import ProgressOut, Wait, progress_out
 from kilocam.api.input_checks import REPEATABLE
+from kilocam.ask.reads.choice import CallerReads, ReadPurpose
+from kilocam.ask.reads.similar_events import DEFAULT_WAIT_S, find_route, find_similar
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.core.types.geometry import WHOLE_PICTURE
-from kilocam.core.types.plates import PlateFilter
-from kilocam.core.units import HOUR_US
 from kilocam.events import (
-    EncodeImage,
-    Event,
     EventFilter,
-    EventQueries,
-    NoEmbedding,
     SimilarEvent,
-    SimilarityIndex,
 )
-from kilocam.events.errors import NoVectorSupport
 from kilocam.events.public_event import EventOut, event_out
-from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter, permitted_cameras
-from kilocam.events.visual_search.embeddings.routes import Reason, Sighting, choose_sightings
-from kilocam.events.visual_search.embeddings.same_object import SameObjects, SameObjectSearch
+from kilocam.events.visibility.camera_lookup import permitted_cameras
+from kilocam.events.visibility.similar_objects import PictureUpload
+from kilocam.events.visual_search.embeddings.routes import Reason, Sighting
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem, check_time_order
-from kilocam.fleet.documents import DocumentStore
-from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.questions.inquiries import Inquiry, InquirySubject
-from kilocam.sites.regions.questions.queries import SharedQueries
-from kilocam.sites.regions.questions.similar_events import (
-    PictureUpload,
-    SimilarEventSearch,
-    SimilaritySources,
-    SimilarRequest,
-)
+from kilocam.fleet.access.rate_limit import ConcurrencyLimit
 
 MAX_UPLOAD_BYTES = 8 << 20
 MAX_UPLOADS = 16
@@ -61,9 +39,6 @@ MAX_UPLOADS_PER_TENANT = 4
 """Largest number for one tenant, so that it does not block the others."""
 MAX_UPLOAD_S = 30.0
 """Longest time for receiving a picture."""
-ROUTE_RANGE_US = 2 * HOUR_US
-"""A route covers this time before and after an event, unless the request names a time."""
-MAX_SIGHTINGS = 100
 _ModelProblem = Annotated[
     str, Field(description="Why pictures are not compared now; empty if they are.")
 ]
@@ -164,44 +139,14 @@ class RouteOut(RegionalAnswer):
 
 
 class SimilarityEndpoints(EndpointSet):
-    """The endpoints for similarity search.
+    """The endpoints for similarity search."""
 
-    Args:
-        index: finds events that look like a picture.
-        same_objects: finds events that look like an event.
-        events: has the event to compare with.
-        cameras: the existing cameras.
-        problem: why there is no similarity search now; empty if there is.
-        encode: makes the embedding of a picture.
-        documents: have the tenants' privacy switches.
-        queries: reach the regions.
-    """
-
-    def __init__(
-        self,
-        *,
-        index: SimilarityIndex,
-        same_objects: SameObjectSearch,
-        events: EventQueries,
-        cameras: CameraLookup,
-        problem: Callable[[], Awaitable[str]],
-        encode: EncodeImage,
-        documents: DocumentStore,
-        queries: SharedQueries | None = None,
-    ) -> None:
-        self._queries = queries or SharedQueries(Regions(), events, cameras)
-        sources = SimilaritySources(
-            index=index,
-            same_objects=same_objects,
-            cameras=cameras,
-            problem=problem,
-            encode=encode,
-            documents=documents,
-        )
-        self._search = SimilarEventSearch(self._queries, sources)
-        self._cameras = cameras
-        self._uploads: Counter[str] = Counter()
-        """Pictures in progress, by tenant."""
+    def __init__(self, reads: CallerReads) -> None:
+        self._reads, self._cameras = reads, reads.sources.cameras
+        text = "too many pictures are being searched; try again in a moment"
+        busy = partial(Problem, 503, "busy", text)
+        self._tenant_uploads = ConcurrencyLimit(MAX_UPLOADS_PER_TENANT, busy)
+        self._uploads = ConcurrencyLimit(MAX_UPLOADS, busy)
 
     @endpoint(
         name="list_similar_events",
@@ -214,18 +159,14 @@ class SimilarityEndpoints(EndpointSet):
     )
     async def similar(self, caller: Caller, given: SimilarTo) -> SimilarList:
         """The most similar events."""
-        subject, find = (
-            InquirySubject("list_similar_events"),
-            partial(self.find_similar, given=given),
+        same = await self._reads.run(
+            caller,
+            ReadPurpose("list_similar_events"),
+            lambda reads: find_similar(
+                reads, str(given.id), _filter(given), given.limit, given.wait
+            ),
         )
-        same = await self._queries.inquiries.run(caller, subject, find)
         return _similar_list(same.found, progress_out(same.progress), same.problem)
-
-    async def find_similar(self, inquiry: Inquiry, given: SimilarTo) -> SameObjects:
-        """The same, as far as the caller may see them."""
-        event, wanted = await self._event_and_filter(inquiry, given)
-        request = SimilarRequest(wanted=wanted, limit=given.limit, wait_s=given.wait)
-        return await self._search.find_same(inquiry, event, request)
 
     @endpoint(
         name="get_route",
@@ -238,60 +179,18 @@ class SimilarityEndpoints(EndpointSet):
     )
     async def route(self, caller: Caller, given: RouteOf) -> RouteOut:
         """Likely sightings in order of time."""
-        subject, find = (
-            InquirySubject("get_route", str(given.id)),
-            partial(self.find_route, given=given),
+        route = await self._reads.run(
+            caller,
+            ReadPurpose("get_route", str(given.id)),
+            lambda reads: find_route(reads, str(given.id), _filter(given), given.wait),
         )
-        return (await self._queries.inquiries.run(caller, subject, find))[1]
-
-    async def find_route(self, inquiry: Inquiry, given: RouteOf) -> tuple[list[Sighting], RouteOut]:
-        """The sightings, and their public form."""
-        event, wanted = await self._event_and_filter(inquiry, given)
-        to_us = given.end or max(event.end_us, given.start or 0) + ROUTE_RANGE_US
-        from_us = given.start or min(event.start_us, to_us) - ROUTE_RANGE_US
-        wanted = replace(wanted, from_us=from_us, to_us=to_us)
-        same_plate = await self._find_same_plate(inquiry, event, wanted)
-        request = SimilarRequest(wanted=wanted, limit=MAX_SIGHTINGS, wait_s=given.wait)
-        try:
-            same = await self._search.find_same(inquiry, event, request, only_likely=True)
-        except (NoEmbedding, NoVectorSupport) as error:
-            if not event.plate:
-                raise
-            same = SameObjects(found=(), likely=1.0, problem=str(error))
-        sightings = choose_sightings(event, same.found, same.likely, same_plate)
-        inquiry.caller.audit("get_route", event.camera, f"id={event.id}", repeats=True)
-        return sightings, RouteOut(
-            items=[_sighting(each) for each in sightings],
-            start=format_time(from_us),
-            end=format_time(to_us),
-            progress=progress_out(same.progress),
-            problem=same.problem,
+        return RouteOut(
+            items=[_sighting(each) for each in route.sightings],
+            start=format_time(route.from_us),
+            end=format_time(route.to_us),
+            progress=progress_out(route.compared.progress),
+            problem=route.compared.problem,
         )
-
-    async def _find_same_plate(
-        self, inquiry: Inquiry, event: Event, wanted: EventFilter
-    ) -> Sequence[Event]:
-        if not event.plate:
-            return ()
-        caller = inquiry.caller
-        page = await self._queries.open(inquiry).events(
-            caller.tenant,
-            replace(wanted, plates=PlateFilter.of_plate(event.plate).restrict("exact")),
-            limit=MAX_SIGHTINGS,
-            access_filter=access_filter(caller, self._cameras.redact_events),
-        )
-        return [each for each in page.items if each.plate]
-
-    async def _event_and_filter(
-        self, inquiry: Inquiry, given: SimilarTo | RouteOf
-    ) -> tuple[Event, EventFilter]:
-        check_time_order(given.start, given.end)
-        caller = inquiry.caller
-        await self._search.check_switch(caller)
-        cameras = await permitted_cameras(self._cameras, caller, split_names(given.camera))
-        event = await self._queries.open(inquiry).event(caller.tenant, str(given.id))
-        wanted = EventFilter(cameras=cameras, from_us=given.start, to_us=given.end)
-        return await self._cameras.redact_event(caller, event), wanted
 
     @endpoint(
         name="search_by_picture",
@@ -313,24 +212,15 @@ class SimilarityEndpoints(EndpointSet):
             wanted, cameras=await permitted_cameras(self._cameras, caller, wanted.cameras)
         )
         box = _box(given.box)
-        with self._count_upload(caller.tenant):
+        with self._tenant_uploads.hold(caller.tenant), self._uploads.hold():
             picture = await _receive_picture(given.body)
             upload = PictureUpload(picture=picture, box=box, wanted=wanted, limit=given.limit)
-            found, problem = await self._search.find_by_picture(caller, upload)
+            found, problem = await (await self._reads.open(caller)).find_by_picture(upload)
         return _similar_list(found, problem=problem)
 
-    @contextmanager
-    def _count_upload(self, tenant: str) -> Iterator[None]:
-        """Count a picture in progress; raise 503 if there are too many."""
-        if self._uploads[tenant] >= MAX_UPLOADS_PER_TENANT or self._uploads.total() >= MAX_UPLOADS:
-            raise Problem(
-                503, "busy", "too many pictures are being searched; try again in a moment"
-            )
-        self._uploads[tenant] += 1
-        try:
-            yield
-        finally:
-            self._uploads -= Counter([tenant])
+
+def _filter(given: SimilarTo | RouteOf) -> EventFilter:
+    return EventFilter(cameras=split_names(given.camera), from_us=given.start, to_us=given.end)
 
 
 def _sighting(sighting: Sighting) -> SightingOut:

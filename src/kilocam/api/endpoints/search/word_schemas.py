@@ -1,4 +1,4 @@
-"""The request and the answer of the search by words."""
+"""The request and the answer of the search by words, and the progress of comparing pictures."""
 
 from typing import Annotated, Literal
 
@@ -9,12 +9,8 @@ from kilocam.api.endpoints.events.events import (
     MAX_NAMES,
     Limit,
 )
-from kilocam.api.endpoints.search.picture_matches import (
-    DEFAULT_WAIT_S,
-    ProgressOut,
-    Wait,
-)
 from kilocam.api.endpoints.typed_times import TypedTimes
+from kilocam.ask.reads.similar_events import DEFAULT_WAIT_S
 from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.events.public_event import (
     AttributesOut,
@@ -23,6 +19,33 @@ from kilocam.events.public_event import (
     Description,
     Tags,
 )
+from kilocam.events.types import EmbeddingProgress
+
+Wait = Annotated[
+    float,
+    Field(ge=0, le=30, description="Longest wait for events that are `unchecked`, in seconds."),
+]
+
+
+class ProgressOut(ApiModel):
+    """Events that the model has not seen, so that they are no results."""
+
+    unchecked: Annotated[
+        int, Field(description="They are being checked, the newest first. Ask again.")
+    ]
+    whole: Annotated[bool, Field(description="False: not all were counted. Ask again.")]
+    without_picture: Annotated[
+        int, Field(description="Further events, whose footage cannot be read.")
+    ]
+
+
+def progress_out(progress: EmbeddingProgress) -> ProgressOut:
+    """The public form."""
+    return ProgressOut(
+        unchecked=progress.unchecked,
+        whole=progress.is_whole,
+        without_picture=progress.without_picture,
+    )
 
 
 class Search(TypedTimes):

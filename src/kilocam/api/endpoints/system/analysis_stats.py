@@ -7,11 +7,11 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
-from kilocam.api.endpoints.ask.reads import read_analysis
 from kilocam.api.endpoints.events.events import split_names
 from kilocam.api.endpoints.footage.footage import SpanOut, span_out
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.ask import AnalysisCoverage
+from kilocam.ask.reads.local_reads import read_analysis
 from kilocam.core import format_time, now_us
 from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.core.units import DAY_US

@@ -3,26 +3,23 @@
 from functools import partial
 
 from kilocam.alerts.notifications.digest_mailer import DigestMailer
-from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.core.settings import Settings
 from kilocam.events.reports.digest.daily_digest import DigestService
+from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.time_zone import load_time_zone
 from kilocam.run.roles.api.stores import ApiStores
 from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.questions.digests import SharedDigests
 
 
 def regional_digest_mailer(settings: Settings, stores: ApiStores) -> DigestMailer:
     """The mailer; without regions it leaves the digest to the control process."""
     fleet, tenant = stores.fleet, settings.mail.tenant
     service = DigestService(stores.database, settings.site.zone)
-    digests = DigestEndpoints(
-        service,
-        fleet,
-        stores.cameras,
-        zone_of=stores.users.zone,
-        regions=Regions(stores.site_links),
+    digests = SharedDigests(
+        Regions(stores.site_links), DigestCache(service, fleet), fleet, stores.cameras
     )
     server = Principal(tenant=tenant, role=Role.VIEWER, subject="server/digest", name="Digest")
     caller = partial(Caller, tenant=tenant, principal=server)
@@ -34,5 +31,5 @@ def regional_digest_mailer(settings: Settings, stores: ApiStores) -> DigestMaile
         public_url=settings.http.public_url,
         load_cameras=fleet.camera_names,
         load_sites=stores.site_links.sites,
-        load_regional=lambda zone, day: digests.load_all(caller(), zone, day),
+        load_regional=lambda zone, day: digests.load(caller(), zone, day),
     )

@@ -21,8 +21,7 @@ from kilocam.api.endpoints.accounts.tokens import TokenEndpoints
 from kilocam.api.endpoints.alerts.alerts_in_words import AlertPlanEndpoints
 from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
 from kilocam.api.endpoints.alerts.saved_searches import SavedSearchEndpoints
-from kilocam.api.endpoints.ask.ask import AskEndpoints
-from kilocam.api.endpoints.ask.reads import AnswerSources
+from kilocam.api.endpoints.ask.ask import AskEndpoints, preview_alert
 from kilocam.api.endpoints.camera_setup.camera_csv import CameraCsvEndpoints
 from kilocam.api.endpoints.camera_setup.camera_discovery import CameraDiscoveryEndpoints
 from kilocam.api.endpoints.camera_setup.camera_setup import CameraSetupEndpoints
@@ -48,6 +47,7 @@ from kilocam.api.endpoints.review.ignored_areas import IgnoredAreaEndpoints
 from kilocam.api.endpoints.review.incidents import IncidentEndpoints
 from kilocam.api.endpoints.review.seen_events import SeenEventEndpoints
 from kilocam.api.endpoints.search.by_words import SearchEndpoints
+from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.api.endpoints.sites.sites import SiteEndpoints
 from kilocam.api.endpoints.storage.default_retention import DefaultRetentionEndpoints
 from kilocam.api.endpoints.storage.retention import RetentionEndpoints
@@ -58,14 +58,19 @@ from kilocam.api.endpoints.system.operation_states import OperationStateEndpoint
 from kilocam.api.endpoints.system.privacy import PrivacyEndpoints
 from kilocam.api.endpoints.system.time_zone import TimeZoneEndpoints
 from kilocam.api.problems import ProblemTranslator
+from kilocam.ask.reads.choice import CallerReads
+from kilocam.ask.reads.local_reads import ReadSources
+from kilocam.ask.reads.permitted_data import RequestRules
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.setup.discovery import discover_cameras, own_networks
 from kilocam.core import SystemClock
 from kilocam.events import BackfillRequestStore, ReportedEventStore, RuleHitStore, SiteEventStore
 from kilocam.events.cases.exports import Exports
 from kilocam.events.corrections.store import CorrectionStore
+from kilocam.events.reports.charts.caller_charts import CallerCharts
 from kilocam.events.reports.charts.service import ChartService
 from kilocam.events.reports.digest.daily_digest import DigestService
+from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.events.reports.review.service import ReviewService
 from kilocam.events.reports.story.facts import PathStore
 from kilocam.events.reports.timeline.event_timeline import EventTimeline
@@ -86,9 +91,7 @@ from kilocam.run.roles.api.server import ApiServer, site_footage_receiver
 from kilocam.run.roles.api.state_boxes import state_box_endpoints
 from kilocam.run.roles.api.stores import ApiStores
 from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
-from kilocam.sites.regions.camera_abilities import AllAbilities
-from kilocam.sites.regions.object_paths import PathLookup
-from kilocam.sites.regions.questions.queries import SharedQueries
+from kilocam.sites.regions.questions.regional_reads import RegionalReadsOpener
 
 _R = TypeVar("_R", bound=Report)
 
@@ -163,40 +166,37 @@ async def event_endpoints(
     )
     limit, zone_of = services.limit, stores.users.zone
     models = ModelEndpoints(lambda: read_model_status(installation.data.run, server.models))
-    queries = SharedQueries(stores.regions, events, cameras, fleet)
-    hybrid, similarity, pictures, workers = await stack.enter_async_context(
-        picture_searches(
-            installation, stores, models.likeness_problem, is_first=server.is_first, queries=queries
-        )
+    descriptions, similarity, pictures, workers = await stack.enter_async_context(
+        picture_searches(installation, stores, models.likeness_problem, is_first=server.is_first)
     )
     backfills = BackfillRequestStore(database, installation.limits.shares.divide(1).backfill)
     hits = RuleHitStore(database, load_camera_rules)
     answers = await stack.enter_async_context(
         question_service(installation, is_first=server.is_first)
     )
-    digests = DigestEndpoints(
-        DigestService(database, zone), fleet, cameras, zone_of=zone_of, regions=stores.regions
-    )
-    sources = AnswerSources(
+    sources = ReadSources(
         fleet=fleet,
         statuses=health,
         cameras=cameras,
         events=events,
+        descriptions=descriptions,
         similarity=similarity,
         backfills=backfills,
         hits=hits,
-        paths=PathLookup(PathStore(stores.database), stores.regions),
+        paths=PathStore(database),
         playback=stores.playback,
-        digests=digests,
+        digests=DigestCache(DigestService(database, zone), fleet),
+        charts=CallerCharts(ChartService(database, SystemClock()), fleet, cameras),
         searches=stores.searches,
         pictures=pictures,
-        abilities=AllAbilities(notifications.abilities, stores.regions).load_quickly,
-        state_boxes=stores.state_boxes.boxes,
-        imported=stores.imported,
+        abilities=notifications.abilities,
+        state_boxes=stores.state_boxes.store,
     )
-    asking = AskEndpoints(
-        answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of, queries=queries
-    )
+    across_sites = RegionalReadsOpener(stores.regions, sources, stores.state_boxes)
+    reads = CallerReads(sources, stores.site_links.directory.sites, across_sites)
+    preview = partial(preview_alert, services.catalogue)
+    rules = RequestRules(limit, ProblemTranslator(PROBLEMS).problem, preview)
+    asking = AskEndpoints(answers, reads, rules, zone_of)
     return (
         SignInLinkEndpoints(stores.sessions),
         FootageEndpoints(stores.playback, cameras, zone_of, exports),
@@ -207,10 +207,8 @@ async def event_endpoints(
         TokenEndpoints(fleet, stores.sessions),
         models,
         EventEndpoints(events, stores.feed, cameras, stores.regions),
-        ChartEndpoints(
-            ChartService(database, SystemClock()), fleet, cameras, zone_of, stores.regions
-        ),
-        SearchEndpoints(events, cameras, hybrid, zone_of, queries),
+        ChartEndpoints(reads, zone_of),
+        SearchEndpoints(reads, zone_of),
         *_alert_endpoints(
             installation,
             stores,
@@ -219,12 +217,12 @@ async def event_endpoints(
             notifications=notifications,
             conditions=conditions,
         ),
-        similarity,
+        SimilarityEndpoints(reads),
         AnalysisEndpoints(events, cameras, backfills, stores.regions),
         backfill := BackfillEndpoints(backfills, cameras),
         OperationStateEndpoints(stores.operations, backfill),
-        digests,
-        *_review_endpoints(stores, digests),
+        DigestEndpoints(reads, zone_of),
+        *_review_endpoints(stores, sources.digests),
         *state_box_endpoints(stores, workers),
         RuleEndpoints(fleet, hits, cameras),
         RuleEvaluation(fleet, hits, stores.operations),
@@ -273,7 +271,7 @@ def _alert_endpoints(
     )
 
 
-def _review_endpoints(stores: ApiStores, digests: DigestEndpoints) -> Sequence[EndpointGroup]:
+def _review_endpoints(stores: ApiStores, digests: DigestCache) -> Sequence[EndpointGroup]:
     database, fleet, cameras = stores.database, stores.fleet, stores.cameras
     corrections = CorrectionStore(database, load_camera_rules)
     return (

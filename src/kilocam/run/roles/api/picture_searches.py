@@ -13,11 +13,11 @@ from kilocam.analysis.on_demand.vision_worker import (
     SharedVisionModel,
     share_vision_model,
 )
-from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.core import SystemClock
 from kilocam.core.llm import llm_endpoint
-from kilocam.events import HybridSearch, SimilarityIndex
+from kilocam.events import SimilarityIndex
 from kilocam.events.visibility.picture_checks import PictureChecks
+from kilocam.events.visibility.similar_objects import SimilarObjects
 from kilocam.events.visual_search.embeddings.description_search import DescriptionSearch
 from kilocam.events.visual_search.embeddings.nearest_vectors import NearestVectors
 from kilocam.events.visual_search.embeddings.on_demand import OnDemandEmbeddings
@@ -26,7 +26,6 @@ from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
 from kilocam.events.visual_search.picture_checks.service import PictureCheckService
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.stores import ApiStores
-from kilocam.sites.regions.questions.queries import SharedQueries
 
 _log = logging.getLogger(__name__)
 _ANSWER_S = 2.0
@@ -43,8 +42,7 @@ async def picture_searches(
     problem: Callable[[], Awaitable[str]],
     *,
     is_first: bool,
-    queries: SharedQueries,
-) -> AsyncIterator[tuple[HybridSearch, SimilarityEndpoints, PictureChecks, EmbeddingWorkers]]:
+) -> AsyncIterator[tuple[DescriptionSearch, SimilarObjects, PictureChecks, EmbeddingWorkers]]:
     """Search by description, similarity search, picture check, and their embedding workers.
 
     `problem` is that of the analyst's model.
@@ -60,22 +58,19 @@ async def picture_searches(
         missing = OnDemandEmbeddings(database, workers, clock)
         nearest = NearestVectors(database, clock, copy_bytes)
         descriptions = DescriptionSearch(database, workers, missing, nearest, clock)
-        hybrid = HybridSearch(stores.events, descriptions)
-        similarity = SimilarityEndpoints(
+        similarity = SimilarObjects(
             index=SimilarityIndex(database),
             same_objects=SameObjectSearch(database, missing),
-            events=stores.events,
             cameras=stores.cameras,
             problem=problem,
             encode=workers.encode_picture,
             documents=stores.fleet.documents,
-            queries=queries,
         )
         async with missing.serving(), nearest.copying(), AsyncExitStack() as stack:
             vision = await _open_vision_model(installation, stack, is_first=is_first)
             checks = PictureCheckService(database, workers, missing, vision, CropClassifier.load())
             pictures = PictureChecks(checks, stores.cameras, stores.playback)
-            yield hybrid, similarity, pictures, workers
+            yield descriptions, similarity, pictures, workers
 
 
 async def _open_vision_model(

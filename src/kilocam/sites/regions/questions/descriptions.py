@@ -46,10 +46,6 @@ class SharedDescriptions:
             "search_description", _Request, _Answer, self._rank, longest_s=LONGEST_COMPARISON_S
         )
 
-    def open(self, inquiry: Inquiry, cameras: Sequence[str]) -> PictureSearch:
-        """The search in all regions, for a caller who has these cameras."""
-        return _RegionalDescriptions(self, inquiry, cameras) if inquiry.regions else self._pictures
-
     async def _rank(self, caller: Caller, request: _Request) -> _Answer:
         wanted = await self._queries.narrow(caller, request.wanted)
         rank = await self._pictures.prepare(caller.tenant, request.text, wanted)
@@ -61,12 +57,15 @@ class SharedDescriptions:
 
 
 @dataclass(frozen=True, slots=True)
-class _RegionalDescriptions:
+class RegionalDescriptions:
+    """The search in all regions, for a caller who has `cameras`."""
+
     shared: SharedDescriptions
     inquiry: Inquiry
     cameras: Sequence[str]
 
     async def prepare(self, _tenant: str, text: str, wanted: EventFilter) -> RankPictures:
+        """See `PictureSearch`."""
         return partial(self._rank, text, wanted)
 
     async def _rank(

@@ -7,10 +7,11 @@ their time would add to that wait. So they begin without a late region, and agai
 import asyncio
 from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Literal, TypeVar
+from typing import Any, TypeVar
 
 from pydantic_core import to_json
 
+from kilocam.ask.reads.choice import ReadPurpose
 from kilocam.core import KilocamError
 from kilocam.core.background import cancel_tasks
 from kilocam.core.languages import translate
@@ -25,14 +26,6 @@ from kilocam.sites.calls.region_calls import CENTRAL, Regions
 _LATE_S = 0.6
 _AUDITED_FIELDS = {"search": "query", "ask": "question", "get_route": "id"}
 _Answer = TypeVar("_Answer")
-
-
-@dataclass(frozen=True, slots=True)
-class InquirySubject:
-    """What the audit log of a region notes."""
-
-    operation: Literal["search", "ask", "get_route", "list_similar_events"]
-    text: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,17 +73,17 @@ class Inquiry:
 class Inquiries:
     """Runs searches and questions; without regions it only calls them."""
 
-    def __init__(self, regions: Regions, fleet: Fleet | None) -> None:
+    def __init__(self, regions: Regions, fleet: Fleet) -> None:
         self._regions = regions
         self._fleet = fleet
         self._begin = regions.share(
-            "begin_inquiry", InquirySubject, list[CameraZone], self._begin_here
+            "begin_inquiry", ReadPurpose, list[CameraZone], self._begin_here
         )
 
     async def run(
         self,
         caller: Caller,
-        subject: InquirySubject,
+        subject: ReadPurpose,
         answer: Callable[[Inquiry], Coroutine[Any, Any, _Answer]],
         cameras: Collection[str] = (),
     ) -> _Answer:
@@ -128,11 +121,11 @@ class Inquiries:
         finally:
             await cancel_tasks(tasks)
 
-    async def _begin_here(self, caller: Caller, subject: InquirySubject) -> list[CameraZone]:
+    async def _begin_here(self, caller: Caller, subject: ReadPurpose) -> list[CameraZone]:
         if name := _AUDITED_FIELDS.get(subject.operation):
             detail = f"{name}={to_json(subject.text).decode()}" if subject.text else ""
             caller.audit(subject.operation, detail=detail, repeats=True)
-        zones = (await self._fleet.rules.zones(caller.tenant))[1] if self._fleet else ()
+        _, zones = await self._fleet.rules.zones(caller.tenant)
         return [e for e in zones if caller.principal.sees(e.camera)]
 
 

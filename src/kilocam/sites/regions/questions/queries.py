@@ -41,14 +41,13 @@ from kilocam.events.types import (
     SearchMatch,
 )
 from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
-from kilocam.fleet import Fleet
 from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.sites.regions.camera_split import CameraSplit, split_cameras
 from kilocam.sites.regions.event_list import refuse_unread_plates, without_names
 from kilocam.sites.regions.event_lookup import EventLookup, RegionEvent
 from kilocam.sites.regions.pages import PageOrder, SortKey, merge_pages, page_start
-from kilocam.sites.regions.questions.inquiries import Inquiries, Inquiry
+from kilocam.sites.regions.questions.inquiries import Inquiry
 
 LONGEST_COMPARISON_S = 90.0
 """For a region to load its model, and to wait for embeddings."""
@@ -84,26 +83,14 @@ class _Matches:
 class SharedQueries:
     """The reads of a search, as each region and this server make them."""
 
-    def __init__(
-        self,
-        regions: Regions,
-        events: EventQueries,
-        cameras: CameraLookup,
-        fleet: Fleet | None = None,
-    ) -> None:
-        """Without `fleet`, the central server learns no names of zones."""
+    def __init__(self, regions: Regions, events: EventQueries, cameras: CameraLookup) -> None:
         self.regions = regions
-        self.inquiries = Inquiries(regions, fleet)
         self.local = events
         self._cameras = cameras
         self.lookup = EventLookup(events, cameras, regions)
         self.matches = regions.share("search_step", SearchStep, _Matches, self._matches)
         self.page = regions.share("search_page", _PageRequest, _Page, self._page)
         self.facets = regions.share("search_facets", _FacetRequest, Facets, self._facets)
-
-    def open(self, inquiry: Inquiry) -> EventSearch:
-        """The events of this server, and those of the regions that the caller may see."""
-        return _RegionalSearch(self, inquiry) if inquiry.regions else self.local
 
     async def narrow(self, caller: Caller, wanted: EventFilter) -> EventFilter:
         """The filter for the cameras that the caller sees, and for which no region answers."""
@@ -145,7 +132,7 @@ class SharedQueries:
         return await self.local.count_matches(caller.tenant, scope, masked, request.timezone)
 
 
-class _RegionalSearch(EventSearch):
+class RegionalSearch(EventSearch):
     """Access filters run here once more: they add the names of plates, which no region gets."""
 
     def __init__(self, shared: SharedQueries, inquiry: Inquiry) -> None:

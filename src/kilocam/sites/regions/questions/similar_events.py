@@ -4,14 +4,13 @@ For an event, its region gives its embeddings, and the others compare them if th
 model. A picture is embedded by each region's own model.
 """
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Annotated
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import Field
 
-from kilocam.core.types.geometry import Box
-from kilocam.events import EncodeImage, Event, EventFilter, SimilarEvent, SimilarityIndex
+from kilocam.events import Event, EventFilter, SimilarEvent
 from kilocam.events.errors import (
     EventsUnavailable,
     InvalidEventRequest,
@@ -19,25 +18,17 @@ from kilocam.events.errors import (
     NoVectorSupport,
 )
 from kilocam.events.search.merging import merge_progress, merge_similar
-from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visibility.similar_objects import PictureUpload, SimilarObjects
 from kilocam.events.visual_search.embeddings.same_object import (
     Appearance,
     SameObjects,
-    SameObjectSearch,
     candidate_filter,
 )
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
-from kilocam.fleet.documents import DocumentStore
-from kilocam.fleet.privacy import load_privacy_switches
 from kilocam.sites.calls.region_calls import CENTRAL
 from kilocam.sites.regions.questions.inquiries import Inquiry, join_problems
 from kilocam.sites.regions.questions.queries import LONGEST_COMPARISON_S, SharedQueries
-
-_SWITCHED_OFF = (
-    "following people and vehicles is switched off; "
-    "an administrator can switch it on in Settings, Privacy"
-)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -51,17 +42,6 @@ class SimilarRequest:
     appearances: Sequence[Appearance] = ()
 
 
-class PictureUpload(BaseModel):
-    """A picture, and where to look for its object."""
-
-    model_config = ConfigDict(ser_json_bytes="base64", val_json_bytes="base64", defer_build=True)
-
-    picture: bytes
-    box: Box
-    wanted: EventFilter
-    limit: int
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _PictureAnswer:
     found: Sequence[SimilarEvent] = ()
@@ -71,23 +51,11 @@ class _PictureAnswer:
     """The problem is that of the request."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class SimilaritySources:
-    """What one Kilocam compares with; see `SimilarityEndpoints`."""
-
-    index: SimilarityIndex
-    same_objects: SameObjectSearch
-    cameras: CameraLookup
-    problem: Callable[[], Awaitable[str]]
-    encode: EncodeImage
-    documents: DocumentStore
-
-
-class SimilarEventSearch:
+class SharedSimilarity:
     """Compares pictures here and at the regions; each has its own privacy switch."""
 
-    def __init__(self, queries: SharedQueries, sources: SimilaritySources) -> None:
-        self._queries, self._sources, self._cameras = queries, sources, sources.cameras
+    def __init__(self, queries: SharedQueries, local: SimilarObjects) -> None:
+        self._queries, self._local, self._cameras = queries, local, local.cameras
         share, most_s = queries.regions.share, LONGEST_COMPARISON_S
         self._appearances = share(
             "search_appearance", str, list[Appearance], self._describe_here, longest_s=most_s
@@ -99,18 +67,11 @@ class SimilarEventSearch:
             "search_picture", PictureUpload, _PictureAnswer, self._try_picture, longest_s=most_s
         )
 
-    async def check_switch(self, caller: Caller) -> None:
-        """Raise 403 if an administrator has switched these searches off."""
-        if not (await load_privacy_switches(self._sources.documents, caller.tenant)).routes:
-            raise Problem(403, "forbidden", _SWITCHED_OFF)
-
     async def find_same(
-        self, inquiry: Inquiry, event: Event, request: SimilarRequest, *, only_likely: bool = False
+        self, inquiry: Inquiry, event: Event, request: SimilarRequest, *, only_likely: bool
     ) -> SameObjects:
         """The events that look like one; `only_likely` applies each region's own threshold."""
         caller = inquiry.caller
-        if not inquiry.regions:
-            return await self._find_here(caller, event, request)
         request = replace(request, wanted=candidate_filter(request.wanted, event))
         region = inquiry.region_of(event.camera)
         try:
@@ -143,8 +104,8 @@ class SimilarEventSearch:
         """The most similar events, and why some regions have not compared theirs."""
         regions = await self._queries.regions.concerned(caller, upload.wanted.cameras)
         if not regions:
-            return (await self._find_picture_here(caller, upload)).found, ""
-        await self.check_switch(caller)
+            return (await self._find_picture_here(caller, upload))[0], ""
+        await self._local.check_switch(caller)
         parts = await self._picture.gather(caller, upload, upload.wanted.cameras)
         problems = {name: each.problem for name, each in parts.items()}
         problem = await self._join_problems(Inquiry(caller, regions), problems, upload.wanted)
@@ -169,62 +130,44 @@ class SimilarEventSearch:
         return await self._cameras.redact_event(caller, event)
 
     async def _describe_here(self, caller: Caller, id_: str) -> list[Appearance]:
-        await self.check_switch(caller)
+        await self._local.check_switch(caller)
         event = await self._visible_event(caller, id_)
-        found = await self._sources.same_objects.appearances(caller.tenant, event)
+        found = await self._local.same_objects.appearances(caller.tenant, event)
         # An embedding tells what a mask or a blur hides.
         return found if await self._cameras.shows_picture(caller, event.camera, event.box) else []
 
     async def _compare_here(self, caller: Caller, request: SimilarRequest) -> SameObjects:
         request = replace(request, wanted=await self._queries.narrow(caller, request.wanted))
         try:
-            await self.check_switch(caller)
+            await self._local.check_switch(caller)
             if request.event_id:
                 event = await self._visible_event(caller, request.event_id)
-                return await self._find_here(caller, event, request)
+                return await self._local.find_same(
+                    caller, event, request.wanted, request.limit, request.wait_s
+                )
             if not request.appearances:
                 raise NoEmbedding("an object near a mask is compared only in its own region")
-            same = await self._sources.same_objects.find_appearance(
+            same = await self._local.same_objects.find_appearance(
                 caller.tenant, request.appearances, request.wanted, request.limit, request.wait_s
             )
         except (Problem, NoEmbedding, NoVectorSupport) as error:
             return SameObjects(found=(), likely=1.0, problem=str(error))
         return replace(same, found=await self._cameras.redact_results(caller, same.found))
 
-    async def _find_here(
-        self, caller: Caller, event: Event, request: SimilarRequest
-    ) -> SameObjects:
-        try:
-            same = await self._sources.same_objects.find(
-                caller.tenant, event, request.wanted, limit=request.limit, wait_s=request.wait_s
-            )
-        except NoEmbedding as error:
-            if problem := await self._sources.problem():
-                raise NoEmbedding(f"{error} Similarity search is off: {problem}") from None
-            raise
-        return replace(same, found=await self._cameras.redact_results(caller, same.found))
-
     async def _try_picture(self, caller: Caller, upload: PictureUpload) -> _PictureAnswer:
         if caller.is_forwarded:
             caller.audit("search_by_picture")
         try:
-            return await self._find_picture_here(caller, upload)
+            found, model = await self._find_picture_here(caller, upload)
         except (Problem, EventsUnavailable, InvalidEventRequest) as error:
             is_invalid = isinstance(error, InvalidEventRequest)
             return _PictureAnswer(problem=str(error), is_invalid=is_invalid)
+        return _PictureAnswer(found=found, model=model)
 
-    async def _find_picture_here(self, caller: Caller, upload: PictureUpload) -> _PictureAnswer:
-        encoded = await self._sources.encode(upload.picture, upload.box)
-        await self.check_switch(caller)
-        found = await self._sources.index.find_by_image_embedding(
-            caller.tenant,
-            encoded,
-            await self._queries.narrow(caller, upload.wanted),
-            limit=upload.limit,
+    async def _find_picture_here(
+        self, caller: Caller, upload: PictureUpload
+    ) -> tuple[Sequence[SimilarEvent], str]:
+        wanted = await self._queries.narrow(caller, upload.wanted)
+        return await self._local.find_by_picture(
+            caller, upload.model_copy(update={"wanted": wanted})
         )
-        if not found and (problem := await self._sources.problem()):
-            raise EventsUnavailable(
-                f"no similar event was found, and similarity search is off: {problem}"
-            )
-        visible = await self._cameras.redact_results(caller, found)
-        return _PictureAnswer(found=visible, model=encoded.model)

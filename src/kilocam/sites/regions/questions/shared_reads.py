@@ -1,4 +1,4 @@
-"""Offers the reads of answers to the central server."""
+"""Offers the reads of a caller to the central server."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -9,13 +9,14 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.alerts.types import Alert
-from kilocam.api.endpoints.ask.reads import AnswerSources, LocalReads
 from kilocam.ask import AnalysisCoverage, CameraRule
+from kilocam.ask.reads.local_reads import LocalReads, ReadSources
 from kilocam.ask.service import ASK_TIMEOUT_S
 from kilocam.core import KilocamError
 from kilocam.core.languages import translate
 from kilocam.core.types.api_model import Nothing
 from kilocam.events import Event, EventFilter, HitCount, ResultPage, RuleHit
+from kilocam.events.reports.charts.caller_charts import Hours, HoursRequest
 from kilocam.events.reports.digest.daily_digest import EventCounts
 from kilocam.events.rules.stays import Stay
 from kilocam.events.visual_search.picture_checks.types import (
@@ -28,7 +29,15 @@ from kilocam.events.visual_search.picture_checks.types import (
 from kilocam.fleet import FleetNotFound
 from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.camera_abilities import AllAbilities
 from kilocam.sites.regions.gap_causes import SharedFootage
+from kilocam.sites.regions.imported_times import ImportedTimes
+from kilocam.sites.regions.object_paths import PathLookup
+from kilocam.sites.regions.questions.descriptions import SharedDescriptions
+from kilocam.sites.regions.questions.digests import SharedDigests
+from kilocam.sites.regions.questions.queries import SharedQueries
+from kilocam.sites.regions.questions.similar_events import SharedSimilarity
+from kilocam.sites.regions.zones import AllZones
 
 _Visit = tuple[tuple[str, str], Sequence[Stay]]
 
@@ -91,12 +100,21 @@ class _Footage:
 
 
 class SharedReads:
-    """One call for each function of `LocalReads`."""
+    """The calls behind the functions of `RegionalReads`."""
 
-    def __init__(self, regions: Regions, sources: AnswerSources) -> None:
-        self.sources = sources
+    def __init__(self, regions: Regions, sources: ReadSources) -> None:
+        self.sources, cameras = sources, sources.cameras
+        self.queries = SharedQueries(regions, sources.events, cameras)
+        self.descriptions = SharedDescriptions(self.queries, sources.descriptions, cameras)
+        self.similarity = SharedSimilarity(self.queries, sources.similarity)
+        self.digests = SharedDigests(regions, sources.digests, sources.fleet, cameras)
+        self.zones = AllZones(sources.fleet.rules, regions)
+        self.paths = PathLookup(sources.paths, regions)
+        self.imported = ImportedTimes(sources.events.imported, regions)
+        self.abilities = AllAbilities(sources.abilities, regions)
         reads = self._reads = partial(LocalReads, sources)
         share = regions.share
+        self.hours = share("count_by_hour", HoursRequest, Hours, sources.charts.hours, longest_s=30)
         self.footage = share("ask_footage", CamerasInTime, _Footage, self._footage)
         self.rules = share("ask_rules", CamerasInTime, list[CameraRule], self._rules)
         self.visits = share("ask_visits", dict[str, int], list[_Visit], self._visits)

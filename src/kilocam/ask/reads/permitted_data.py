@@ -4,37 +4,28 @@ Each read counts as a request of the user.
 """
 
 import asyncio
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import date, tzinfo
-from uuid import UUID
-
-from pydantic import BaseModel
 
 from kilocam.alerts.condition import Condition
-from kilocam.alerts.notifications.rules import RuleConditions
 from kilocam.alerts.types import Alert
-from kilocam.api.catalogue import Endpoint
-from kilocam.api.endpoints.alerts.notification_rules import PreviewNotificationRule, RulePreviewOut
-from kilocam.api.endpoints.ask.reads import AnswerSources, LocalReads
-from kilocam.api.endpoints.search.similarity import RouteOf, SimilarTo
-from kilocam.api.problems import ProblemTranslator
-from kilocam.ask import (
+from kilocam.ask.caller_data import (
     PAGE_SIZE,
     AnalysisCoverage,
     CameraRule,
     CameraState,
-    Citation,
     RecordedFootage,
-    ReportStep,
-    Step,
     ToolRefused,
     TooManyCalls,
 )
 from kilocam.ask.countable_events import countable_events
+from kilocam.ask.reads.local_reads import LocalReads
+from kilocam.ask.reads.similar_events import find_route, find_similar
 from kilocam.ask.recognition_setup import RecognitionSetup
-from kilocam.core import KilocamError, Span, format_time
+from kilocam.ask.types import Citation, ReportStep, Step
+from kilocam.core import KilocamError, format_time
 from kilocam.core.names import NamedCamera
 from kilocam.core.tracing import child_span
 from kilocam.core.types.plates import KnownPlates
@@ -54,7 +45,6 @@ from kilocam.events.public_event import clip_url, snapshot_url
 from kilocam.events.reports.digest.daily_digest import Digest, EventCounts
 from kilocam.events.reports.story.facts import ObjectPath
 from kilocam.events.rules.stays import ZoneVisits
-from kilocam.events.visibility.camera_lookup import access_filter
 from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
@@ -66,10 +56,9 @@ from kilocam.events.visual_search.picture_checks.types import (
 )
 from kilocam.fleet import Camera, Role
 from kilocam.fleet.access.caller import Caller, role_allows
-from kilocam.fleet.access.problem import check_time_order
+from kilocam.fleet.access.problem import Problem, check_time_order
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.rules import CameraZone
-from kilocam.sites.regions.zones import AllZones
 
 _MAX_CAMERAS = _MAX_EVENTS = 5_000
 
@@ -85,43 +74,30 @@ class _Summary:
         self.text = f"{len(found)} found{', and more' if more else ''}"
 
 
-class PermittedData:
-    """Data that one caller may see; implements `CallerData`.
+@dataclass(frozen=True, slots=True)
+class RequestRules:
+    """What makes a read like a request of the caller.
 
-    Args:
-        sources: all data.
-        caller: whose permissions apply.
-        translator: translates errors to problems.
-        limit: each read counts as one of the caller's requests.
-        report_step: gets each read.
-        max_reads: the largest number of reads.
-        zones: has the drawn rules of all regions.
-        preview: the operation that tries a rule, if this API has it.
-        reads: also from regions; without it only from `sources`.
+    Attributes:
+        limit: each read counts as one request.
+        problem_of: the problem that a request gets for an error.
+        preview: counts the messages of an alert, as `CallerData.preview`.
     """
 
+    limit: RateLimit
+    problem_of: Callable[[Exception], Problem]
+    preview: Callable[[Caller, Condition], Awaitable[tuple[int, bool]]] | None = None
+
+
+class PermittedData:
+    """Implements `CallerData`: `report_step` gets each read, and `max_reads` limits them."""
+
     def __init__(
-        self,
-        report_step: ReportStep,
-        max_reads: int,
-        *,
-        sources: AnswerSources,
-        caller: Caller,
-        translator: ProblemTranslator,
-        limit: RateLimit,
-        zones: AllZones,
-        preview: Endpoint[BaseModel, object] | None,
-        reads: LocalReads | None = None,
+        self, reads: LocalReads, rules: RequestRules, report_step: ReportStep, max_reads: int
     ) -> None:
-        self._zones, self._preview = zones, preview
-        self._reads = reads or LocalReads(sources, caller)
-        self._report_step = report_step
-        self._reads_left = max_reads
-        self._sources = sources
-        self._caller = caller
-        self._tenant = caller.tenant
-        self._translator = translator
-        self._limit = limit
+        self._reads, self._sources, self._caller = reads, reads.sources, reads.caller
+        self._tenant, self._rules = reads.caller.tenant, rules
+        self._report_step, self._reads_left = report_step, max_reads
 
     def focus(self, cameras: Sequence[str]) -> None:
         """Name the cameras of the question."""
@@ -129,7 +105,7 @@ class PermittedData:
 
     def silent_regions(self) -> Sequence[str]:
         """The regions of these cameras that have not answered, or not about plates."""
-        return self._reads.inquiry.missing_regions(self._reads.cameras)
+        return self._reads.missing_sources()
 
     async def cameras(self) -> Sequence[CameraState]:
         """All cameras that the caller may see."""
@@ -150,14 +126,9 @@ class PermittedData:
                 break
         statuses = await self._sources.statuses.figures()
         context = await self._sources.cameras.query_context(self._caller)
-        names = {each.id: self._reads.inquiry.with_region(each) for each in context.cameras}
+        names = {each.id: each for each in context.cameras}
         states = [self._camera_state(e, names.get(e.id), statuses.get(e.key)) for e in found]
-        if (imported := self._sources.imported) is None:
-            return states
-        films = [each.id for each in states if not each.is_live]
-        extents = await imported.extents(self._caller, [each.id for each in states], films)
-        spans = {id_: Span(start_us=e.start_us, end_us=e.end_us) for id_, e in extents.items()}
-        return [replace(each, imported=spans.get(each.id)) for each in states]
+        return await self._reads.complete_cameras(states)
 
     def _camera_state(
         self, camera: Camera, names: NamedCamera | None, status: ReportedCameraStatus | None
@@ -166,10 +137,7 @@ class PermittedData:
             id=camera.id, created_us=camera.created_us, state="unknown", reason=UNREPORTED
         )
         if names is not None:
-            region = self._reads.inquiry.region_of(camera.id)
-            state = replace(
-                state, name=names.name, groups=names.groups, region=region.name if region else ""
-            )
+            state = replace(state, name=names.name, groups=names.groups)
         if not camera.has_address:
             return replace(state, state=IMPORTED_STATE, reason="")
         if status is None:
@@ -199,13 +167,7 @@ class PermittedData:
         while len(found) < (1 if newest_only else _MAX_EVENTS):
             with self._read("list_events", {**given, "cursor": cursor}) as summary:
                 check_time_order(wanted.from_us, wanted.to_us)
-                page = await self._reads.events.events(
-                    self._tenant,
-                    self._narrow(wanted),
-                    cursor=cursor,
-                    limit=PAGE_SIZE,
-                    access_filter=access_filter(self._caller, self._sources.cameras.redact_events),
-                )
+                page = await self._reads.list_events(wanted, PAGE_SIZE, cursor)
                 summary.count(page.items, page.next_cursor)
             found = countable_events([*found, *page.items], wanted.text, wanted.labels)
             cursor = page.next_cursor
@@ -213,20 +175,15 @@ class PermittedData:
                 return found, True
         return found, False
 
-    def _narrow(self, wanted: EventFilter) -> EventFilter:
-        return replace(wanted, cameras=self._caller.narrow(wanted.cameras))
-
     async def event(self, id_: str) -> Event:
         """One event."""
         with self._read("get_event", {"id": id_}):
-            found = await self._reads.events.event(self._tenant, id_)
-            return await self._sources.cameras.redact_event(self._caller, found)
+            return await self._reads.event(id_)
 
     async def similar_events(self, id_: str, limit: int) -> Sequence[SimilarEvent]:
         """Events whose objects look similar, the most similar first."""
         with self._read("list_similar_events", {"id": id_, "limit": limit}) as summary:
-            wanted = SimilarTo(id=UUID(id_), limit=limit)
-            found = (await self._sources.similarity.find_similar(self._reads.inquiry, wanted)).found
+            found = (await find_similar(self._reads, id_, EventFilter(), limit)).found
             summary.count(found)
         return found
 
@@ -241,14 +198,8 @@ class PermittedData:
         }
         with self._read("search", given) as summary:
             check_time_order(wanted.from_us, wanted.to_us)
-            answer = await self._reads.events.search(
-                self._tenant,
-                query,
-                self._narrow(wanted),
-                limit=limit,
-                access_filter=access_filter(self._caller, self._sources.cameras.redact_results),
-                context=QueryContext(permitted=self._caller.principal.cameras),
-            )
+            context = QueryContext(permitted=self._caller.principal.cameras)
+            answer = await self._reads.search(query, wanted, context, limit)
             summary.count(answer.found)
         events = [each.event for each in answer.found]
         kept = {each.id for each in countable_events(events, query, wanted.labels)}
@@ -282,19 +233,17 @@ class PermittedData:
     async def drawn_rules(self) -> Sequence[CameraZone]:
         """The rules of the caller's cameras that have hits, without zones."""
         with self._request():
-            found = await self._zones.drawn_rules(self._caller)
+            found = await self._reads.drawn_rules()
         return [each for each in found if each.kind != "zone"]
 
     async def preview(self, condition: Condition) -> tuple[int, bool] | None:
         """The messages that an alert would have sent last week, and whether these are all."""
-        if self._preview is None:
+        if self._rules.preview is None:
             return None
-        rule = RuleConditions(name="preview", **dict(condition))
-        with self._read(self._preview.name, {}) as summary:
-            found = await self._preview.call(self._caller, PreviewNotificationRule(rule=rule))
-            assert isinstance(found, RulePreviewOut)
-            summary.count(range(found.messages), found.since)
-        return found.messages, found.since is None
+        with self._read("preview_notification_rule", {}) as summary:
+            count, is_whole = await self._rules.preview(self._caller, condition)
+            summary.count(range(count), not is_whole)
+        return count, is_whole
 
     def sees_plate_lists(self) -> bool:
         """Whether the caller may know which names are on lists."""
@@ -343,19 +292,16 @@ class PermittedData:
     async def route(self, id_: str) -> tuple[Sequence[Event], int]:
         """An event and its likely sightings in order of time, and how many are not compared yet."""
         with self._read("get_route", {"id": id_}) as summary:
-            wanted = RouteOf(id=UUID(id_))
-            sightings, route = await self._sources.similarity.find_route(
-                self._reads.inquiry, wanted
-            )
-            summary.count(sightings)
-        return [each.event for each in sightings], route.progress.unchecked
+            route = await find_route(self._reads, id_, EventFilter())
+            summary.count(route.sightings)
+        return [each.event for each in route.sightings], route.compared.progress.unchecked
 
     # -- summaries ---------------------------------------------------------------------------------
 
     async def paths(self, events: Sequence[Event]) -> dict[str, ObjectPath]:
         """How the objects of some events, which the caller has read, have moved; by id."""
         with self._request():
-            return await self._sources.paths.find(self._caller, events)
+            return await self._reads.paths(events)
 
     async def counts(self, wanted: EventFilter, bounds: Sequence[int]) -> Sequence[EventCounts]:
         """Numbers of the events that began between these times, without OCR text."""
@@ -365,13 +311,8 @@ class PermittedData:
     async def digest(self, day: date, zone: tzinfo, cameras: Sequence[str]) -> Digest | None:
         """The digest of these cameras, or of all; None if nothing is stored of the day."""
         with self._read("show_digest", {"day": str(day)}) as summary:
-            permitted = tuple(self._caller.narrow(cameras))
-            digests = self._sources.digests
             try:
-                if self._reads.inquiry.regions:
-                    digest = await digests.load_all(self._caller, zone, day, permitted)
-                else:
-                    digest = await digests.load(self._tenant, zone, day, permitted)
+                digest = await self._reads.digest(day, zone, cameras)
             except DayNotStored:
                 summary.count(())
                 return None
@@ -413,13 +354,10 @@ class PermittedData:
 
     async def recognition_setup(self) -> RecognitionSetup:
         """What the cameras recognise, as far as the caller may know it."""
-        sources, caller = self._sources, self._caller
         with self._request():
-            names = await sources.cameras.known_names(caller)
-            if not (sources.abilities and sources.state_boxes):
-                return RecognitionSetup(names=names)
+            names = await self._sources.cameras.known_names(self._caller)
             (abilities, unanswered), boxes = await asyncio.gather(
-                sources.abilities(caller), sources.state_boxes(caller)
+                self._reads.abilities(), self._reads.state_boxes()
             )
         return RecognitionSetup(
             boxes=boxes, names=names, abilities=abilities, unanswered_cameras=unanswered
@@ -428,8 +366,7 @@ class PermittedData:
     async def present_boxes(self, camera: str) -> Sequence[StateBox]:
         """The boxes of a camera; this waits for its site."""
         with self._request():
-            load = self._sources.state_boxes
-            return await load(self._caller, [camera], awaits_sites=True) if load else ()
+            return await self._reads.state_boxes(camera)
 
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:
         """A model's answer about the newest picture, None if it is unsure, and the time."""
@@ -440,7 +377,7 @@ class PermittedData:
 
     @contextmanager
     def _read(self, name: str, given: Mapping[str, object]) -> Iterator[_Summary]:
-        """Report a read as a step, with the name of the operation that returns the same."""
+        """Report a read as a step, with the name of the endpoint that returns the same."""
         given, summary = _without_empty(given), _Summary()
         try:
             with self._request(), child_span(name):
@@ -457,10 +394,10 @@ class PermittedData:
             raise TooManyCalls("it needs more steps than one question may have")
         self._reads_left -= 1
         try:
-            self._limit.take(f"{self._caller.principal.tenant} {self._caller.actor}")
+            self._rules.limit.take(f"{self._caller.principal.tenant} {self._caller.actor}")
             yield
         except KilocamError as error:
-            problem = self._translator.problem(error)
+            problem = self._rules.problem_of(error)
             raise ToolRefused(problem.status, problem.kind, str(problem)) from error
 
 

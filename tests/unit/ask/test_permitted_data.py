@@ -7,9 +7,10 @@ import pytest
 from testlib.clock import FakeClock
 
 from kilocam.api.app import PROBLEMS
-from kilocam.api.endpoints.ask.caller_data import PermittedData
 from kilocam.api.problems import ProblemTranslator
 from kilocam.ask import ToolRefused, TooManyCalls
+from kilocam.ask.reads.local_reads import LocalReads
+from kilocam.ask.reads.permitted_data import PermittedData, RequestRules
 from kilocam.events import EventFilter
 from kilocam.events.errors import DayNotStored
 from kilocam.fleet import Principal, Role
@@ -23,16 +24,9 @@ def bound(sources=None, limit=None, max_reads=80):
     who = Principal(
         tenant="default", role=Role.VIEWER, subject="user/test", cameras=frozenset({"gate"})
     )
-    return PermittedData(
-        lambda _: None,
-        max_reads,
-        sources=sources or AsyncMock(),
-        caller=Caller(tenant="default", principal=who),
-        translator=ProblemTranslator(PROBLEMS),
-        limit=limit or RateLimit(),
-        zones=AsyncMock(),
-        preview=None,
-    )
+    reads = LocalReads(sources or AsyncMock(), Caller(tenant="default", principal=who))
+    rules = RequestRules(limit or RateLimit(), ProblemTranslator(PROBLEMS).problem)
+    return PermittedData(reads, rules, lambda _: None, max_reads)
 
 
 async def test_reads_are_narrowed_to_the_permitted_cameras():
@@ -50,7 +44,7 @@ async def test_reads_are_narrowed_to_the_permitted_cameras():
         sources.searches.alerts_between,
     ):
         assert read.call_args.args[-1] == ("gate",)
-    assert sources.digests.digests.count_events.call_args.args[1].cameras == ("gate",)
+    assert sources.digests.service.count_events.call_args.args[1].cameras == ("gate",)
     with pytest.raises(ToolRefused) as told:
         await data.look_now("vault", "is it open", 1)
     assert told.value.status == 404

@@ -1,0 +1,4 @@
+"""What one caller reads of events, footage and pictures, for searches, answers and reports.
+
+Start reading at: `choice.py`, then `local_reads.py`. `sites.regions` has the second implementation.
+"""

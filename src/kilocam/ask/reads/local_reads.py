@@ -1,0 +1,338 @@
+"""The reads of one caller, from the data of this Kilocam alone.
+
+The functions of `LocalReads` are the interface. The second implementation overrides them, and also
+uses the arguments that are idle here.
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import date, tzinfo
+
+from kilocam.alerts.abilities import AbilityReader, CameraAbility
+from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.alerts.types import Alert
+from kilocam.alerts.visibility import visible_alerts
+from kilocam.ask.caller_data import (
+    PAGE_SIZE,
+    AnalysisCoverage,
+    CameraRule,
+    CameraState,
+    RecordedFootage,
+)
+from kilocam.core import CameraKey, GapCause, Span, now_us
+from kilocam.core.types.camera_rules import KINDS, KINDS_WITHOUT_HITS
+from kilocam.core.types.reported_status import CameraStatusSource
+from kilocam.events import (
+    BackfillRequestStore,
+    Event,
+    EventFilter,
+    EventQueries,
+    HitCount,
+    QueryContext,
+    ResultPage,
+    RuleHit,
+    RuleHitStore,
+    SearchResult,
+    SimilarEvent,
+)
+from kilocam.events.imported_ranges import ImportedExtent
+from kilocam.events.kinds.state_boxes import StateBox
+from kilocam.events.reports.charts.caller_charts import CallerCharts, HoursRequest
+from kilocam.events.reports.charts.hours import ChartHour
+from kilocam.events.reports.digest.daily_digest import Digest, EventCounts
+from kilocam.events.reports.digest.digest_cache import DigestCache
+from kilocam.events.reports.story.facts import ObjectPath, PathStore
+from kilocam.events.rules.stays import ZoneVisits
+from kilocam.events.search.event_search import EventSearch
+from kilocam.events.search.hybrid import PictureSearch
+from kilocam.events.state_boxes.store import StateBoxStore
+from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
+from kilocam.events.visibility.picture_checks import PictureChecks
+from kilocam.events.visibility.similar_objects import PictureUpload, SimilarObjects
+from kilocam.events.visual_search.embeddings.same_object import SameObjects
+from kilocam.events.visual_search.picture_checks.types import (
+    ActionCaption,
+    ActionRequest,
+    PictureModels,
+    PictureRequest,
+    PictureResult,
+    ReportProgress,
+)
+from kilocam.fleet import Fleet, FleetNotFound
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.rules import CameraRuleStore, CameraZone, load_rule_titles
+from kilocam.recording.playback import Playback
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReadSources:
+    """What the reads of all callers come from."""
+
+    fleet: Fleet
+    statuses: CameraStatusSource
+    cameras: CameraLookup
+    events: EventQueries
+    descriptions: PictureSearch
+    similarity: SimilarObjects
+    backfills: BackfillRequestStore
+    hits: RuleHitStore
+    paths: PathStore
+    playback: Playback
+    digests: DigestCache
+    charts: CallerCharts
+    searches: SavedSearchStore
+    pictures: PictureChecks
+    abilities: AbilityReader
+    state_boxes: StateBoxStore
+
+
+class LocalReads:
+    """Reads with the permissions of one caller.
+
+    Attributes:
+        events: checks no permissions; `list_events`, `event` and `search` do.
+        cameras: those of a question, once it is understood; see `CallerData.focus`.
+    """
+
+    def __init__(self, sources: ReadSources, caller: Caller) -> None:
+        self.sources, self.caller, self._tenant = sources, caller, caller.tenant
+        self.events: EventSearch = sources.events
+        self.cameras: Sequence[str] = ()
+
+    def missing_sources(self) -> Sequence[str]:
+        """The names of other servers whose data of `cameras` is missing so far."""
+        return ()
+
+    def settle(self) -> list[str]:
+        """Those that have not answered at all; call it when the answer is finished."""
+        return []
+
+    def describe_missing(self, _cameras: Collection[str], /) -> str:
+        """What is missing of some cameras in a finished search, as sentences."""
+        return ""
+
+    async def list_events(
+        self, wanted: EventFilter, limit: int, cursor: str | None = None
+    ) -> ResultPage[Event]:
+        """A page of matching events, the newest first."""
+        visible = access_filter(self.caller, self.sources.cameras.redact_events)
+        return await self.events.events(
+            self._tenant, self._narrow(wanted), cursor=cursor, limit=limit, access_filter=visible
+        )
+
+    async def event(self, id_: str) -> Event:
+        """One event."""
+        found = await self.events.event(self._tenant, id_)
+        return await self.sources.cameras.redact_event(self.caller, found)
+
+    async def search(
+        self, text: str, wanted: EventFilter, context: QueryContext, limit: int = 20
+    ) -> SearchResult:
+        """The best matches by their texts, without comparing pictures."""
+        return await self.events.search(
+            self._tenant,
+            text,
+            self._narrow(wanted),
+            limit=limit,
+            context=context,
+            access_filter=access_filter(self.caller, self.sources.cameras.redact_results),
+        )
+
+    def _narrow(self, wanted: EventFilter) -> EventFilter:
+        return replace(wanted, cameras=self.caller.narrow(wanted.cameras))
+
+    def descriptions(self, _cameras: Sequence[str], /) -> PictureSearch:
+        """The search by description for a caller with these cameras; it checks no permissions."""
+        return self.sources.descriptions
+
+    async def find_same(
+        self,
+        event: Event,
+        wanted: EventFilter,
+        limit: int,
+        wait_s: float,
+        *,
+        only_likely: bool = False,  # noqa: ARG002
+    ) -> SameObjects:
+        """The events that look like one; `only_likely` allows to leave out unlikely ones."""
+        return await self.sources.similarity.find_same(self.caller, event, wanted, limit, wait_s)
+
+    async def find_by_picture(self, upload: PictureUpload) -> tuple[Sequence[SimilarEvent], str]:
+        """The most similar events, and why some were not compared."""
+        return (await self.sources.similarity.find_by_picture(self.caller, upload))[0], ""
+
+    async def complete_cameras(self, cameras: Sequence[CameraState]) -> Sequence[CameraState]:
+        """The same cameras with the times of their imported footage."""
+        imported = self.sources.events.imported
+        return add_extents(cameras, await imported.extents(self._tenant, [e.id for e in cameras]))
+
+    async def abilities(self) -> tuple[Sequence[CameraAbility], frozenset[str]]:
+        """What the cameras are set up to recognise, and the cameras for which that is unknown."""
+        found = await self.sources.abilities.load(self._tenant)
+        return [each for each in found if self.caller.principal.sees(each.camera)], frozenset()
+
+    async def state_boxes(self, camera: str = "") -> Sequence[StateBox]:
+        """The boxes of one camera with their present states, or at least the names of all."""
+        found = await load_visible_boxes(self.sources.state_boxes, self.sources.fleet, self.caller)
+        return [each for each in found if camera in ("", each.camera)]
+
+    async def drawn_rules(self) -> Sequence[CameraZone]:
+        """The rules with hits."""
+        return await load_drawn_rules(self.sources.fleet.rules, self.caller)
+
+    async def paths(self, events: Sequence[Event]) -> dict[str, ObjectPath]:
+        """How the objects of some events, which the caller has read, have moved; by id."""
+        starts, sees = {each.id: each.start_us for each in events}, self.caller.principal.sees
+        return await self.sources.paths.load(self._tenant, starts, sees) if starts else {}
+
+    async def digest(self, day: date, zone: tzinfo, cameras: Sequence[str]) -> Digest:
+        """The digest of some cameras, or of all; its events are not redacted yet."""
+        return await self.sources.digests.load(self._tenant, zone, day, self.caller.narrow(cameras))
+
+    async def hours(self, request: HoursRequest) -> list[ChartHour]:
+        """A day's counts by hour."""
+        found = await self.sources.charts.hours(self.caller, request)
+        if request.scope.zone and not found.has_any_camera:
+            raise FleetNotFound(f"zone {request.scope.zone!r} does not exist")
+        return found.hours
+
+    async def footage(self, camera: str, from_us: int, to_us: int) -> RecordedFootage:
+        """What was recorded of a camera."""
+        self.caller.for_camera(camera)
+        key = CameraKey(self._tenant, camera)
+        found = await self.sources.playback.footage(key, from_us, to_us)
+        # Expired footage was analysed, and had no events.
+        gaps = tuple(gap for gap in found.gaps if gap.cause is not GapCause.EXPIRED)
+        return RecordedFootage(share=round(found.coverage, 6), gaps=gaps, away=found.away)
+
+    async def analysis(self, cameras: Sequence[str], from_us: int) -> list[AnalysisCoverage]:
+        """What was analysed of these cameras, from a time up to now."""
+        sources, cameras = self.sources, self.caller.narrow(cameras)
+        return await read_analysis(
+            sources.events, sources.backfills, self._tenant, cameras, from_us
+        )
+
+    async def rules(self, camera: str) -> list[CameraRule]:
+        """The rules of a camera."""
+        self.caller.for_camera(camera)
+        found = await self.sources.fleet.rules.rules(self._tenant, camera)
+        titles = await load_rule_titles(self.sources.fleet.documents, self._tenant, found)
+        return [
+            CameraRule(
+                camera=camera,
+                name=each.name,
+                kind=each.definition["kind"],
+                title=titles.get(each.name, ""),
+            )
+            for each in found
+        ]
+
+    async def hit_counts(self, rule: CameraRule, from_us: int, to_us: int) -> list[HitCount]:
+        """Numbers of a rule's hits by direction and class."""
+        self.caller.for_camera(rule.camera)
+        found = await self.sources.hits.counts(
+            self._tenant, rule.camera, rule=rule.name, from_us=from_us, to_us=to_us
+        )
+        return list(found)
+
+    async def hits(self, rule: CameraRule, from_us: int, to_us: int) -> ResultPage[RuleHit]:
+        """The newest hits of a rule."""
+        self.caller.for_camera(rule.camera)
+        return await self.sources.hits.hits(
+            self._tenant, rule.camera, rule=rule.name, from_us=from_us, to_us=to_us, limit=PAGE_SIZE
+        )
+
+    async def zone_names(self) -> Sequence[str]:
+        """The names of the zones of the caller's cameras."""
+        return await self.sources.fleet.rules.zone_names(self._tenant, self.caller.narrow(()))
+
+    async def zone_visits(self, events: Sequence[Event]) -> ZoneVisits:
+        """When some events, which the caller has read, were in which zones."""
+        return await self.sources.hits.zone_visits(self._tenant, events)
+
+    async def counts(self, wanted: EventFilter, bounds: Sequence[int]) -> list[EventCounts]:
+        """Numbers of the events that began between these times, without OCR text."""
+        return await self.sources.digests.service.count_events(
+            self._tenant, self._narrow(wanted), bounds
+        )
+
+    async def alerts(self, wanted: EventFilter) -> list[Alert]:
+        """The newest alerts of some cameras in a time."""
+        searches = self.sources.searches
+        if self.caller.is_forwarded:
+            searches = searches.of_central
+        found = await searches.alerts_between(
+            self._tenant,
+            wanted.from_us or 0,
+            wanted.to_us or now_us(),
+            self.caller.narrow(wanted.cameras),
+            limit=PAGE_SIZE,
+        )
+        return list(await visible_alerts(searches, self.sources.cameras, self.caller, found))
+
+    async def picture_models(self) -> PictureModels:
+        """The models that can judge pictures."""
+        return await self.sources.pictures.models()
+
+    async def check_pictures(
+        self, request: PictureRequest, report: ReportProgress | None
+    ) -> PictureResult:
+        """What these models say of some events."""
+        return await self.sources.pictures.check(self.caller, request, report)
+
+    async def caption_action(self, event: Event, request: ActionRequest) -> ActionCaption:
+        """What the vision model says that the object of an event is doing."""
+        return await self.sources.pictures.caption_action(self.caller, event, request)
+
+    async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:
+        """A model's answer about the newest picture, None if it is unsure, and the time."""
+        caller = self.caller.for_camera(camera)
+        return await self.sources.pictures.look_now(caller, camera, question, limit_s)
+
+
+async def read_analysis(
+    events: EventQueries,
+    backfills: BackfillRequestStore,
+    tenant: str,
+    cameras: Sequence[str],
+    from_us: int,
+) -> list[AnalysisCoverage]:
+    """What was analysed of a tenant's cameras; without names, only the windows of all."""
+    counts = await events.window_counts(tenant, since_us=from_us, cameras=cameras)
+    if not cameras:
+        return [AnalysisCoverage(windows=each) for each in counts]
+    disabled = await backfills.disabled_classes(tenant, cameras, from_us, now_us())
+    unanalysed_audio = await events.unanalysed_audio(tenant, cameras)
+    missing = await backfills.missing_windows(tenant, cameras, from_us, now_us())
+    return [
+        AnalysisCoverage(
+            windows=each,
+            disabled=tuple(other for other in disabled if other.camera == each.camera),
+            unanalysed_audio=tuple(unanalysed_audio.get(each.camera, ())),
+            missing_windows=tuple(missing.get(each.camera, ())),
+        )
+        for each in counts
+    ]
+
+
+def add_extents(
+    cameras: Sequence[CameraState], extents: Mapping[str, ImportedExtent]
+) -> list[CameraState]:
+    """The cameras with the times of their imported footage."""
+    spans = {id_: Span(start_us=e.start_us, end_us=e.end_us) for id_, e in extents.items()}
+    return [replace(each, imported=spans.get(each.id)) for each in cameras]
+
+
+async def load_visible_boxes(store: StateBoxStore, fleet: Fleet, caller: Caller) -> list[StateBox]:
+    """The boxes of the caller's cameras. Those of a removed camera wait for it to be restored."""
+    found = [
+        each for each in await store.boxes(caller.tenant) if caller.principal.sees(each.camera)
+    ]
+    cameras = {each.id for each in await fleet.camera_names(caller.tenant)} if found else ()
+    return [each for each in found if each.camera in cameras]
+
+
+async def load_drawn_rules(store: CameraRuleStore, caller: Caller) -> list[CameraZone]:
+    """The rules with hits of the caller's cameras."""
+    _, rules = await store.zones(caller.tenant, [*KINDS.keys() - KINDS_WITHOUT_HITS])
+    return [each for each in rules if caller.principal.sees(each.camera)]
