@@ -48,9 +48,7 @@ async def test_rule_is_applied_to_two_days_and_counts_each_event_once(api):
 
 @pytest.mark.parametrize("count", [6, pytest.param(1997, marks=pytest.mark.full)])
 async def test_import_reports_each_row_as_without_a_crash(api, count, monkeypatch, caplog):
-    monkeypatch.setattr(
-        "kilocam.api.endpoints.camera_setup.camera_csv._STEP_ROWS", min(100, count // 2)
-    )
+    monkeypatch.setattr("kilocam.cameras.setup.csv_import._STEP_ROWS", min(100, count // 2))
     admin, file = api.admin(), camera_list(count) + f"yard\nrtsp://me:{SECRET}@127.0.0.1:9/,x\n"
     checked = ok(await admin.post(CSV, content=file, params={"dry_run": True}))
     begun = ok(await admin.post(CSV, content=file, headers=ASYNC))

@@ -17,13 +17,14 @@ from tests.integration.events.rules.test_hits import HALL, LINE, at, walk
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.endpoints.events.apply_rule import RuleEvaluation
+from kilocam.api.endpoints.events.backfill import RuleEvaluationEndpoints
 from kilocam.api.endpoints.events.events import EventEndpoints
 from kilocam.api.endpoints.events.rules import RuleEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_endpoints
 from kilocam.core import CameraKey, format_time
 from kilocam.events import ChangeFeed, EventQueries, RuleHitStore, WindowWriter
+from kilocam.events.reevaluation.apply_rule import RuleEvaluation
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role, load_camera_rules
 from kilocam.fleet.access.rate_limit import RateLimit
@@ -76,7 +77,8 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
             EventEndpoints(insight, feed, cameras).register(catalogue)
             hits = RuleHitStore(database, load_camera_rules)
             RuleEndpoints(fleet, hits, cameras).register(catalogue)
-            RuleEvaluation(fleet, hits, long_calls(database, fleet, tmp_path)).register(catalogue)
+            evaluation = RuleEvaluation(fleet, hits, long_calls(database, fleet, tmp_path))
+            RuleEvaluationEndpoints(evaluation).register(catalogue)
             mount_endpoints(
                 app, catalogue, CallerAuthenticator(fleet.tokens, sessions, RateLimit())
             )

@@ -18,7 +18,7 @@ from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
-from kilocam.api.endpoints.events.analyse_windows import SkippedWindowEndpoints
+from kilocam.api.endpoints.events.backfill import SkippedWindowEndpoints
 from kilocam.api.endpoints.footage.fetch_footage import FetchEndpoints
 from kilocam.api.endpoints.sites.sites import SiteCameraStatuses, SiteEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers

@@ -5,7 +5,7 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from kilocam.api.endpoints.storage.retention import RetentionEndpoints
+from kilocam.api.endpoints.footage.retention import RetentionEndpoints
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Principal, Role
@@ -27,9 +27,9 @@ async def test_a_further_tenant_gets_days_but_no_sizes():
         has_store=False,
     )
     reports = Mock(current=AsyncMock(return_value=[report]))
-    operations = RetentionEndpoints(Mock(), StorageSettings(), reports)
+    endpoints = RetentionEndpoints(Mock(storage=StorageSettings()), Mock(reports=reports), None)
     for tenant in ("default", "acme"):
         principal = Principal(tenant=tenant, role=Role.ADMIN, subject="token/a")
-        shown = await operations.forecast(Caller(tenant=tenant, principal=principal), Nothing())
+        shown = await endpoints.forecast(Caller(tenant=tenant, principal=principal), Nothing())
         assert (shown.days_that_fit, len(shown.warnings)) == (1, 1)
         assert ("777" in shown.model_dump_json()) == (tenant == "default")

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from kilocam.api.endpoints.footage.footage import FootageOut, GapOut, RangeIn, SpanOut, span_out
+from kilocam.api.endpoints.footage.footage import FootageOut, GapOut, SpanOut, span_out
 from kilocam.api.endpoints.player.analysis_details import (
     AnalysisDetailsIn,
     AnalysisDetailsOut,
@@ -15,6 +15,7 @@ from kilocam.api.endpoints.player.analysis_details import (
 )
 from kilocam.core import KilocamError, Span, now_us, parse_time
 from kilocam.core.spans import merge_spans
+from kilocam.core.types.api_model import RangeIn
 from kilocam.events.cases.exports import while_masks_hold
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody

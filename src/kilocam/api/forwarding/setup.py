@@ -8,16 +8,15 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
-from kilocam.api.endpoints.camera_setup.camera_discovery import DiscoveryOut
+from kilocam.api.endpoints.cameras.camera_setup import DiscoveryOut
 from kilocam.api.endpoints.cameras.cameras import (
-    AddCamera,
     CameraList,
     CameraOut,
-    ChangeCamera,
     ListCameras,
     OneCamera,
     RestoreCamera,
 )
+from kilocam.cameras.setup.camera_editor import AddCamera, ChangeCamera
 from kilocam.core import SITE_SCHEME, url_scheme
 from kilocam.fleet import FleetNotFound, InvalidField, SiteCameras, id_from_name
 from kilocam.fleet.access.caller import Caller

@@ -48,5 +48,13 @@ class ApiModel(BaseModel):
     )
 
 
+class RangeIn(ApiModel):
+    """A camera and a range of time."""
+
+    id: CameraId
+    start: Annotated[Moment, Field(alias="from", description="First moment (RFC 3339).")]
+    end: Annotated[Moment, Field(alias="to", description="Last moment (RFC 3339).")]
+
+
 class Nothing(ApiModel):
     """No input, or no output."""

@@ -16,7 +16,7 @@ from kilocam.alerts.outputs.cursors import make_dead_letter
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.endpoints.outputs.outputs import OutputEndpoints
+from kilocam.api.endpoints.alerts.outputs import OutputEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_endpoints
 from kilocam.fleet import Fleet, Keyring, Principal, Role

@@ -10,7 +10,8 @@ import pytest
 from click.testing import CliRunner
 
 import kilocam
-from kilocam.api.endpoints.camera_setup.camera_csv import _request
+from kilocam.api.input_checks import parse_input
+from kilocam.cameras.setup.csv_import import _request
 from kilocam.cli.api_client import ApiClient
 from kilocam.cli.commands.camera import camera
 from kilocam.core.types.camera_options import CameraOptions
@@ -54,7 +55,7 @@ def test_csv_file_carries_the_option(name):
     [row] = read_camera_csv(
         write_camera_csv([{"id": "gate", **ADDRESSES, name: cell}])
     ).rows.values()
-    assert _request("gate", row, None).as_json() == {name: value}
+    assert _request(parse_input, "gate", row, None).as_json() == {name: value}
 
 
 @each_option

@@ -1,14 +1,18 @@
-"""Back-fills, which detect classes in stored footage that were switched off earlier."""
+"""Endpoints that work on the past: back-fills of classes, skipped windows, and new rules."""
 
+from dataclasses import dataclass
+from functools import partial
 from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.catalogue import EndpointSet, endpoint
+from kilocam.api.catalogue import Catalogue, Endpoint, EndpointSet, endpoint
 from kilocam.api.endpoints.events.rules import check_classes
 from kilocam.api.long_requests import IdempotencyKey
-from kilocam.core import format_time
+from kilocam.core import SITE_SCHEME, format_time, now_us, url_scheme
+from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel, Moment
+from kilocam.core.units import DAY_US
 from kilocam.events import (
     Backfill,
     BackfillEstimate,
@@ -16,11 +20,15 @@ from kilocam.events import (
     BackfillScope,
     labels_of_class,
 )
+from kilocam.events.reevaluation.apply_rule import EvaluateRule, RuleEvaluation
 from kilocam.events.visibility.camera_lookup import CameraLookup, refuse_unknown_cameras
-from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet import Camera, Fleet, Role
+from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.long_calls import LongCalls, OperationStatus
 from kilocam.fleet.access.problem import Problem, check_time_order
+from kilocam.fleet.pagination import read_all_pages
 
+_MAX_DAYS = 31
 Kind = Annotated[Literal["look_again"], Field(description="Kind of the operation: a back-fill.")]
 
 
@@ -97,12 +105,32 @@ class OperationOut(ApiModel):
     updated: str
 
 
+class AnalyseWindows(ApiModel):
+    """Cameras and time."""
+
+    cameras: Annotated[
+        tuple[str, ...], Field(max_length=1000, description="Default: all cameras.")
+    ] = ()
+    start: Annotated[Moment, Field(alias="from", description="First moment (RFC 3339).")]
+    end: Annotated[Moment, Field(alias="to", description="Last moment (RFC 3339).")]
+
+
+class EvaluatedOut(ApiModel):
+    """Results of a rule for earlier events."""
+
+    rule: str
+    start: Annotated[str, Field(alias="from")]
+    end: Annotated[str, Field(alias="to")]
+    events: Annotated[int, Field(description="Number of evaluated events.")]
+    hits: Annotated[int, Field(description="Number of results in this range.")]
+
+
+@dataclass(eq=False, repr=False)
 class BackfillEndpoints(EndpointSet):
     """The endpoints for back-fills."""
 
-    def __init__(self, backfills: BackfillRequestStore, cameras: CameraLookup) -> None:
-        self._backfills = backfills
-        self._cameras = cameras
+    backfills: BackfillRequestStore
+    cameras: CameraLookup
 
     @endpoint(
         name="plan_operation",
@@ -114,7 +142,7 @@ class BackfillEndpoints(EndpointSet):
     async def plan(self, caller: Caller, given: LookAgain) -> PlanOut:
         """Estimate a back-fill; nothing starts."""
         scope = await self._scope(caller, given)
-        return _plan(await self._backfills.estimate(caller.tenant, scope))
+        return _plan(await self.backfills.estimate(caller.tenant, scope))
 
     @endpoint(
         name="begin_operation",
@@ -129,17 +157,17 @@ class BackfillEndpoints(EndpointSet):
     async def begin(self, caller: Caller, given: BeginOperation) -> OperationOut:
         """Start a back-fill, which the analyst processes run."""
         scope = await self._scope(caller, given)
-        return _out(await self._backfills.create(caller.tenant, scope, key=given.key))
+        return _out(await self.backfills.create(caller.tenant, scope, key=given.key))
 
     async def describe(self, tenant: str, id_: str) -> OperationOut:
         """The state of a back-fill."""
-        return _out(await self._backfills.get(tenant, id_))
+        return _out(await self.backfills.get(tenant, id_))
 
     async def _scope(self, caller: Caller, given: LookAgain) -> BackfillScope:
         check_time_order(given.start, given.end)
         check_classes(given.classes)
         refuse_unknown_cameras(
-            caller.tenant, await self._cameras.find_unknown(caller.tenant, given.cameras)
+            caller.tenant, await self.cameras.find_unknown(caller.tenant, given.cameras)
         )
         return BackfillScope(
             labels=tuple(
@@ -149,6 +177,75 @@ class BackfillEndpoints(EndpointSet):
             to_us=given.end,
             cameras=tuple(sorted(set(given.cameras))),
         )
+
+
+class SkippedWindowEndpoints:
+    """The endpoint that analyses skipped windows."""
+
+    def __init__(self, long: LongCalls, fleet: Fleet) -> None:
+        self._begin = long.starter(self._prepare)
+        self._fleet = fleet
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add the endpoint to the catalogue."""
+        catalogue.add(
+            Endpoint(
+                name="analyse_windows",
+                summary="Analyse stored footage that was skipped under overload or in an outage.",
+                method="POST",
+                path="/v1/analysis/skipped",
+                needs=Role.OPERATOR,
+                status=202,
+                takes=AnalyseWindows,
+                gives=OperationStatus,
+                call=self._begin,
+                begin=self._begin,
+            )
+        )
+
+    async def _prepare(self, caller: Caller, given: AnalyseWindows) -> NewOperation:
+        check_time_order(given.start, given.end)
+        to_us, named = min(given.end, now_us()), sorted(set(given.cameras))
+        if not 0 < to_us - given.start <= _MAX_DAYS * DAY_US:
+            detail = f"'from' has to be in the past, and at most {_MAX_DAYS} days before 'to'"
+            raise Problem(422, "invalid", detail)
+        pages = partial(self._fleet.cameras, caller.tenant, only=named or None)
+        found = {each.id: _is_analysed_here(each) for each in await read_all_pages(pages)}
+        refuse_unknown_cameras(caller.tenant, [each for each in named if each not in found])
+        if other := next((each for each in named if not found[each]), None):
+            detail = f"camera {other!r} gets its events from its site or its own detector"
+            raise Problem(422, "invalid", f"{detail}: leave it out")
+        order = {"cameras": [*filter(found.get, found)], "from_us": given.start, "to_us": to_us}
+        return NewOperation("analyse_windows", order, cameras=named, role=Role.OPERATOR)
+
+
+@dataclass(eq=False, repr=False)
+class RuleEvaluationEndpoints(EndpointSet):
+    """The endpoint that applies a rule to earlier events."""
+
+    rules: RuleEvaluation
+
+    @endpoint(
+        name="evaluate_rule",
+        summary="Apply a rule to earlier events.",
+        method="POST",
+        path="/v1/cameras/{id}/rules/{name}/evaluate",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+        runs="at_region",
+        begin=lambda self: self.rules.long.starter(self.rules.prepare),
+    )
+    async def evaluate(self, caller: Caller, given: EvaluateRule) -> EvaluatedOut:
+        """Wait for the results."""
+        if given.end - given.start > DAY_US:
+            detail = "the range is longer than 24 hours: send the header Prefer: respond-async"
+            raise Problem(422, "invalid", detail)
+        return EvaluatedOut(**(await self.rules.long.run(caller, given, self.rules.prepare)).result)
+
+
+def _is_analysed_here(camera: Camera) -> bool:
+    is_replaced = bool(camera.options.onvif_url) and camera.options.camera_events == "replace"
+    return url_scheme(camera.url) != SITE_SCHEME and not is_replaced
 
 
 def _plan(plan: BackfillEstimate) -> PlanOut:

@@ -3,11 +3,10 @@
 from dataclasses import dataclass
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.footage.footage import RangeIn
 from kilocam.api.endpoints.sites.site_messages import SiteMessage
 from kilocam.core import now_us
 from kilocam.core.operations import NewOperation
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, RangeIn
 from kilocam.events.retention.erasure_orders import ErasureOrder, refuse_if_held
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role

@@ -9,9 +9,8 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import Limit
-from kilocam.api.endpoints.footage.footage import RangeIn
 from kilocam.core import format_time
-from kilocam.core.types.api_model import ApiModel, CameraId, Moment
+from kilocam.core.types.api_model import ApiModel, CameraId, Moment, RangeIn
 from kilocam.core.types.camera_rules import IGNORE_KIND
 from kilocam.core.types.object_classes import PACKAGE
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class

@@ -6,7 +6,6 @@ from uuid import UUID
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.footage.footage import RangeIn
 from kilocam.core import format_time, now_us
 from kilocam.core.operations import (
     Finished,
@@ -16,7 +15,7 @@ from kilocam.core.operations import (
     OperationKind,
     OperationRun,
 )
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, RangeIn
 from kilocam.fleet import FootageRequest, Role, SiteCameras
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.long_calls import LongCalls

@@ -12,7 +12,7 @@ from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.view_params import FisheyeParams, ViewParams
 from kilocam.core import CameraKey, Gap, Span, format_time, now_us
 from kilocam.core.operations import NewOperation
-from kilocam.core.types.api_model import ApiModel, CameraId, Moment
+from kilocam.core.types.api_model import ApiModel, CameraId, Moment, RangeIn
 from kilocam.core.units import HOUR_US
 from kilocam.events.cases.exports import EXPORT, ExportAnswer, Exports, while_masks_hold
 from kilocam.events.visibility.camera_lookup import CameraLookup
@@ -46,14 +46,6 @@ _HEADER_CHARACTERS = 1000
 _PRIVATE = {"Cache-Control": "private, no-store"}
 _CACHED = {"Cache-Control": "private, max-age=300", "Vary": "Cookie, Authorization"}
 """The next user of the same browser may have other masks."""
-
-
-class RangeIn(ApiModel):
-    """A camera and a range of time."""
-
-    id: CameraId
-    start: Annotated[Moment, Field(alias="from", description="First moment (RFC 3339).")]
-    end: Annotated[Moment, Field(alias="to", description="Last moment (RFC 3339).")]
 
 
 class ClipIn(ViewParams, RangeIn):

@@ -7,9 +7,8 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import SightOut
-from kilocam.api.endpoints.footage.footage import RangeIn
 from kilocam.core import Span, format_time
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, RangeIn
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Box, overlaps
 from kilocam.core.units import MINUTE_US

@@ -7,16 +7,11 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import Limit, Restricted, event_filter
-from kilocam.api.endpoints.footage.footage import (
-    MAX_FOOTAGE_US,
-    RangeIn,
-    check_picture_part,
-    check_range,
-)
+from kilocam.api.endpoints.footage.footage import MAX_FOOTAGE_US, check_picture_part, check_range
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.core import Span, format_time
 from kilocam.core.languages import translate
-from kilocam.core.types.api_model import ApiModel, Moment
+from kilocam.core.types.api_model import ApiModel, Moment, RangeIn
 from kilocam.core.types.geometry import overlaps
 from kilocam.events import EventFilter
 from kilocam.events.public_event import EventOut, event_out

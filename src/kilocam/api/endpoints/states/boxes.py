@@ -2,30 +2,33 @@
 
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Annotated
 
 from pydantic import BeforeValidator, Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import split_names
-from kilocam.api.endpoints.states.schemas import BOX_PATH, BOXES_PATH, OneStateBox, StateBoxRange
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.core import CameraKey, format_time, now_us
-from kilocam.core.types.api_model import ApiModel, CameraId
+from kilocam.core.types.api_model import ApiModel, CameraId, Moment
 from kilocam.core.types.camera_rules import touches_mask
 from kilocam.core.types.geometry import Box
-from kilocam.core.units import SECOND_US
+from kilocam.core.units import DAY_US, SECOND_US
 from kilocam.events import EventQueries
 from kilocam.events.kinds.state_boxes import UNKNOWN_STATE, BoxState, StateBox
 from kilocam.events.public_event import box_out
+from kilocam.events.reevaluation.past_states import OneStateBox
 from kilocam.events.state_boxes.history import load_history
 from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import DisplayName, Fleet, InvalidField, OptionalName, Role
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.problem import Problem, check_time_order
 from kilocam.sites.calls.links import SiteLinks
 from kilocam.sites.regions.state_boxes import StateBoxLookup
 
+BOXES_PATH = "/v1/cameras/{id}/state-boxes"
+BOX_PATH = BOXES_PATH + "/{box_id}"
 _MAX_STATES = 6
 _MAX_NAME_LENGTH = 40
 _MIN_SIDE = 0.01
@@ -59,6 +62,26 @@ class AddStateBox(ApiModel):
         list[Annotated[BoxStateIn, BeforeValidator(_named)]],
         Field(max_length=_MAX_STATES, description="Two or more; their names alone will do."),
     ]
+
+
+class StateBoxRange(OneStateBox):
+    """A state box and a range of time."""
+
+    start: Annotated[Moment | None, Field(alias="from", description="First moment (RFC 3339).")] = (
+        None
+    )
+    end: Annotated[Moment | None, Field(alias="to", description="Last moment. Default: now.")] = (
+        None
+    )
+
+    def span_us(self, *, default_days: int, max_days: int) -> tuple[int, int]:
+        """Start and end; raises if they are in the wrong order or too far apart."""
+        end_us = now_us() if self.end is None else self.end
+        start_us = end_us - default_days * DAY_US if self.start is None else self.start
+        check_time_order(start_us, end_us)
+        if end_us - start_us > max_days * DAY_US:
+            raise InvalidField("from", f"the range is over {max_days} days: choose a shorter one")
+        return start_us, end_us
 
 
 class ListStateBoxes(ApiModel):
@@ -125,22 +148,15 @@ class StateHistoryOut(ApiModel):
     totals: list[StateTotalOut]
 
 
+@dataclass(eq=False, repr=False)
 class StateBoxEndpoints(EndpointSet):
     """The endpoints on boxes that need no model."""
 
-    def __init__(
-        self,
-        lookup: StateBoxLookup,
-        events: EventQueries,
-        fleet: Fleet,
-        cameras: CameraLookup,
-        sites: SiteLinks,
-    ) -> None:
-        self._lookup, self._store = lookup, lookup.store
-        self._events = events
-        self._fleet = fleet
-        self._cameras = cameras
-        self._sites = sites
+    lookup: StateBoxLookup
+    events: EventQueries
+    fleet: Fleet
+    cameras: CameraLookup
+    sites: SiteLinks
 
     @endpoint(
         name="list_state_boxes",
@@ -153,8 +169,8 @@ class StateBoxEndpoints(EndpointSet):
     )
     async def list_boxes(self, caller: Caller, given: ListStateBoxes) -> StateBoxList:
         """The boxes of the caller's cameras."""
-        cameras = await permitted_cameras(self._cameras, caller, split_names(given.camera))
-        boxes = await self._lookup.boxes(caller, cameras, awaits_sites=True)
+        cameras = await permitted_cameras(self.cameras, caller, split_names(given.camera))
+        boxes = await self.lookup.boxes(caller, cameras, awaits_sites=True)
         boxes.sort(key=lambda each: (each.camera, each.name.casefold()))
         return StateBoxList(items=[*map(_box_out, boxes)])
 
@@ -170,19 +186,19 @@ class StateBoxEndpoints(EndpointSet):
     )
     async def add(self, caller: Caller, given: AddStateBox) -> StateBoxOut:
         """Add a box without examples."""
-        await self._fleet.camera(caller.tenant, given.id)
-        if site := await self._sites.site_of(caller.tenant, given.id):
+        await self.fleet.camera(caller.tenant, given.id)
+        if site := await self.sites.site_of(caller.tenant, given.id):
             detail = f"site {site.name} analyses this camera: sign in there, or set edge.allow"
             raise Problem(409, "conflict", detail)
         box, states = _check_box(given.box), _check_states(given.states)
         _check_name("name", given.name)
-        masks = await self._fleet.rules.masks(caller.tenant, given.id)
+        masks = await self.fleet.rules.masks(caller.tenant, given.id)
         if touches_mask(box, masks):
             raise InvalidField(
                 "box", "it touches a mask, where no state is read: draw it elsewhere"
             )
         key = CameraKey(caller.tenant, given.id)
-        return _box_out(await self._store.add(key, given.name, box, states))
+        return _box_out(await self.lookup.store.add(key, given.name, box, states))
 
     @endpoint(
         name="remove_state_box",
@@ -195,8 +211,8 @@ class StateBoxEndpoints(EndpointSet):
     )
     async def remove(self, caller: Caller, given: OneStateBox) -> StateBoxOut:
         """Remove a box, also of a removed camera."""
-        box = await self._store.box(CameraKey(caller.tenant, given.id), given.box_id)
-        await self._store.remove(caller.tenant, box.id)
+        box = await self.lookup.store.box(CameraKey(caller.tenant, given.id), given.box_id)
+        await self.lookup.store.remove(caller.tenant, box.id)
         return _box_out(box)
 
     @endpoint(
@@ -212,8 +228,8 @@ class StateBoxEndpoints(EndpointSet):
     async def history(self, caller: Caller, given: StateBoxRange) -> StateHistoryOut:
         """The periods and their sums."""
         span_us = given.span_us(default_days=1, max_days=31)
-        box = await self._store.box(CameraKey(caller.tenant, given.id), given.box_id)
-        periods = await load_history(self._events, caller.tenant, box, span_us, now_us())
+        box = await self.lookup.store.box(CameraKey(caller.tenant, given.id), given.box_id)
+        periods = await load_history(self.events, caller.tenant, box, span_us, now_us())
         totals_us = Counter(dict.fromkeys([*(each.name for each in box.states), UNKNOWN_STATE], 0))
         for each in periods:
             totals_us[each.state] += each.end_us - each.start_us

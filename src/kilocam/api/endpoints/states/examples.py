@@ -1,16 +1,22 @@
 """Endpoints that teach a state box: pictures to sort, examples, doubts and the score."""
 
+from dataclasses import dataclass
 from typing import Annotated
 
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.states.past import StatePastEndpoints, StatePastOut
-from kilocam.api.endpoints.states.schemas import BOX_PATH, OneStateBox, StateBoxRange
+from kilocam.api.endpoints.states.boxes import BOX_PATH, StateBoxRange
 from kilocam.core import CameraKey, format_time
 from kilocam.core.types.api_model import ApiModel, Moment, Nothing
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.events.kinds.state_boxes import UNKNOWN_STATE
+from kilocam.events.reevaluation.past_states import (
+    PAST_DAYS,
+    OneStateBox,
+    PastStates,
+    StatePastOut,
+)
 from kilocam.events.visual_search.state_teaching.service import StateTeaching
 from kilocam.fleet import DisplayName, InvalidField, Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer
@@ -80,12 +86,12 @@ class StateExamplesOut(ApiModel):
     past: StatePastOut
 
 
+@dataclass(eq=False, repr=False)
 class StateExampleEndpoints(EndpointSet):
     """All need the role operator, because the pictures have neither masks nor blurring."""
 
-    def __init__(self, teaching: StateTeaching, past: StatePastEndpoints) -> None:
-        self._teaching, self._store = teaching, teaching.store
-        self._past = past
+    teaching: StateTeaching
+    past: PastStates
 
     @endpoint(
         name="offer_state_pictures",
@@ -99,7 +105,7 @@ class StateExampleEndpoints(EndpointSet):
     async def offer(self, caller: Caller, given: OfferStatePictures) -> StatePictureList:
         """Pictures that are unlike each other and unlike the examples."""
         key, span_us = CameraKey(caller.tenant, given.id), given.span_us(default_days=7, max_days=7)
-        found = await self._teaching.offer(key, given.box_id, span_us, given.limit, given.round)
+        found = await self.teaching.offer(key, given.box_id, span_us, given.limit, given.round)
         return StatePictureList(items=[StatePictureOut(at=format_time(each)) for each in found])
 
     @endpoint(
@@ -115,7 +121,9 @@ class StateExampleEndpoints(EndpointSet):
     async def picture(self, caller: Caller, given: OneStatePicture) -> BinaryAnswer:
         """That of an example outlasts the footage."""
         key = CameraKey(caller.tenant, given.id)
-        jpeg = await self._teaching.picture(key, await self._store.box(key, given.box_id), given.at)
+        jpeg = await self.teaching.picture(
+            key, await self.teaching.store.box(key, given.box_id), given.at
+        )
         return BinaryAnswer(content_type="image/jpeg", body=jpeg, headers=dict(_HEADERS))
 
     @endpoint(
@@ -130,7 +138,7 @@ class StateExampleEndpoints(EndpointSet):
     async def assess(self, caller: Caller, given: OneStateBox) -> StateExamplesOut:
         """An unknown verdict counts as a miss."""
         key = CameraKey(caller.tenant, given.id)
-        found = await self._teaching.assess(key, given.box_id)
+        found = await self.teaching.assess(key, given.box_id)
         examples = [
             StateExampleOut(
                 at=format_time(each.at_us),
@@ -145,8 +153,10 @@ class StateExampleEndpoints(EndpointSet):
             right=sum(each.verdict == each.state for each in examples),
             uses_words=found.uses_words,
             doubts=[StateDoubtOut(at=format_time(e.at_us), guess=e.guess) for e in found.doubts],
-            missing_model="" if self._teaching.model.state_model() else DESCRIPTION_MODEL,
-            past=await self._past.status(caller.tenant, await self._store.box(key, given.box_id)),
+            missing_model="" if self.teaching.model.state_model() else DESCRIPTION_MODEL,
+            past=await self.past.status(
+                caller.tenant, await self.teaching.store.box(key, given.box_id)
+            ),
         )
 
     @endpoint(
@@ -161,12 +171,12 @@ class StateExampleEndpoints(EndpointSet):
     async def put(self, caller: Caller, given: SortStatePicture) -> StatePictureOut:
         """Add an example, or change its state."""
         key = CameraKey(caller.tenant, given.id)
-        taught = await self._store.taught_box(key, given.box_id)
+        taught = await self.teaching.store.taught_box(key, given.box_id)
         if (state := taught.box.find_state(given.state)) is None:
             names = ", ".join(each.name for each in taught.box.states)
             raise InvalidField("state", f"give one of {names}")
-        at_us = await self._teaching.sort(key, taught, given.at, state)
-        await self._past.follow_examples(caller, given)
+        at_us = await self.teaching.sort(key, taught, given.at, state)
+        await self.past.follow_examples(caller, given)
         return StatePictureOut(at=format_time(at_us))
 
     @endpoint(
@@ -181,9 +191,26 @@ class StateExampleEndpoints(EndpointSet):
     )
     async def remove(self, caller: Caller, given: OneStatePicture) -> Nothing:
         """A repeated request changes nothing."""
-        taught = await self._store.taught_box(CameraKey(caller.tenant, given.id), given.box_id)
-        await self._store.remove_doubts(caller.tenant, given.box_id, [given.at])
+        taught = await self.teaching.store.taught_box(
+            CameraKey(caller.tenant, given.id), given.box_id
+        )
+        await self.teaching.store.remove_doubts(caller.tenant, given.box_id, [given.at])
         if any(each.at_us == given.at for each in taught.examples):
-            await self._store.remove_example(caller.tenant, given.box_id, given.at)
-            await self._past.follow_examples(caller, given)
+            await self.teaching.store.remove_example(caller.tenant, given.box_id, given.at)
+            await self.past.follow_examples(caller, given)
         return Nothing()
+
+    @endpoint(
+        name="evaluate_state_box",
+        summary="Begin to work out the past states of a box: of the last 2 days, or of up to 31.",
+        method="POST",
+        path=BOX_PATH + "/evaluate",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+        runs="at_site",
+        status=202,
+    )
+    async def evaluate(self, caller: Caller, given: StateBoxRange) -> StatePastOut:
+        """Return at once; `get_state_examples` has the progress."""
+        span_us = given.span_us(default_days=PAST_DAYS, max_days=31)
+        return await self.past.evaluate(caller, given, *span_us)

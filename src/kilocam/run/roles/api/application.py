@@ -12,6 +12,7 @@ from kilocam.alerts.health.camera_health import CameraHealthMonitor
 from kilocam.alerts.health.service import HealthService
 from kilocam.alerts.notifications import NotificationService
 from kilocam.alerts.outputs import OutputStatusReader
+from kilocam.alerts.outputs.output_editor import OutputEditor
 from kilocam.analysis.machine_models.model_manager import ModelManager
 from kilocam.api import ApiServices, Catalogue, HealthSources, make_app
 from kilocam.api.app import PROBLEMS, WebApp
@@ -21,6 +22,7 @@ from kilocam.api.endpoints.accounts.https import HttpsEndpoints
 from kilocam.api.endpoints.accounts.site_list import SiteListEndpoints
 from kilocam.api.endpoints.accounts.users import UserEndpoints
 from kilocam.api.endpoints.alerts.muted_cameras import MutedCameraEndpoints
+from kilocam.api.endpoints.alerts.outputs import OutputSettingEndpoints
 from kilocam.api.endpoints.cameras.camera_card import CameraCardEndpoints
 from kilocam.api.endpoints.cameras.camera_controls import CameraControlEndpoints
 from kilocam.api.endpoints.cameras.camera_device import CameraDeviceEndpoints
@@ -29,7 +31,6 @@ from kilocam.api.endpoints.cases.cases import CaseEndpoints
 from kilocam.api.endpoints.events.event_addresses import EventAddressEndpoints
 from kilocam.api.endpoints.events.plate_lists import PlateListEndpoints
 from kilocam.api.endpoints.health.overview import HealthEndpoints
-from kilocam.api.endpoints.outputs.output_settings import OutputSettingEndpoints
 from kilocam.api.endpoints.people.site_copies import SitePeople
 from kilocam.api.endpoints.system.api_servers import ApiServerEndpoints
 from kilocam.api.endpoints.system.audit_entries import AuditEndpoints
@@ -184,7 +185,7 @@ async def build_application(
     )
     erasing, site_erasures, erasures = erasure_endpoints(installation, stores, clips, server.bus)
     subjects: Sequence[EndpointGroup] = (
-        *camera_endpoints(installation, stores, health, networks),
+        *camera_endpoints(installation, stores, health, networks, catalogue),
         *on_events,
         import_endpoints(installation, stores, server.bus, stack),
         UserEndpoints(stores.users, sign_in.credentials, notifications.inbox, cases),
@@ -251,11 +252,13 @@ def _settings_endpoints(
         ModelCatalogueEndpoints(model_manager, stores.operations),
         MutedCameraEndpoints(stores.fleet),
         OutputSettingEndpoints(
-            stores.fleet,
-            installation.keyring,
-            installation.data,
-            OutputStatusReader(stores.database, installation.settings.stream),
-            networks,
+            OutputEditor(
+                stores.fleet,
+                AddressCipher(installation.keyring),
+                installation.data,
+                OutputStatusReader(stores.database, installation.settings.stream),
+                networks,
+            )
         ),
     )
 

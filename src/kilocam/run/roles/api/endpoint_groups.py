@@ -9,9 +9,7 @@ from typing import Protocol, TypeVar
 
 from kilocam.alerts.checker import EventJudge
 from kilocam.alerts.health.camera_health import CameraHealthMonitor
-from kilocam.alerts.notifications import (
-    NotificationService,
-)
+from kilocam.alerts.notifications import NotificationService
 from kilocam.alerts.outputs import OutputStatusReader
 from kilocam.analysis.on_demand.camera_probe import PlayingProber
 from kilocam.api import ApiServices, Catalogue
@@ -20,23 +18,25 @@ from kilocam.api.endpoints.accounts.sign_in_links import SignInLinkEndpoints
 from kilocam.api.endpoints.accounts.tokens import TokenEndpoints
 from kilocam.api.endpoints.alerts.alerts_in_words import AlertPlanEndpoints
 from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
+from kilocam.api.endpoints.alerts.outputs import OutputEndpoints
 from kilocam.api.endpoints.alerts.saved_searches import SavedSearchEndpoints
 from kilocam.api.endpoints.ask.ask import AskEndpoints, preview_alert
-from kilocam.api.endpoints.camera_setup.camera_csv import CameraCsvEndpoints
-from kilocam.api.endpoints.camera_setup.camera_discovery import CameraDiscoveryEndpoints
-from kilocam.api.endpoints.camera_setup.camera_setup import CameraSetupEndpoints
+from kilocam.api.endpoints.cameras.camera_csv import CameraCsvEndpoints
+from kilocam.api.endpoints.cameras.camera_setup import CameraSetupEndpoints
 from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
 from kilocam.api.endpoints.cameras.streams import StreamEndpoints
 from kilocam.api.endpoints.events.added_events import ExternalEventEndpoints
-from kilocam.api.endpoints.events.analyse_windows import SkippedWindowEndpoints
-from kilocam.api.endpoints.events.apply_rule import RuleEvaluation
-from kilocam.api.endpoints.events.backfill import BackfillEndpoints
+from kilocam.api.endpoints.events.backfill import (
+    BackfillEndpoints,
+    RuleEvaluationEndpoints,
+    SkippedWindowEndpoints,
+)
 from kilocam.api.endpoints.events.events import EventEndpoints
 from kilocam.api.endpoints.events.rules import RuleEndpoints
 from kilocam.api.endpoints.footage.fetch_footage import FetchEndpoints
 from kilocam.api.endpoints.footage.footage import FootageEndpoints
+from kilocam.api.endpoints.footage.retention import RetentionEndpoints
 from kilocam.api.endpoints.footage.stored_files import ExportEndpoints
-from kilocam.api.endpoints.outputs.outputs import OutputEndpoints
 from kilocam.api.endpoints.player.analysis_details import AnalysisDetailEndpoints
 from kilocam.api.endpoints.player.timeline import TimelineEndpoints
 from kilocam.api.endpoints.reports.charts import ChartEndpoints
@@ -49,24 +49,23 @@ from kilocam.api.endpoints.review.seen_events import SeenEventEndpoints
 from kilocam.api.endpoints.search.by_words import SearchEndpoints
 from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.api.endpoints.sites.sites import SiteEndpoints
-from kilocam.api.endpoints.storage.default_retention import DefaultRetentionEndpoints
-from kilocam.api.endpoints.storage.retention import RetentionEndpoints
-from kilocam.api.endpoints.storage.retention_preview import RetentionPreview
 from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
 from kilocam.api.endpoints.system.models import ModelEndpoints
 from kilocam.api.endpoints.system.operation_states import OperationStateEndpoints
 from kilocam.api.endpoints.system.privacy import PrivacyEndpoints
 from kilocam.api.endpoints.system.time_zone import TimeZoneEndpoints
+from kilocam.api.input_checks import parse_input
 from kilocam.api.problems import ProblemTranslator
 from kilocam.ask.reads.choice import CallerReads
 from kilocam.ask.reads.local_reads import ReadSources
 from kilocam.ask.reads.permitted_data import RequestRules
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
-from kilocam.cameras.setup.discovery import discover_cameras, own_networks
+from kilocam.cameras.setup.csv_import import CsvImporter
 from kilocam.core import SystemClock
 from kilocam.events import BackfillRequestStore, ReportedEventStore, RuleHitStore, SiteEventStore
 from kilocam.events.cases.exports import Exports
 from kilocam.events.corrections.store import CorrectionStore
+from kilocam.events.reevaluation.apply_rule import RuleEvaluation
 from kilocam.events.reports.charts.caller_charts import CallerCharts
 from kilocam.events.reports.charts.service import ChartService
 from kilocam.events.reports.digest.daily_digest import DigestService
@@ -74,15 +73,14 @@ from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.events.reports.review.service import ReviewService
 from kilocam.events.reports.story.facts import PathStore
 from kilocam.events.reports.timeline.event_timeline import EventTimeline
+from kilocam.events.retention.default_rule import DefaultRetention
+from kilocam.events.retention.preview import RetentionPreview
+from kilocam.events.retention.rule_changes import RetentionRules
 from kilocam.events.retention.rule_store import load_default_keep_us
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.events.retention.store_reports import StoreReport
 from kilocam.events.visibility.picture_checks import PictureChecks
-from kilocam.fleet import (
-    AddressCipher,
-    SiteCameras,
-    load_camera_rules,
-)
+from kilocam.fleet import AddressCipher, SiteCameras, load_camera_rules
 from kilocam.fleet.reports import Report, ReportReader
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.picture_searches import picture_searches
@@ -109,30 +107,32 @@ def camera_endpoints(
     stores: ApiStores,
     health: CameraHealthMonitor,
     networks: TenantNetworks,
+    catalogue: Catalogue,
 ) -> Sequence[EndpointGroup]:
     """Endpoints that set up cameras and their retention."""
     fleet, storage = stores.fleet, installation.settings.storage
     cameras = CameraEndpoints(fleet, health, stores.users, networks, stores.imported)
     has_copies = installation.is_shared or storage.cold
     copies = report_reader(StoreReport, installation, stores) if has_copies else None
-    retention = RetentionEndpoints(
-        fleet, storage, report_reader(StorageReport, installation, stores), copies
+    rules = RetentionRules(fleet, storage)
+    preview = RetentionPreview(rules, stores.playback, health)
+    reports = report_reader(StorageReport, installation, stores)
+    importer = CsvImporter(
+        fleet=fleet,
+        editor=cameras.editor,
+        users=stores.users,
+        preview=preview,
+        long=stores.operations,
+        cipher=AddressCipher(installation.keyring),
+        parse=parse_input,
+        add_at_site=lambda caller, new: catalogue["add_camera"].call(caller, new),  # noqa: PLW0108 - it is added later
     )
-    preview = RetentionPreview(fleet, retention, stores.playback, health)
-    cipher = AddressCipher(installation.keyring)
     prober = PlayingProber(installation.data.certificate_pins)
     return (
         cameras,
         CameraSetupEndpoints(fleet, prober, storage, installation.footage, networks),
-        CameraDiscoveryEndpoints(fleet, discover_cameras, own_networks),
-        CameraCsvEndpoints(
-            fleet, cameras, stores.users, preview, long=stores.operations, cipher=cipher
-        ),
-        retention,
-        preview,
-        DefaultRetentionEndpoints(
-            fleet, storage, report_reader(StorageReport, installation, stores), retention, preview
-        ),
+        CameraCsvEndpoints(importer),
+        RetentionEndpoints(rules, DefaultRetention(fleet, storage, reports, preview), copies),
     )
 
 
@@ -225,7 +225,7 @@ async def event_endpoints(
         *_review_endpoints(stores, sources.digests),
         *state_box_endpoints(stores, workers),
         RuleEndpoints(fleet, hits, cameras),
-        RuleEvaluation(fleet, hits, stores.operations),
+        RuleEvaluationEndpoints(RuleEvaluation(fleet, hits, stores.operations)),
         TimeZoneEndpoints(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
         PrivacyEndpoints(fleet),
         ExternalEventEndpoints(ReportedEventStore(database), events, fleet, stores.regions),

@@ -8,17 +8,15 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.storage.retention import ChangeRetention, RetentionEndpoints
 from kilocam.core import SITE_SCHEME, CameraKey, Gap, Span, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.reported_status import CameraStatusSource
 from kilocam.core.types.retention_rule import LostAges, RetentionRule, lost_ages
 from kilocam.core.units import format_size
 from kilocam.events.retention.forecast import ASSUMED_SHARES
+from kilocam.events.retention.rule_changes import ChangeRetention, RetentionRules
 from kilocam.events.retention.rule_store import CameraRetention, RetentionValues
-from kilocam.fleet import CameraDetails, Fleet, Role, Tags
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet import CameraDetails, Tags
 from kilocam.recording.playback.errors import PlaybackError
 from kilocam.recording.playback.service import Playback
 
@@ -30,12 +28,6 @@ class PlannedChange(ChangeRetention):
     """A change of a rule, or of the groups whose rules a camera follows."""
 
     groups: Annotated[Tags | None, Field(description="The camera's new groups.")] = None
-
-
-class PreviewRetention(ApiModel):
-    """Changes that would be made together."""
-
-    changes: Annotated[list[PlannedChange], Field(max_length=2000)]
 
 
 class FootageLossOut(ApiModel):
@@ -50,24 +42,12 @@ class FootageLossOut(ApiModel):
 
 
 @dataclass(eq=False, repr=False)
-class RetentionPreview(EndpointSet):
+class RetentionPreview:
     """Compares the rules before and after a change with the cameras' timelines."""
 
-    fleet: Fleet
-    retention: RetentionEndpoints
+    rules: RetentionRules
     playback: Playback
     states: CameraStatusSource
-
-    @endpoint(
-        name="preview_retention",
-        summary="Get how much stored footage changes of retention would delete.",
-        method="POST",
-        path="/v1/retention/preview",
-        needs=Role.OPERATOR,
-    )
-    async def preview(self, caller: Caller, given: PreviewRetention) -> FootageLossOut:
-        """The loss of all cameras together; nothing is changed."""
-        return sum_losses((await self.losses(caller.tenant, given.changes)).values())
 
     async def losses(
         self, tenant: str, changes: Sequence[PlannedChange], default: RetentionRule | None = None
@@ -91,10 +71,10 @@ class RetentionPreview(EndpointSet):
     async def _lost_ages(
         self, tenant: str, changes: Sequence[PlannedChange], new_default: RetentionRule | None
     ) -> dict[CameraKey, list[LostAges]]:
-        default = await self.retention.default_rule()
-        stored = await self.retention.stored_rules(tenant)
-        cameras = await self.fleet.all_cameras(tenant)
-        details = await self.fleet.documents.list(tenant, CameraDetails)
+        default = await self.rules.default_rule()
+        stored = await self.rules.stored_rules(tenant)
+        cameras = await self.rules.fleet.all_cameras(tenant)
+        details = await self.rules.fleet.documents.list(tenant, CameraDetails)
         groups = {each.id: each.groups for each in details}
         new_groups = groups | {e.camera: e.groups for e in changes if e.groups is not None}
         keeps = {each.id: each.keep_us for each in cameras}

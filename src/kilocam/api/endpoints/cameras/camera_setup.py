@@ -1,17 +1,20 @@
-"""Endpoints that help to set cameras up: brands, tests of an address, and disk space."""
+"""Endpoints that help to set cameras up: brands, tests of an address, discovery, disk space."""
 
 import asyncio
 import shutil
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, Literal, Protocol
 
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.cameras.cameras import CameraAddress, OneCamera, SetupSite
+from kilocam.api.endpoints.cameras.cameras import OneCamera
 from kilocam.cameras.setup.brands import known_brands
+from kilocam.cameras.setup.camera_editor import CameraAddress, SetupSite
+from kilocam.cameras.setup.discovery import discover_cameras, own_networks
 from kilocam.cameras.setup.probe_results import FoundStreamsOut, ProbeOut, SubStreamOut
 from kilocam.core import format_duration, redact_camera_url
 from kilocam.core.settings import StorageSettings
@@ -19,6 +22,7 @@ from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.events.retention.rule_store import StorageDefaults, load_defaults
 from kilocam.fleet import (
     Assignment,
+    Camera,
     CameraChange,
     Fleet,
     FleetConflict,
@@ -29,7 +33,7 @@ from kilocam.fleet import (
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
-from kilocam.fleet.camera_logins import address_with_login
+from kilocam.fleet.camera_logins import address_with_login, url_host
 
 _MAX_PROBES = 4
 
@@ -98,24 +102,52 @@ class StorageOut(ApiModel):
     free_bytes: int
 
 
+class DiscoverCameras(ApiModel):
+    """The only network that is addressed."""
+
+    network: Annotated[
+        str,
+        Field(
+            max_length=100,
+            description="Such as 192.168.1.0/24: at most 1024 addresses, or one of `networks`. "
+            "Without it nothing is sent.",
+        ),
+    ] = ""
+    site: SetupSite = ""
+
+
+class DiscoveredCameraOut(ApiModel):
+    """A camera as it describes itself without a login."""
+
+    host: str
+    onvif_url: str
+    name: str
+    brand: Annotated[str, Field(description="Empty if it does not tell.")]
+    model: str
+    added_as: Annotated[list[str], Field(description="Your cameras that are this device.")]
+
+
+class DiscoveryOut(ApiModel):
+    """The cameras that answered."""
+
+    items: list[DiscoveredCameraOut]
+    next_cursor: None = None
+    networks: Annotated[list[str], Field(description="The server's own networks.")]
+
+
+@dataclass(eq=False, repr=False)
 class CameraSetupEndpoints(EndpointSet):
     """The endpoints; `prober` plays addresses, and `folders` have the footage."""
 
-    def __init__(
-        self,
-        fleet: Fleet,
-        prober: CameraProber,
-        storage: StorageSettings,
-        folders: Sequence[Path],
-        networks: NetworkGuard,
-    ) -> None:
-        self._networks = networks
-        self._fleet = fleet
-        self._prober = prober
-        self._storage = storage
-        self._defaults = StorageDefaults().with_file(storage)
-        self._folders = folders
-        self._probing = asyncio.Semaphore(_MAX_PROBES)
+    fleet: Fleet
+    prober: CameraProber
+    settings: StorageSettings
+    folders: Sequence[Path]
+    networks: NetworkGuard
+
+    def __post_init__(self) -> None:
+        self._defaults = StorageDefaults().with_file(self.settings)
+        self._probing, self._searching = asyncio.Semaphore(_MAX_PROBES), asyncio.Lock()
 
     @endpoint(
         name="list_brands",
@@ -142,7 +174,7 @@ class CameraSetupEndpoints(EndpointSet):
         """Play an address that could be added as a camera."""
         url = check_camera_url("new", given.full_url())
         async with self._turn(caller, url):
-            found = await self._prober.probe(url)
+            found = await self.prober.probe(url)
         return found.model_copy(update={"same_as": await self._cameras_with(caller, url)})
 
     @endpoint(
@@ -158,7 +190,7 @@ class CameraSetupEndpoints(EndpointSet):
         address = address_with_login(given.url.strip(), given.user, given.password)
         url = check_camera_url("new", address if "://" in address else f"rtsp://{address}")
         async with self._turn(caller, url):
-            found = await self._prober.find(address, given.brand, is_onvif=given.onvif)
+            found = await self.prober.find(address, given.brand, is_onvif=given.onvif)
         return found.model_copy(update={"same_as": await self._cameras_with(caller, found.url)})
 
     @endpoint(
@@ -171,24 +203,24 @@ class CameraSetupEndpoints(EndpointSet):
     )
     async def find_sub_stream(self, caller: Caller, given: FindSubStream) -> SubStreamOut:
         """Search at the stored address. The server stores the result, as it may have a secret."""
-        camera = await self._fleet.enabled_assignment(caller.tenant, given.id)
+        camera = await self.fleet.enabled_assignment(caller.tenant, given.id)
         if camera is None:
             raise FleetConflict(f"camera {given.id!r} is switched off: switch it on first")
         if camera.detect_url:
             raise FleetConflict(f"camera {given.id!r} has a sub stream: remove detect_url first")
         async with self._turn(caller, camera.url, restricted=camera.restricted):
-            result, url = await self._prober.find_sub_stream(camera)
+            result, url = await self.prober.find_sub_stream(camera)
         if not url or given.use == "never" or (given.use == "without_advice" and result.advice):
             return result
-        await self._fleet.update_camera(
+        await self.fleet.update_camera(
             caller.tenant,
             given.id,
             CameraChange(detect_url=url),
             actor=caller.actor,
             expected=camera.version,
-            check=address_check(self._networks, caller),
+            check=address_check(self.networks, caller),
         )
-        self._networks.note_change(caller.tenant)
+        self.networks.note_change(caller.tenant)
         return result.model_copy(update={"used": True})
 
     @asynccontextmanager
@@ -199,17 +231,17 @@ class CameraSetupEndpoints(EndpointSet):
 
         With `restricted`, the tenant's rule applies to the installation's owner, too.
         """
-        if check := address_check(self._networks, caller):
+        if check := address_check(self.networks, caller):
             await check((url,))
         if self._probing.locked():
             raise Problem(503, "busy", "other cameras are being tested; try again in a moment")
         async with self._probing:
-            with self._networks.limit(caller.tenant, restricted=restricted or not caller.is_owner):
+            with self.networks.limit(caller.tenant, restricted=restricted or not caller.is_owner):
                 yield
 
     async def _cameras_with(self, caller: Caller, url: str) -> list[str]:
         shown = redact_camera_url(url).replace(":554/", "/", 1)
-        cameras = await self._fleet.all_cameras(caller.tenant)
+        cameras = await self.fleet.all_cameras(caller.tenant)
         return [each.id for each in cameras if each.url.replace(":554/", "/", 1) == shown]
 
     @endpoint(
@@ -222,16 +254,57 @@ class CameraSetupEndpoints(EndpointSet):
     async def storage(self, caller: Caller, _given: Nothing) -> StorageOut:
         """Settings and free space."""
         with suppress(FleetUnavailable):  # then the last known ones
-            self._defaults = await load_defaults(self._fleet.documents, self._storage)
+            self._defaults = await load_defaults(self.fleet.documents, self.settings)
         return StorageOut(
             keep=format_duration(self._defaults.rule.keep_us),
-            max_bytes=self._defaults.max_size(self._storage) if caller.is_owner else 0,
+            max_bytes=self._defaults.max_size(self.settings) if caller.is_owner else 0,
             free_bytes=await asyncio.to_thread(self._free_bytes) if caller.is_owner else 0,
         )
 
+    @endpoint(
+        name="discover_cameras",
+        summary="Find the ONVIF cameras of a network; not for further tenants.",
+        method="POST",
+        path="/v1/cameras/discover",
+        needs=Role.OPERATOR,
+        runs="camera_search",
+    )
+    async def discover(self, caller: Caller, given: DiscoverCameras) -> DiscoveryOut:
+        """Search a network. The server's networks belong to its owner, not to other tenants."""
+        if not caller.is_owner:
+            raise Problem(
+                403,
+                "forbidden",
+                "only the owner of this installation may search its networks: add your cameras "
+                "by their addresses",
+            )
+        networks = await asyncio.to_thread(own_networks)
+        if not given.network.strip():
+            return DiscoveryOut(items=[], networks=networks)
+        if self._searching.locked():
+            raise Problem(503, "busy", "a network is being searched; try again in a moment")
+        async with self._searching:
+            devices = await discover_cameras(given.network)
+        added = _ids_by_address(await self.fleet.all_cameras(caller.tenant))
+        items = []
+        for each in devices:
+            addresses = (each["onvif_url"].replace(":80/", "/", 1), each["host"])
+            ids = [camera for address in addresses for camera in added.get(address, ())]
+            items.append(DiscoveredCameraOut(**each, added_as=ids))
+        return DiscoveryOut(items=items, networks=networks)
+
     def _free_bytes(self) -> int:
         by_disk = {}
-        for folder in self._folders:
+        for folder in self.folders:
             with suppress(OSError):  # a missing disk has no space
                 by_disk[folder.stat().st_dev] = shutil.disk_usage(folder).free
         return sum(by_disk.values())
+
+
+def _ids_by_address(cameras: Sequence[Camera]) -> dict[str, list[str]]:
+    """Cameras by their ONVIF address, or by their host if they have none."""
+    ids: dict[str, list[str]] = {}
+    for camera in cameras:
+        address = camera.options.onvif_url or url_host(camera.url)
+        ids.setdefault(address.replace(":80/", "/", 1), []).append(camera.id)
+    return ids

@@ -1,26 +1,31 @@
-"""Endpoints that add, change and remove outputs. No answer has a secret or a webhook's path."""
+"""Adds, changes and removes outputs. No answer has a secret or a webhook's path."""
 
 import asyncio
 import socket
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import Annotated, Literal, get_args
 from urllib.parse import urlsplit
 
 from pydantic import Field, ValidationError
 
-from kilocam.alerts.outputs import OutputStatusReader, check_outputs, cursor_name
+from kilocam.alerts.outputs import (
+    OutputState,
+    OutputStatus,
+    OutputStatusReader,
+    check_outputs,
+    cursor_name,
+)
 from kilocam.alerts.outputs.output_config import RESTRICTABLE_KINDS
 from kilocam.alerts.outputs.stored_outputs import StoredOutput, parquet_folder, shown_target
-from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.outputs.outputs import StreamOut, stream_out
-from kilocam.core import ConfigError, format_duration
+from kilocam.core import ConfigError, format_duration, format_time
 from kilocam.core.data_dir import DataDir
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.settings import StreamSettings
 from kilocam.core.settings.outputs import SaslMechanism
-from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US, SECOND_US
-from kilocam.fleet import AddressCipher, Fleet, InvalidField, Keyring, Role, parse_duration_field
+from kilocam.fleet import AddressCipher, Fleet, InvalidField, parse_duration_field
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.tenant_reach import NetworkGuard
 from kilocam.fleet.errors import DecryptionFailed
@@ -59,6 +64,34 @@ class SetOutput(OneOutput):
     every: Annotated[str | None, Field(max_length=30, description="For `parquet`.")] = None
 
 
+class StreamOut(ApiModel):
+    """An output, even if it is no longer in the settings."""
+
+    name: str
+    delivered: Annotated[
+        int, Field(description="Messages that the receiver acknowledged, since the output exists.")
+    ]
+    dead_letters: Annotated[
+        int, Field(description="Messages that the receiver refused, since the output exists.")
+    ]
+    stored_dead_letters: Annotated[int, Field(description="Those that can be sent again.")]
+    updated: Annotated[
+        str, Field(description="Time of its last progress; before that, since when it is known.")
+    ]
+    state: Annotated[
+        OutputState,
+        Field(
+            description="`ok`; `idle`: there was nothing to send yet; `failing`: see `last_error`; "
+            "`stopped`: no machine sends it, which needs the role `streams` and this `[[stream]]`."
+        ),
+    ]
+    last_delivered: Annotated[
+        str | None, Field(description="Time of the last acknowledged message.")
+    ]
+    last_error: Annotated[str, Field(description="It stays when the output works again.")]
+    last_error_at: str | None
+
+
 class OutputOut(ApiModel):
     """An output without its secrets."""
 
@@ -85,41 +118,26 @@ class OutputList(ApiModel):
     kinds: Annotated[list[str], Field(description="The kinds that the caller may add.")]
 
 
-class OutputSettingEndpoints(EndpointSet):
-    """The endpoints; `statuses` also has the outputs of the settings file."""
+@dataclass(frozen=True, slots=True)
+class OutputEditor:
+    """`statuses` also has the outputs of the settings file."""
 
-    def __init__(
-        self,
-        fleet: Fleet,
-        keyring: Keyring,
-        data: DataDir,
-        statuses: OutputStatusReader,
-        networks: NetworkGuard,
-    ) -> None:
-        self._fleet = fleet
-        self._cipher = AddressCipher(keyring)
-        self._data = data
-        self._configured = statuses.configured
-        self._networks = networks
-        self._statuses = statuses
+    fleet: Fleet
+    cipher: AddressCipher
+    data: DataDir
+    statuses: OutputStatusReader
+    networks: NetworkGuard
 
-    @endpoint(
-        name="list_outputs",
-        summary="List outputs with their settings and their state.",
-        method="GET",
-        path="/v1/outputs",
-        needs=Role.ADMIN,
-    )
-    async def list_all(self, caller: Caller, _given: Nothing) -> OutputList:
+    async def list_all(self, caller: Caller) -> OutputList:
         """The outputs of the database and of the settings files."""
-        states = {e.name: stream_out(e) for e in await self._statuses.statuses(caller.tenant)}
+        states = {e.name: stream_out(e) for e in await self.statuses.statuses(caller.tenant)}
         items = {}
-        for stream in self._configured:
+        for stream in self.statuses.configured:
             if stream.tenant == caller.tenant:
                 status = states.pop(cursor_name(stream), None)
                 item = OutputOut(name=stream.name, in_settings=True, status=status)
                 items[item.name] = _with_settings(item, stream if caller.is_owner else None)
-        for each in await self._fleet.documents.list(caller.tenant, StoredOutput):
+        for each in await self.fleet.documents.list(caller.tenant, StoredOutput):
             item = OutputOut(
                 name=each.id, in_settings=False, status=states.pop(each.status_name, None)
             )
@@ -128,91 +146,81 @@ class OutputSettingEndpoints(EndpointSet):
             items.setdefault(name, OutputOut(name=name, in_settings=True, status=status))
         return OutputList(items=[items[name] for name in sorted(items)], kinds=[*_kinds(caller)])
 
-    @endpoint(
-        name="add_output",
-        summary="Add an output; it begins within seconds.",
-        method="POST",
-        path="/v1/outputs",
-        needs=Role.ADMIN,
-        status=204,
-    )
-    async def add(self, caller: Caller, given: SetOutput) -> Nothing:
+    async def add(self, caller: Caller, given: SetOutput) -> None:
         """Store a new output."""
-        await self._fleet.ensure_tenant(caller.tenant, actor=caller.actor)
-        for each in (await self.list_all(caller, Nothing())).items:
+        await self.fleet.ensure_tenant(caller.tenant, actor=caller.actor)
+        for each in (await self.list_all(caller)).items:
             is_gone = each.in_settings and each.status and each.status.state == "stopped"
             if each.name.removesuffix(".alerts") == given.name and not is_gone:
                 raise InvalidField("name", "an output has this name already: choose another")
         stream = await self._checked(caller, given)
         output = StoredOutput(id=given.name, restricted=not caller.is_owner)
-        await asyncio.to_thread(self._data.outputs_marker.touch)
-        await self._fleet.documents.put(
-            caller.tenant, output.with_settings(stream, self._cipher), replace=False
+        await asyncio.to_thread(self.data.outputs_marker.touch)
+        await self.fleet.documents.put(
+            caller.tenant, output.with_settings(stream, self.cipher), replace=False
         )
-        return Nothing()
 
-    @endpoint(
-        name="change_output",
-        summary="Change an output; it continues where it was.",
-        method="PUT",
-        path="/v1/outputs/{name}",
-        needs=Role.ADMIN,
-        status=204,
-    )
-    async def change(self, caller: Caller, given: SetOutput) -> Nothing:
+    async def change(self, caller: Caller, given: SetOutput) -> None:
         """Replace the settings. A stored secret never goes to a new address."""
         self._refuse_configured(caller, given.name)
-        output = await self._fleet.documents.get(caller.tenant, StoredOutput, given.name)
+        output = await self.fleet.documents.get(caller.tenant, StoredOutput, given.name)
         if not given.url and (old := self._open(caller, output)) and old.kind == given.kind:
             secret = given.secret or (old.secret if given.user == old.user else "")
             given = given.model_copy(update={"url": old.url, "secret": secret})
         else:
             output = output.replace(restricted=not caller.is_owner)
-        new = output.with_settings(await self._checked(caller, given), self._cipher)
-        await self._fleet.documents.change(caller.tenant, StoredOutput, new.id, lambda _: new)
-        return Nothing()
+        new = output.with_settings(await self._checked(caller, given), self.cipher)
+        await self.fleet.documents.change(caller.tenant, StoredOutput, new.id, lambda _: new)
 
-    @endpoint(
-        name="remove_output",
-        summary="Remove an output with its dead letters.",
-        method="DELETE",
-        path="/v1/outputs/{name}",
-        needs=Role.ADMIN,
-        status=204,
-    )
-    async def remove(self, caller: Caller, given: OneOutput) -> Nothing:
+    async def remove(self, caller: Caller, given: OneOutput) -> None:
         """Remove an output; its Parquet files stay."""
         self._refuse_configured(caller, given.name)
-        output = await self._fleet.documents.get(caller.tenant, StoredOutput, given.name)
-        await self._statuses.drop_dead_letters(caller.tenant, output)
-        await self._fleet.documents.remove(caller.tenant, StoredOutput, output.id)
-        return Nothing()
+        output = await self.fleet.documents.get(caller.tenant, StoredOutput, given.name)
+        await self.statuses.drop_dead_letters(caller.tenant, output)
+        await self.fleet.documents.remove(caller.tenant, StoredOutput, output.id)
 
     def _open(self, caller: Caller, output: StoredOutput) -> StreamSettings | None:
         """The settings, unless their key is lost, or the owner has made them for a tenant."""
         if caller.is_owner or output.restricted:
             with suppress(DecryptionFailed):
-                return output.settings(caller.tenant, self._cipher, self._data)
+                return output.settings(caller.tenant, self.cipher, self.data)
         return None
 
     def _refuse_configured(self, caller: Caller, name: str) -> None:
-        if any((each.tenant, each.name) == (caller.tenant, name) for each in self._configured):
+        if any(
+            (each.tenant, each.name) == (caller.tenant, name) for each in self.statuses.configured
+        ):
             raise InvalidField("name", f"output {name!r} is in the settings file: change it there")
 
     async def _checked(self, caller: Caller, given: SetOutput) -> StreamSettings:
         self._refuse_configured(caller, given.name)
         if given.kind not in _kinds(caller):
             raise InvalidField("kind", "only the operator of this installation can add this kind")
-        stream = _parse(given, caller.tenant, self._data)
+        stream = _parse(given, caller.tenant, self.data)
         if not caller.is_owner:  # only an early answer: each connection is judged again
             try:
                 with suppress(socket.gaierror):
-                    await self._networks.service_address(
+                    await self.networks.service_address(
                         caller.tenant, urlsplit(stream.url).hostname or ""
                     )
             except AddressClosed as error:
                 raise InvalidField("url", str(error)) from None
         return stream
+
+
+def stream_out(status: OutputStatus) -> StreamOut:
+    """A status as the API gives it."""
+    return StreamOut(
+        name=status.name,
+        delivered=status.delivered,
+        dead_letters=status.letters,
+        stored_dead_letters=status.stored_letters,
+        updated=format_time(status.updated_us),
+        state=status.state,
+        last_delivered=None if status.delivered_us is None else format_time(status.delivered_us),
+        last_error=status.last_error,
+        last_error_at=None if status.failed_us is None else format_time(status.failed_us),
+    )
 
 
 def _kinds(caller: Caller) -> tuple[str, ...]:

@@ -1,29 +1,34 @@
 """Begins the operation that works out the past states of a box, on request and after teaching."""
 
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.states.schemas import BOX_PATH, OneStateBox, StateBoxRange
 from kilocam.core import CameraKey, now_us
 from kilocam.core.operations import NewOperation, OperationConflict, OperationRecord, OperationState
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, CameraId
 from kilocam.core.types.operation_kinds import HISTORY_KIND
 from kilocam.core.units import DAY_US
 from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import InvalidField, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.access.problem import Problem
 
-_DAYS, _MAX_DAYS = 2, 31
+PAST_DAYS = 2
 """Two days include all of yesterday."""
 _SORTING_S = 20
 """Examples come several at a time; one operation serves those of this time."""
+
+
+class OneStateBox(ApiModel):
+    """A state box of a camera."""
+
+    id: CameraId
+    box_id: Annotated[str, Field(max_length=100, description="From `list_state_boxes`.")]
 
 
 class StatePastOut(ApiModel):
@@ -33,31 +38,22 @@ class StatePastOut(ApiModel):
     problem: Annotated[str, Field(description="Why the last attempt failed; mostly empty.")]
 
 
-class StatePastEndpoints(EndpointSet):
+@dataclass(frozen=True, slots=True)
+class PastStates:
     """The box reports the progress, because operators and sites do not share their operations."""
 
-    def __init__(self, store: StateBoxStore, long: LongCalls) -> None:
-        self._store = store
-        self._long = long
+    store: StateBoxStore
+    long: LongCalls
 
-    @endpoint(
-        name="evaluate_state_box",
-        summary="Begin to work out the past states of a box: of the last 2 days, or of up to 31.",
-        method="POST",
-        path=BOX_PATH + "/evaluate",
-        needs=Role.OPERATOR,
-        reach=Reach.CAMERA,
-        runs="at_site",
-        status=202,
-    )
-    async def evaluate(self, caller: Caller, given: StateBoxRange) -> StatePastOut:
-        """Return at once; `get_state_examples` has the progress."""
-        from_us, to_us = given.span_us(default_days=_DAYS, max_days=_MAX_DAYS)
+    async def evaluate(
+        self, caller: Caller, given: OneStateBox, from_us: int, to_us: int
+    ) -> StatePastOut:
+        """Begin the work on a range, and return at once."""
         if from_us >= (to_us := min(to_us, now_us())):
             raise InvalidField(
                 "from", "the range is empty or in the future: choose an earlier time"
             )
-        box = await self._store.box(CameraKey(caller.tenant, given.id), given.box_id)
+        box = await self.store.box(CameraKey(caller.tenant, given.id), given.box_id)
         if not box.is_taught:
             raise Problem(409, "conflict", f"{box.name} is not taught: sort pictures of two states")
         await self._begin(caller, given, _order(box, from_us, to_us))
@@ -65,11 +61,11 @@ class StatePastEndpoints(EndpointSet):
 
     async def follow_examples(self, caller: Caller, given: OneStateBox) -> None:
         """Work out the last days after a change of the examples, unless that waits already."""
-        box = await self._store.box(CameraKey(caller.tenant, given.id), given.box_id)
+        box = await self.store.box(CameraKey(caller.tenant, given.id), given.box_id)
         records = await self._records(caller.tenant, box)
         if box.is_taught and not any(each.state is OperationState.QUEUED for each in records):
             to_us = now_us() + _SORTING_S * 1_000_000
-            order = replace(_order(box, to_us - _DAYS * DAY_US, to_us), delay_s=_SORTING_S)
+            order = replace(_order(box, to_us - PAST_DAYS * DAY_US, to_us), delay_s=_SORTING_S)
             with suppress(OperationConflict):  # too many operations; the example is stored
                 await self._begin(replace(caller, key=None), given, order)
 
@@ -83,14 +79,14 @@ class StatePastEndpoints(EndpointSet):
         )
 
     async def _records(self, tenant: str, box: StateBox) -> list[OperationRecord]:
-        newest = await self._long.store.newest(tenant, kind=HISTORY_KIND)
+        newest = await self.long.store.newest(tenant, kind=HISTORY_KIND)
         return [each for each in newest if each.title == box.name and box.camera in each.cameras]
 
     async def _begin(self, caller: Caller, given: OneStateBox, order: NewOperation) -> None:
         async def prepare(_caller: Caller, _given: OneStateBox) -> NewOperation:
             return order
 
-        await self._long.starter(prepare)(caller, given)
+        await self.long.starter(prepare)(caller, given)
 
 
 def _order(box: StateBox, from_us: int, to_us: int) -> NewOperation:

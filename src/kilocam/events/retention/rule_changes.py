@@ -1,18 +1,15 @@
-"""Endpoints on retention: the rules of cameras and groups, and how many days fit."""
+"""Lists and changes the retention rules of cameras and groups."""
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Annotated
 
 from pydantic import Field
 from typing_extensions import override
 
-from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core import SITE_SCHEME, format_duration
 from kilocam.core.settings import StorageSettings
-from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.retention_rule import FOR_EVER_US, RetentionRule, check_margin
-from kilocam.core.units import DAY_US
 from kilocam.events.retention.rule_store import (
     RULE_FIELDS,
     CameraRetention,
@@ -20,8 +17,6 @@ from kilocam.events.retention.rule_store import (
     StoredRetentionRule,
     load_defaults,
 )
-from kilocam.events.retention.storage_reports import StorageReport
-from kilocam.events.retention.store_reports import StoreReport, store_problems, store_summary
 from kilocam.fleet import (
     CameraChange,
     CameraDetails,
@@ -29,11 +24,9 @@ from kilocam.fleet import (
     FleetConflict,
     InvalidField,
     OptionalName,
-    Role,
     parse_duration_field,
 )
 from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.reports import ReportReader
 
 _Duration = Annotated[str | None, Field(max_length=30)]
 
@@ -89,99 +82,24 @@ class RetentionRuleList(ApiModel):
     next_cursor: None = None
 
 
-class DiskForecastOut(ApiModel):
-    """The space for the footage of all tenants. Further tenants get 0 for all but the days."""
-
-    used_bytes: int
-    capacity_bytes: Annotated[int, Field(description="The size limit, or less on small disks.")]
-    bytes_per_day: int
-    needed_bytes: Annotated[int, Field(description="What the rules need at this rate.")]
-    promised_days: Annotated[float, Field(description="The longest rule of a recorded camera.")]
-    days_that_fit: Annotated[
-        float | None,
-        Field(description="The age that footage can reach; `null` while nothing is recorded."),
-    ]
-    warnings: Annotated[
-        list[str], Field(description="Why footage goes, or will go, earlier than promised.")
-    ]
-    problems: Annotated[list[str], Field(description="Why footage is not thinned.")]
-
-
-class MachineForecastOut(DiskForecastOut):
-    """The disks of one machine."""
-
-    machine: str
-
-
-class RetentionOut(DiskForecastOut):
-    """All machines together; `days_that_fit` is that of the machine that is shortest of space."""
-
-    machines: Annotated[
-        list[MachineForecastOut], Field(description="Only in an installation with several.")
-    ]
-    has_object_store: Annotated[bool, Field(description="Old footage need not fit on the disks.")]
-    object_store: Annotated[str, Field(description="The state of the object store.")]
-    object_store_problems: Annotated[list[str], Field(description="Why copies fail or are late.")]
-
-
-@dataclass(eq=False, repr=False)
-class RetentionEndpoints(EndpointSet):
-    """The endpoints; `store` has what the machines report about their copies."""
+@dataclass(frozen=True, slots=True)
+class RetentionRules:
+    """Reads and changes the rules; `storage` is of this machine's settings."""
 
     fleet: Fleet
     storage: StorageSettings
-    reports: ReportReader[StorageReport]
-    store: ReportReader[StoreReport] | None = None
 
-    @endpoint(
-        name="get_retention",
-        summary="Get how many days of footage fit, and warnings; works without the database.",
-        method="GET",
-        path="/v1/retention",
-        needs=Role.OPERATOR,
-    )
-    async def forecast(self, caller: Caller, _given: Nothing) -> RetentionOut:
-        """The reports of the recorders."""
-        return await self.summarise(caller, await self.reports.current())
-
-    async def summarise(self, caller: Caller, reports: Sequence[StorageReport]) -> RetentionOut:
-        """The sum of reports. Machines and the store are no concern of other tenants."""
-        is_owner = caller.is_owner
-        names = sorted({each.machine for each in reports} - {""}) if is_owner else []
-        machines = [
-            MachineForecastOut(
-                machine=name, **dict(_forecast([e for e in reports if e.machine == name]))
-            )
-            for name in names
-        ]
-        total = _forecast(reports, with_names=is_owner)
-        copies = await self.store.current() if self.store and is_owner else []
-        return RetentionOut(
-            **dict(total if is_owner else _without_totals(total)),
-            machines=machines,
-            has_object_store=bool(self.storage.cold) or any(each.has_store for each in reports),
-            object_store=store_summary(copies),
-            object_store_problems=store_problems(copies),
-        )
-
-    @endpoint(
-        name="list_retention_rules",
-        summary="List the retention rules of groups and cameras.",
-        method="GET",
-        path="/v1/retention/rules",
-        needs=Role.OPERATOR,
-    )
-    async def rules(self, caller: Caller, _given: Nothing) -> RetentionRuleList:
+    async def list_rules(self, tenant: str) -> RetentionRuleList:
         """The rules of the tenant."""
-        default, stored = await self.default_rule(), await self.stored_rules(caller.tenant)
+        default, stored = await self.default_rule(), await self.stored_rules(tenant)
         items = [
             _rule_out(values, values.over(default), group=id_.removeprefix("group/"))
             for id_, values in sorted(stored.items())
             if id_.startswith("group/")
         ]
-        details = await self.fleet.documents.list(caller.tenant, CameraDetails)
+        details = await self.fleet.documents.list(tenant, CameraDetails)
         groups = {each.id: each.groups for each in details}
-        for camera in await self.fleet.all_cameras(caller.tenant):
+        for camera in await self.fleet.all_cameras(tenant):
             found = CameraRetention.of_camera(
                 camera.id, camera.keep_us, groups.get(camera.id, ()), stored
             )
@@ -189,13 +107,6 @@ class RetentionEndpoints(EndpointSet):
                 items.append(_rule_out(found.own, found.rule(default), camera=camera.id))
         return RetentionRuleList(default=format_durations(default), items=items)
 
-    @endpoint(
-        name="change_retention_rule",
-        summary="Change the retention of a camera or a group, also for stored footage.",
-        method="PATCH",
-        path="/v1/retention/rules",
-        needs=Role.OPERATOR,
-    )
     async def change(self, caller: Caller, given: ChangeRetention) -> RetentionRuleOut:
         """Store the values; the recorders follow within seconds."""
         changes = given.changed_values()
@@ -291,31 +202,4 @@ def _rule_out(
 ) -> RetentionRuleOut:
     return RetentionRuleOut(
         camera=camera, group=group, own=format_durations(own), rule=format_durations(rule)
-    )
-
-
-def _forecast(reports: Sequence[StorageReport], *, with_names: bool = False) -> DiskForecastOut:
-    def named(report: StorageReport, text: str) -> str:
-        return f"machine {report.machine}: {text}" if with_names and report.machine else text
-
-    measured = [(e.fits_us, e.promised_us) for e in reports if e.fits_us is not None]
-    # The machine with the least room for its own promise.
-    fits_us, promised_us = min(measured, key=lambda each: each[0] - each[1], default=(None, 0))
-    return DiskForecastOut(
-        used_bytes=sum(each.used_bytes for each in reports),
-        capacity_bytes=sum(each.capacity_bytes for each in reports),
-        bytes_per_day=round(sum(each.bytes_per_s for each in reports) * 86_400),
-        needed_bytes=sum(each.needed_bytes for each in reports),
-        promised_days=round(promised_us / DAY_US, 4),
-        days_that_fit=None if fits_us is None else round(fits_us / DAY_US, 4),
-        warnings=[named(each, each.warning) for each in reports if each.warning],
-        problems=[named(each, each.thinning_problem) for each in reports if each.thinning_problem],
-    )
-
-
-def _without_totals(total: DiskForecastOut) -> DiskForecastOut:
-    """For a further tenant: only how old its footage can get."""
-    warning = "the disks are short of space, so footage may go early: tell the operator"
-    return _forecast([]).model_copy(
-        update={"days_that_fit": total.days_that_fit, "warnings": [warning] * bool(total.warnings)}
     )

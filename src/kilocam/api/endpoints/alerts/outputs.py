@@ -1,5 +1,6 @@
-"""Endpoints on outputs: their state, and events that the receiver refused."""
+"""Endpoints on outputs: their settings, their state, and events that the receiver refused."""
 
+from dataclasses import dataclass
 from typing import Annotated, Any
 
 from pydantic import Field
@@ -7,13 +8,19 @@ from pydantic import Field
 from kilocam.alerts.outputs import (
     OutputDeadLetter,
     OutputNotFound,
-    OutputState,
-    OutputStatus,
     OutputStatusReader,
     OutputStatusUnavailable,
 )
+from kilocam.alerts.outputs.output_editor import (
+    OneOutput,
+    OutputEditor,
+    OutputList,
+    SetOutput,
+    StreamOut,
+    stream_out,
+)
 from kilocam.alerts.outputs.resend import RESEND_KIND
-from kilocam.api.catalogue import Catalogue, Endpoint
+from kilocam.api.catalogue import Catalogue, Endpoint, EndpointSet, endpoint
 from kilocam.core import KilocamError, format_time
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel, Nothing
@@ -25,35 +32,7 @@ OUTPUT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     OutputNotFound: (404, "not-found"),
     OutputStatusUnavailable: (503, "unavailable"),
 }
-"""HTTP status and problem type for errors of these operations."""
-
-
-class StreamOut(ApiModel):
-    """An output, even if it is no longer in the settings."""
-
-    name: str
-    delivered: Annotated[
-        int, Field(description="Messages that the receiver acknowledged, since the output exists.")
-    ]
-    dead_letters: Annotated[
-        int, Field(description="Messages that the receiver refused, since the output exists.")
-    ]
-    stored_dead_letters: Annotated[int, Field(description="Those that can be sent again.")]
-    updated: Annotated[
-        str, Field(description="Time of its last progress; before that, since when it is known.")
-    ]
-    state: Annotated[
-        OutputState,
-        Field(
-            description="`ok`; `idle`: there was nothing to send yet; `failing`: see `last_error`; "
-            "`stopped`: no machine sends it, which needs the role `streams` and this `[[stream]]`."
-        ),
-    ]
-    last_delivered: Annotated[
-        str | None, Field(description="Time of the last acknowledged message.")
-    ]
-    last_error: Annotated[str, Field(description="It stays when the output works again.")]
-    last_error_at: str | None
+"""HTTP status and problem type for errors of these endpoints."""
 
 
 class StreamList(ApiModel):
@@ -80,13 +59,7 @@ class LetterList(ApiModel):
     next_cursor: None = None
 
 
-class OneStream(ApiModel):
-    """An output."""
-
-    name: Annotated[str, Field(max_length=80)]
-
-
-class ListLetters(OneStream):
+class ListLetters(OneOutput):
     """An output."""
 
     limit: Annotated[int, Field(ge=1, le=500)] = 100
@@ -100,7 +73,7 @@ class OutputEndpoints:
         self._statuses = statuses
 
     def register(self, catalogue: Catalogue) -> None:
-        """Add the operations to the catalogue."""
+        """Add the endpoints to the catalogue."""
         catalogue.add(
             Endpoint(
                 name="list_streams",
@@ -133,20 +106,19 @@ class OutputEndpoints:
                 path="/v1/streams/{name}/letters/resend",
                 needs=Role.ADMIN,
                 status=202,
-                takes=OneStream,
+                takes=OneOutput,
                 gives=OperationStatus,
                 call=self._resend,
                 begin=self._resend,
             )
         )
 
-    async def _prepare_resend(self, caller: Caller, given: OneStream) -> NewOperation:
+    async def _prepare_resend(self, caller: Caller, given: OneOutput) -> NewOperation:
         cursor = await self._statuses.find_cursor(caller.tenant, given.name)
         return NewOperation(RESEND_KIND, {"cursor": cursor}, given.name, max_failures=20)
 
-    async def list(self, caller: Caller, given: Nothing) -> StreamList:
+    async def list(self, caller: Caller, _given: Nothing) -> StreamList:
         """The outputs of the tenant."""
-        del given
         found = await self._statuses.statuses(caller.tenant)
         return StreamList(items=[stream_out(each) for each in found])
 
@@ -156,19 +128,61 @@ class OutputEndpoints:
         return LetterList(items=[_letter(each) for each in found])
 
 
-def stream_out(status: OutputStatus) -> StreamOut:
-    """A status as the API gives it."""
-    return StreamOut(
-        name=status.name,
-        delivered=status.delivered,
-        dead_letters=status.letters,
-        stored_dead_letters=status.stored_letters,
-        updated=format_time(status.updated_us),
-        state=status.state,
-        last_delivered=None if status.delivered_us is None else format_time(status.delivered_us),
-        last_error=status.last_error,
-        last_error_at=None if status.failed_us is None else format_time(status.failed_us),
+@dataclass(eq=False, repr=False)
+class OutputSettingEndpoints(EndpointSet):
+    """The endpoints on the settings of outputs."""
+
+    editor: OutputEditor
+
+    @endpoint(
+        name="list_outputs",
+        summary="List outputs with their settings and their state.",
+        method="GET",
+        path="/v1/outputs",
+        needs=Role.ADMIN,
     )
+    async def list_all(self, caller: Caller, _given: Nothing) -> OutputList:
+        """Also those of the settings files."""
+        return await self.editor.list_all(caller)
+
+    @endpoint(
+        name="add_output",
+        summary="Add an output; it begins within seconds.",
+        method="POST",
+        path="/v1/outputs",
+        needs=Role.ADMIN,
+        status=204,
+    )
+    async def add(self, caller: Caller, given: SetOutput) -> Nothing:
+        """Store a new output."""
+        await self.editor.add(caller, given)
+        return Nothing()
+
+    @endpoint(
+        name="change_output",
+        summary="Change an output; it continues where it was.",
+        method="PUT",
+        path="/v1/outputs/{name}",
+        needs=Role.ADMIN,
+        status=204,
+    )
+    async def change(self, caller: Caller, given: SetOutput) -> Nothing:
+        """Replace the settings."""
+        await self.editor.change(caller, given)
+        return Nothing()
+
+    @endpoint(
+        name="remove_output",
+        summary="Remove an output with its dead letters.",
+        method="DELETE",
+        path="/v1/outputs/{name}",
+        needs=Role.ADMIN,
+        status=204,
+    )
+    async def remove(self, caller: Caller, given: OneOutput) -> Nothing:
+        """Its Parquet files stay."""
+        await self.editor.remove(caller, given)
+        return Nothing()
 
 
 def _letter(letter: OutputDeadLetter) -> LetterOut:

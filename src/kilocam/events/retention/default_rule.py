@@ -1,24 +1,19 @@
-"""Endpoints on the default retention and the size limit, which apply to all tenants."""
+"""The default retention and the size limit, which apply to all tenants."""
 
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.storage.retention import (
-    RetentionDurations,
-    RetentionEndpoints,
-    RetentionOut,
-    format_durations,
-)
-from kilocam.api.endpoints.storage.retention_preview import (
+from kilocam.core.settings import StorageSettings
+from kilocam.core.types.api_model import ApiModel
+from kilocam.events.retention.preview import (
     FootageLossOut,
     RetentionPreview,
     sum_losses,
 )
-from kilocam.core.settings import StorageSettings
-from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.events.retention.rule_changes import RetentionDurations, format_durations
 from kilocam.events.retention.rule_store import (
     CHOSEN_RULE_ID,
     StorageDefaults,
@@ -71,36 +66,21 @@ class DefaultLossOut(FootageLossOut):
     ]
 
 
-class DefaultRetentionEndpoints(EndpointSet):
-    """The endpoints; `storage` is of this machine's settings."""
+@dataclass(frozen=True, slots=True)
+class DefaultRetention:
+    """Reads and changes them; `storage` is of this machine's settings."""
 
-    def __init__(
-        self,
-        fleet: Fleet,
-        storage: StorageSettings,
-        reports: ReportReader[StorageReport],
-        retention: RetentionEndpoints,
-        preview: RetentionPreview,
-    ) -> None:
-        self._fleet = fleet
-        self._storage = storage
-        self._reports = reports
-        self._retention = retention
-        self._preview = preview
+    fleet: Fleet
+    storage: StorageSettings
+    reports: ReportReader[StorageReport]
+    preview: RetentionPreview
 
-    @endpoint(
-        name="get_default_retention",
-        summary="Get the default retention and the size limit.",
-        method="GET",
-        path="/v1/retention/default",
-        needs=Role.OPERATOR,
-    )
-    async def get(self, caller: Caller, _given: Nothing) -> DefaultRetentionOut:
+    async def get(self, caller: Caller) -> DefaultRetentionOut:
         """The values that apply, and who decides them."""
-        defaults = await load_defaults(self._fleet.documents, self._storage)
-        limits = {each.machine: each.size_in_settings for each in await self._reports.current()}
+        defaults = await load_defaults(self.fleet.documents, self.storage)
+        limits = {each.machine: each.size_in_settings for each in await self.reports.current()}
         if not any(limits):  # a single machine, whose report may be from before its start
-            limits = {"": size_in_settings(self._storage)}
+            limits = {"": size_in_settings(self.storage)}
         is_fixed = all(limits.values())
         size = max(filter(None, limits.values())) if is_fixed else defaults.max_size(_BUILT_IN)
         machines = sorted(name for name, limit in limits.items() if name and limit)
@@ -112,61 +92,39 @@ class DefaultRetentionEndpoints(EndpointSet):
             may_change=caller.is_owner and caller.principal.role is Role.ADMIN,
         )
 
-    @endpoint(
-        name="forecast_default_retention",
-        summary="Get how many days would fit with another default or size limit.",
-        method="GET",
-        path="/v1/retention/default/forecast",
-        needs=Role.OPERATOR,
-    )
-    async def forecast(self, caller: Caller, given: ChangeDefaultRetention) -> RetentionOut:
+    async def forecast(self, caller: Caller, given: ChangeDefaultRetention) -> list[StorageReport]:
         """Computed here, so it follows a change before the recorders report again."""
         # With values of its own, a further tenant could work the sizes out.
         values = given.model_dump(exclude_none=True) if caller.is_owner else {}
         planned = await self._planned(ChangeDefaultRetention(**values))
         rule, size = planned.rule, planned.max_size(_BUILT_IN)
-        reports = [each.under(rule, size) for each in await self._reports.current()]
-        return await self._retention.summarise(caller, reports)
+        return [each.under(rule, size) for each in await self.reports.current()]
 
-    @endpoint(
-        name="preview_default_retention",
-        summary="Get how much stored footage another default or size limit would delete.",
-        method="POST",
-        path="/v1/retention/default/preview",
-        needs=Role.ADMIN,
-    )
-    async def preview(self, caller: Caller, given: ChangeDefaultRetention) -> DefaultLossOut:
+    async def measure_loss(self, caller: Caller, given: ChangeDefaultRetention) -> DefaultLossOut:
         """The loss; nothing is changed."""
         await self._check(caller, given)
         planned, losses = await self._planned(given), list[FootageLossOut]()
-        for tenant in {*await self._fleet.tenant_ids()} - {SYSTEM}:
-            losses += (await self._preview.losses(tenant, (), planned.rule)).values()
+        for tenant in {*await self.fleet.tenant_ids()} - {SYSTEM}:
+            losses += (await self.preview.losses(tenant, (), planned.rule)).values()
         size = planned.max_size(_BUILT_IN)
         over = sum(
             max(0, each.used_bytes - size)
-            for each in await self._reports.current()
+            for each in await self.reports.current()
             if "max_bytes" in given.model_fields_set and not each.size_in_settings
         )
         return DefaultLossOut(**dict(sum_losses(losses)), over_limit_bytes=over)
 
-    @endpoint(
-        name="change_default_retention",
-        summary="Change the default retention or the size limit, also for stored footage.",
-        method="PATCH",
-        path="/v1/retention/default",
-        needs=Role.ADMIN,
-    )
     async def change(self, caller: Caller, given: ChangeDefaultRetention) -> DefaultRetentionOut:
         """Store the values; the recorders of all machines follow within seconds."""
         await self._check(caller, given)
-        documents = self._fleet.documents
+        documents = self.fleet.documents
         with suppress(FleetConflict):
             await documents.put(SYSTEM, StoredRetentionRule(id=CHOSEN_RULE_ID), replace=False)
         await documents.change(SYSTEM, StoredRetentionRule, CHOSEN_RULE_ID, given.over)
-        return await self.get(caller, Nothing())
+        return await self.get(caller)
 
     async def _check(self, caller: Caller, given: ChangeDefaultRetention) -> None:
-        present = await self.get(caller, Nothing())
+        present = await self.get(caller)
         if not present.may_change:
             raise Problem(
                 403,
@@ -179,6 +137,6 @@ class DefaultRetentionEndpoints(EndpointSet):
                 raise InvalidField(field, f"storage.{key} is in the settings file: change it there")
 
     async def _planned(self, given: ChangeDefaultRetention) -> StorageDefaults:
-        old = await load_defaults(self._fleet.documents, self._storage)
+        old = await load_defaults(self.fleet.documents, self.storage)
         new = given.over(StoredRetentionRule(values=old.chosen, max_size=old.chosen_size))
         return old.model_copy(update={"chosen": new.values, "chosen_size": new.max_size})

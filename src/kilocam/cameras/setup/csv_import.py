@@ -6,30 +6,24 @@ that is repeated does not report its own cameras as unchanged.
 
 import json
 from collections import defaultdict
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Container, Mapping, Sequence
 from contextlib import suppress
-from typing import Annotated, Literal, get_origin
+from dataclasses import dataclass
+from typing import Annotated, Any, Literal, get_origin
 
 from pydantic import BaseModel, Field
 
-from kilocam.api.catalogue import Body, Catalogue, EndpointSet, endpoint
-from kilocam.api.endpoints.cameras.cameras import (
-    AddCamera,
-    CameraEndpoints,
-    ChangeCamera,
-    SetupSite,
-)
-from kilocam.api.endpoints.storage.retention_preview import (
+from kilocam.cameras.setup.camera_editor import AddCamera, CameraEditor, ChangeCamera
+from kilocam.core import ConfigError, check_id, format_duration, redact_camera_url
+from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.camera_options import CameraOptions
+from kilocam.events.retention.preview import (
     FootageLossOut,
     PlannedChange,
     RetentionPreview,
     sum_losses,
 )
-from kilocam.api.input_checks import parse_input
-from kilocam.core import ConfigError, check_id, format_duration, redact_camera_url
-from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
-from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.core.types.camera_options import CameraOptions
 from kilocam.fleet import (
     AddressCipher,
     Camera,
@@ -43,9 +37,7 @@ from kilocam.fleet import (
     check_camera_url,
     id_from_name,
     read_camera_csv,
-    write_camera_csv,
 )
-from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.access.problem import Problem
@@ -55,22 +47,13 @@ from kilocam.fleet.csv_values import is_placeholder, read_keep, read_number, rea
 
 _Result = Literal["added", "changed", "unchanged", "refused"]
 _Cells = Mapping[str, str]
+_Parse = Callable[[type[Any], Mapping[str, object]], Any]
+"""Checks values as the API does. `Any`: the type of a request, and the request."""
 _ROW_ERRORS = ConfigError, FleetConflict, FleetNotFound, InvalidFleetRequest, Problem
 _KIND = "import_cameras"
 _STEP_ROWS = 100
 _UNQUOTED = frozenset({"url", "detect_url", "onvif_url", "user", "password", "groups", "labels"})
 _TEXTS = frozenset({"id", "name", "url", "user", "password", "groups", "labels"})
-
-
-class ImportCameras(ApiModel):
-    """A CSV file with a header. Rows of existing cameras change only the columns in the file.
-
-    At a site, cameras are only added.
-    """
-
-    dry_run: Annotated[bool, Field(description="Only check the file.")] = False
-    site: SetupSite = ""
-    body: Body
 
 
 class ImportedRow(ApiModel):
@@ -119,75 +102,40 @@ class _ImportPlan(BaseModel):
         )
 
 
-class CameraCsvEndpoints(EndpointSet):
-    """The endpoints; a row has the same checks as a request to `cameras`."""
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CsvImporter:
+    """A row has the same checks as a request for one camera."""
 
-    def __init__(
-        self,
-        fleet: Fleet,
-        cameras: CameraEndpoints,
-        users: UserDirectory,
-        preview: RetentionPreview,
-        *,
-        long: LongCalls,
-        cipher: AddressCipher,
-    ) -> None:
-        self._long, self._cipher = long, cipher
-        long.add(OperationKind(_KIND, self._step, self._stop))
-        self._preview = preview
-        self._fleet = fleet
-        self._cameras = cameras
-        self._users = users
+    fleet: Fleet
+    editor: CameraEditor
+    users: UserDirectory
+    preview: RetentionPreview
+    long: LongCalls
+    cipher: AddressCipher
+    parse: _Parse
+    add_at_site: Callable[[Caller, AddCamera], Awaitable[object]]
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Its operation `add_camera` later knows the way to sites."""
-        super().register(catalogue)
-        self._catalogue = catalogue
+    def __post_init__(self) -> None:
+        self.long.add(OperationKind(_KIND, self._step, self._stop))
 
-    @endpoint(
-        name="export_cameras",
-        summary="Get all cameras as CSV, without passwords.",
-        method="GET",
-        path="/v1/cameras.csv",
-        needs=Role.OPERATOR,
-        media_type="text/csv",
-    )
-    async def export(self, caller: Caller, _given: Nothing) -> BinaryAnswer:
-        """A file whose import changes nothing."""
-        return BinaryAnswer(
-            content_type="text/csv; charset=utf-8",
-            body=write_camera_csv((await self._rows(caller.tenant)).values()),
-            headers={"Content-Disposition": 'attachment; filename="cameras.csv"'},
-        )
-
-    @endpoint(
-        name="import_cameras",
-        summary="Add and change cameras from a CSV file.",
-        method="POST",
-        path="/v1/cameras.csv",
-        needs=Role.OPERATOR,
-        accepts=("text/csv",),
-        begin=lambda self: self._long.starter(self._prepare),
-    )
-    async def import_file(self, caller: Caller, given: ImportCameras) -> ImportOut:
-        """Check all rows, measure the footage that they delete, and apply them."""
-        if not given.dry_run or caller.key:
-            return ImportOut(**(await self._long.run(caller, given, self._prepare)).result)
-        file = _read_file(await given.body())
-        plan = await self._plan(caller.tenant, file.rows, given.site)
+    async def try_file(self, caller: Caller, data: bytes, site: str) -> ImportOut:
+        """The report of a dry run, without an operation."""
+        file = _read_file(data)
+        plan = await self._plan(caller.tenant, file.rows, site)
         while plan.pending:
             await self._apply(caller, plan, dry_run=True)
         return plan.report(file)
 
-    async def _prepare(self, caller: Caller, given: ImportCameras) -> NewOperation:
-        text = json.dumps(_read_file(await given.body()))
-        sealed = self._cipher.seal(text, f"import {caller.tenant}")
-        order = {"file": sealed, "dry_run": given.dry_run, "site": given.site}
-        return NewOperation(_KIND, order, role=Role.OPERATOR)
+    def make_order(self, tenant: str, data: bytes, site: str, *, dry_run: bool) -> NewOperation:
+        """The file is sealed, as it has passwords."""
+        sealed = self.cipher.seal(json.dumps(_read_file(data)), f"import {tenant}")
+        return NewOperation(
+            _KIND, {"file": sealed, "dry_run": dry_run, "site": site}, role=Role.OPERATOR
+        )
 
     async def _step(self, run: OperationRun) -> NextStep | Finished:
-        caller, context = await self._long.caller(run), f"import {run.tenant}"
-        rows, is_unicode = json.loads(self._cipher.unseal(run.input["file"], context))
+        caller, context = await self.long.caller(run), f"import {run.tenant}"
+        rows, is_unicode = json.loads(self.cipher.unseal(run.input["file"], context))
         file = CsvCameras({int(line): cells for line, cells in rows.items()}, is_unicode)
         if run.checkpoint:
             plan, added = await self._resume(run)
@@ -195,10 +143,10 @@ class CameraCsvEndpoints(EndpointSet):
         else:
             plan = await self._plan(run.tenant, file.rows, run.input.get("site", ""))
         if plan.pending:
-            sealed = self._cipher.seal(plan.model_dump_json(), context)
+            sealed = self.cipher.seal(plan.model_dump_json(), context)
             checkpoint = {"plan": sealed, "attempt": run.attempt}
             return NextStep(checkpoint, 1 - len(plan.pending) / len(plan.rows))
-        await self._users.refresh(run.tenant)
+        await self.users.refresh(run.tenant)
         return Finished(plan.report(file).model_dump(mode="json"))
 
     async def _stop(self, run: OperationRun) -> None:
@@ -206,15 +154,15 @@ class CameraCsvEndpoints(EndpointSet):
         if run.checkpoint:
             with suppress(DecryptionFailed):  # the key file was lost
                 await self._resume(run)
-            await self._users.refresh(run.tenant)
+            await self.users.refresh(run.tenant)
 
     async def _resume(self, run: OperationRun) -> tuple[_ImportPlan, set[str]]:
         """The plan, and the cameras that an interrupted step added; it may owe them their names."""
-        text = self._cipher.unseal(run.checkpoint["plan"], f"import {run.tenant}")
+        text = self.cipher.unseal(run.checkpoint["plan"], f"import {run.tenant}")
         plan, added = _ImportPlan.model_validate_json(text), set[str]()
         if run.checkpoint["attempt"] == run.attempt or run.input["dry_run"]:
             return plan, added
-        urls = {each.id: each.url for each in await self._fleet.all_cameras(run.tenant)}
+        urls = {each.id: each.url for each in await self.fleet.all_cameras(run.tenant)}
         for new in plan.next_requests().values():
             if isinstance(new, AddCamera) and new.site:
                 added |= {new.id} if _id_here(new.site, new.id) in urls else set()
@@ -222,16 +170,16 @@ class CameraCsvEndpoints(EndpointSet):
                 new.full_url()
             ):
                 details = new.model_dump(include=set(CameraDetails.model_fields))
-                await self._fleet.documents.put(run.tenant, CameraDetails(**details))
+                await self.fleet.documents.put(run.tenant, CameraDetails(**details))
                 added.add(new.id)
         return plan, added
 
     async def _plan(self, tenant: str, rows: Mapping[int, _Cells], site: str) -> _ImportPlan:
-        await self._users.refresh(tenant)  # a process that has just started lacks the names
+        await self.users.refresh(tenant)  # a process that has just started lacks the names
         results, requests = await self._check_rows(tenant, rows, site)
         changes = [_planned(each) for each in requests.values() if isinstance(each, ChangeCamera)]
         pending = {line: e.model_dump_json(exclude_unset=True) for line, e in requests.items()}
-        losses = await self._preview.losses(tenant, changes)
+        losses = await self.preview.losses(tenant, changes)
         return _ImportPlan(rows=results, pending=pending, losses=losses)
 
     async def _apply(
@@ -241,7 +189,7 @@ class CameraCsvEndpoints(EndpointSet):
         for line, request in plan.next_requests().items():
             try:
                 if dry_run and not _site(request):  # a site checks its own network
-                    await self._cameras.check_reach(caller, request)
+                    await self.editor.check_reach(caller, request)
                 elif not dry_run and request.id not in added:
                     await self._store(caller, request)
                 loss = plan.losses[request.id].text if request.id in plan.losses else ""
@@ -256,7 +204,7 @@ class CameraCsvEndpoints(EndpointSet):
         self, tenant: str, rows: Mapping[int, _Cells], site: str
     ) -> tuple[dict[int, ImportedRow], dict[int, AddCamera | ChangeCamera]]:
         """The expected result of each line, and the requests of those that change something."""
-        here = await self._rows(tenant)
+        here = await self.load_rows(tenant)
         existing = {} if site else here
         ids_by_name = defaultdict(list)
         for id_, stored in existing.items():
@@ -272,7 +220,7 @@ class CameraCsvEndpoints(EndpointSet):
                     raise InvalidFleetRequest(
                         f"line {first_lines[id_]} has the same camera: rename or remove one"
                     )
-                request = _request(id_, cells, existing.get(id_))
+                request = _request(self.parse, id_, cells, existing.get(id_))
                 if site:
                     request = request.model_copy(update={"site": site})
                     if _id_here(site, id_) in here:
@@ -299,25 +247,26 @@ class CameraCsvEndpoints(EndpointSet):
             return "added"
         changed = request.model_fields_set - {"id"}
         without_secret = not request.password and redact_camera_url(request.url) == request.url
-        if "url" in changed and without_secret and await self._fleet.has_secret(tenant, request.id):
+        if "url" in changed and without_secret and await self.fleet.has_secret(tenant, request.id):
             raise InvalidFleetRequest("a changed address needs the user and the password again")
         return "changed" if changed else "unchanged"
 
     async def _store(self, caller: Caller, request: AddCamera | ChangeCamera) -> None:
         if isinstance(request, AddCamera):
-            store = self._catalogue["add_camera"].call if request.site else self._cameras.store_new
+            store = self.add_at_site if request.site else self.editor.store_new
             await store(caller, request)
             caller.audit("add_camera", _id_here(request.site, request.id), "from a CSV file")
         else:
-            await self._cameras.store_change(caller, request)
+            await self.editor.store_change(caller, request)
             changed = request.model_fields_set - {"id"}
             caller.audit("change_camera", request.id, " ".join(sorted(changed)))
 
-    async def _rows(self, tenant: str) -> dict[str, _Cells]:
-        details = self._users.cameras(tenant)
+    async def load_rows(self, tenant: str) -> dict[str, _Cells]:
+        """The cells of all cameras, by id."""
+        details = self.users.cameras(tenant)
         return {
             each.id: _cells(each, details.get(each.id) or CameraDetails())
-            for each in await self._fleet.all_cameras(tenant)
+            for each in await self.fleet.all_cameras(tenant)
         }
 
 
@@ -384,7 +333,9 @@ def _yes_or_no(value: bool) -> str:
     return "yes" if value else "no"
 
 
-def _request(id_: str, cells: _Cells, before: _Cells | None) -> AddCamera | ChangeCamera:
+def _request(
+    parse: _Parse, id_: str, cells: _Cells, before: _Cells | None
+) -> AddCamera | ChangeCamera:
     """The checked request for the cells that differ from the stored camera."""
     values = {
         n: _value(n, cell)
@@ -400,11 +351,11 @@ def _request(id_: str, cells: _Cells, before: _Cells | None) -> AddCamera | Chan
             values["url"] = ""  # as the export writes a camera without an address
         if "url" not in values:
             raise InvalidFleetRequest("a new camera needs an address: write it in the column url")
-        request = parse_input(AddCamera, values)
+        request = parse(AddCamera, values)
     else:
         if values.keys() & {"user", "password"}:
             values.setdefault("url", before["url"])
-        request = parse_input(ChangeCamera, values)
+        request = parse(ChangeCamera, values)
     if "url" in values and (before or request.url):
         check_camera_url(id_, request.full_url())
     if request.detect_url:

@@ -1,0 +1,227 @@
+"""Endpoints on retention: the rules, their default, and how many days fit."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Annotated
+
+from pydantic import Field
+
+from kilocam.api.catalogue import EndpointSet, endpoint
+from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.core.units import DAY_US
+from kilocam.events.retention.default_rule import (
+    ChangeDefaultRetention,
+    DefaultLossOut,
+    DefaultRetention,
+    DefaultRetentionOut,
+)
+from kilocam.events.retention.preview import (
+    FootageLossOut,
+    PlannedChange,
+    sum_losses,
+)
+from kilocam.events.retention.rule_changes import (
+    ChangeRetention,
+    RetentionRuleList,
+    RetentionRuleOut,
+    RetentionRules,
+)
+from kilocam.events.retention.storage_reports import StorageReport
+from kilocam.events.retention.store_reports import StoreReport, store_problems, store_summary
+from kilocam.fleet import (
+    Role,
+)
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.reports import ReportReader
+
+
+class DiskForecastOut(ApiModel):
+    """The space for the footage of all tenants. Further tenants get 0 for all but the days."""
+
+    used_bytes: int
+    capacity_bytes: Annotated[int, Field(description="The size limit, or less on small disks.")]
+    bytes_per_day: int
+    needed_bytes: Annotated[int, Field(description="What the rules need at this rate.")]
+    promised_days: Annotated[float, Field(description="The longest rule of a recorded camera.")]
+    days_that_fit: Annotated[
+        float | None,
+        Field(description="The age that footage can reach; `null` while nothing is recorded."),
+    ]
+    warnings: Annotated[
+        list[str], Field(description="Why footage goes, or will go, earlier than promised.")
+    ]
+    problems: Annotated[list[str], Field(description="Why footage is not thinned.")]
+
+
+class MachineForecastOut(DiskForecastOut):
+    """The disks of one machine."""
+
+    machine: str
+
+
+class RetentionOut(DiskForecastOut):
+    """All machines together; `days_that_fit` is that of the machine that is shortest of space."""
+
+    machines: Annotated[
+        list[MachineForecastOut], Field(description="Only in an installation with several.")
+    ]
+    has_object_store: Annotated[bool, Field(description="Old footage need not fit on the disks.")]
+    object_store: Annotated[str, Field(description="The state of the object store.")]
+    object_store_problems: Annotated[list[str], Field(description="Why copies fail or are late.")]
+
+
+class PreviewRetention(ApiModel):
+    """Changes that would be made together."""
+
+    changes: Annotated[list[PlannedChange], Field(max_length=2000)]
+
+
+@dataclass(eq=False, repr=False)
+class RetentionEndpoints(EndpointSet):
+    """The endpoints; `store` has what the machines report about their copies."""
+
+    rules: RetentionRules
+    defaults: DefaultRetention
+    store: ReportReader[StoreReport] | None
+
+    @endpoint(
+        name="get_retention",
+        summary="Get how many days of footage fit, and warnings; works without the database.",
+        method="GET",
+        path="/v1/retention",
+        needs=Role.OPERATOR,
+    )
+    async def forecast(self, caller: Caller, _given: Nothing) -> RetentionOut:
+        """The reports of the recorders."""
+        return await self._summarise(caller, await self.defaults.reports.current())
+
+    @endpoint(
+        name="list_retention_rules",
+        summary="List the retention rules of groups and cameras.",
+        method="GET",
+        path="/v1/retention/rules",
+        needs=Role.OPERATOR,
+    )
+    async def list_rules(self, caller: Caller, _given: Nothing) -> RetentionRuleList:
+        """The rules of the tenant."""
+        return await self.rules.list_rules(caller.tenant)
+
+    @endpoint(
+        name="change_retention_rule",
+        summary="Change the retention of a camera or a group, also for stored footage.",
+        method="PATCH",
+        path="/v1/retention/rules",
+        needs=Role.OPERATOR,
+    )
+    async def change(self, caller: Caller, given: ChangeRetention) -> RetentionRuleOut:
+        """The recorders follow within seconds."""
+        return await self.rules.change(caller, given)
+
+    @endpoint(
+        name="preview_retention",
+        summary="Get how much stored footage changes of retention would delete.",
+        method="POST",
+        path="/v1/retention/preview",
+        needs=Role.OPERATOR,
+    )
+    async def preview(self, caller: Caller, given: PreviewRetention) -> FootageLossOut:
+        """The loss of all cameras together; nothing is changed."""
+        return sum_losses(
+            (await self.defaults.preview.losses(caller.tenant, given.changes)).values()
+        )
+
+    @endpoint(
+        name="get_default_retention",
+        summary="Get the default retention and the size limit.",
+        method="GET",
+        path="/v1/retention/default",
+        needs=Role.OPERATOR,
+    )
+    async def get_default(self, caller: Caller, _given: Nothing) -> DefaultRetentionOut:
+        """The values that apply."""
+        return await self.defaults.get(caller)
+
+    @endpoint(
+        name="forecast_default_retention",
+        summary="Get how many days would fit with another default or size limit.",
+        method="GET",
+        path="/v1/retention/default/forecast",
+        needs=Role.OPERATOR,
+    )
+    async def forecast_default(self, caller: Caller, given: ChangeDefaultRetention) -> RetentionOut:
+        """Nothing is changed."""
+        return await self._summarise(caller, await self.defaults.forecast(caller, given))
+
+    @endpoint(
+        name="preview_default_retention",
+        summary="Get how much stored footage another default or size limit would delete.",
+        method="POST",
+        path="/v1/retention/default/preview",
+        needs=Role.ADMIN,
+    )
+    async def preview_default(
+        self, caller: Caller, given: ChangeDefaultRetention
+    ) -> DefaultLossOut:
+        """Nothing is changed."""
+        return await self.defaults.measure_loss(caller, given)
+
+    @endpoint(
+        name="change_default_retention",
+        summary="Change the default retention or the size limit, also for stored footage.",
+        method="PATCH",
+        path="/v1/retention/default",
+        needs=Role.ADMIN,
+    )
+    async def change_default(
+        self, caller: Caller, given: ChangeDefaultRetention
+    ) -> DefaultRetentionOut:
+        """The recorders of all machines follow within seconds."""
+        return await self.defaults.change(caller, given)
+
+    async def _summarise(self, caller: Caller, reports: Sequence[StorageReport]) -> RetentionOut:
+        """The sum of reports. Machines and the store are no concern of other tenants."""
+        is_owner = caller.is_owner
+        names = sorted({each.machine for each in reports} - {""}) if is_owner else []
+        machines = [
+            MachineForecastOut(
+                machine=name, **dict(_forecast([e for e in reports if e.machine == name]))
+            )
+            for name in names
+        ]
+        total = _forecast(reports, with_names=is_owner)
+        copies = await self.store.current() if self.store and is_owner else []
+        return RetentionOut(
+            **dict(total if is_owner else _without_totals(total)),
+            machines=machines,
+            has_object_store=bool(self.rules.storage.cold)
+            or any(each.has_store for each in reports),
+            object_store=store_summary(copies),
+            object_store_problems=store_problems(copies),
+        )
+
+
+def _forecast(reports: Sequence[StorageReport], *, with_names: bool = False) -> DiskForecastOut:
+    def named(report: StorageReport, text: str) -> str:
+        return f"machine {report.machine}: {text}" if with_names and report.machine else text
+
+    measured = [(e.fits_us, e.promised_us) for e in reports if e.fits_us is not None]
+    # The machine with the least room for its own promise.
+    fits_us, promised_us = min(measured, key=lambda each: each[0] - each[1], default=(None, 0))
+    return DiskForecastOut(
+        used_bytes=sum(each.used_bytes for each in reports),
+        capacity_bytes=sum(each.capacity_bytes for each in reports),
+        bytes_per_day=round(sum(each.bytes_per_s for each in reports) * 86_400),
+        needed_bytes=sum(each.needed_bytes for each in reports),
+        promised_days=round(promised_us / DAY_US, 4),
+        days_that_fit=None if fits_us is None else round(fits_us / DAY_US, 4),
+        warnings=[named(each, each.warning) for each in reports if each.warning],
+        problems=[named(each, each.thinning_problem) for each in reports if each.thinning_problem],
+    )
+
+
+def _without_totals(total: DiskForecastOut) -> DiskForecastOut:
+    """For a further tenant: only how old its footage can get."""
+    warning = "the disks are short of space, so footage may go early: tell the operator"
+    return _forecast([]).model_copy(
+        update={"days_that_fit": total.days_that_fit, "warnings": [warning] * bool(total.warnings)}
+    )

@@ -1,1 +1,0 @@
-"""Outputs: their state and their settings."""

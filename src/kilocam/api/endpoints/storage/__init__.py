@@ -1,1 +1,0 @@
-"""How long footage is kept."""
