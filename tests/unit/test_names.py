@@ -12,7 +12,7 @@ AVOIDED = (
 RELEASED = {"likeness_problem", "likeness", "NotSoughtOut"}
 """Fields and schemas that other programs know."""
 ABOUT_DELIVERIES = (
-    "ask/", "bench/sight/", "core/types/camera_rules.py", "enrichments/parcels/",
+    "ask/", "cli/bench/sight/", "core/types/camera_rules.py", "analysis/enrichments/parcels/",
     "events/store/lasting_events.py", "fleet/rules.py", "installation/tenant_home.py",
     "roles/analyst/",
 )  # fmt: skip
