@@ -16,9 +16,8 @@ from itertools import pairwise
 from pathlib import Path
 
 import click
-from fastapi.routing import APIRoute
+from fastapi.routing import APIRoute, APIWebSocketRoute
 from pydantic import BaseModel
-from starlette.routing import WebSocketRoute
 from tools.api_description import describe_api
 from tools.changed_tests import module_name
 from tools.compatibility import address_row, section, sorted_brands
@@ -182,7 +181,7 @@ def http_endpoints() -> str:
         if isinstance(route, APIRoute) and route.include_in_schema:
             name = route.operation_id or route.name
             method, text = ", ".join(sorted(route.methods)), route.summary or ""
-        elif isinstance(route, WebSocketRoute):
+        elif isinstance(route, APIWebSocketRoute):  # not the tunnel, which is for sites alone
             name, method, text = route.name, "WebSocket", inspect.getdoc(route.endpoint) or ""
         else:
             continue

@@ -26,6 +26,7 @@ from testlib.sample_windows import (
     make_skipped_window,
 )
 from tests.fakes.long_calls import long_calls
+from tests.fakes.mounted_routes import mount_endpoints
 from tests.fakes.picture_searches import PictureSearches
 
 from kilocam.alerts.abilities import AbilityReader
@@ -46,7 +47,6 @@ from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
 from kilocam.api.endpoints.system.operation_states import OperationStateEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.api.rest import mount_endpoints
 from kilocam.ask import AskService
 from kilocam.ask.reads.permitted_data import RequestRules
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks

@@ -6,8 +6,9 @@ Never does: SQL, decoding, camera protocols; endpoints call the packages below.
 Start reading at: `catalogue.py`, then `rest.py` and `operations/`.
 """
 
-from kilocam.api.app import ApiServices, HealthSources, make_app
+from kilocam.api.app import ApiServices, make_app
 from kilocam.api.catalogue import Catalogue, Endpoint
+from kilocam.api.routes.probes import HealthSources
 from kilocam.fleet.access.binary_answer import BinaryAnswer
 
 __all__ = [

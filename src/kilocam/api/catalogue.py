@@ -265,13 +265,17 @@ def endpoint(**fields: Unpack[_Declaration]) -> Callable[[_Method], _Method]:
 class EndpointSet:
     """Endpoints of one subject. Routes and clients have them in the order of their methods."""
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the declared endpoints to the catalogue."""
-        for kind in reversed(type(self).__mro__):
-            for name, method in vars(kind).items():
-                for declared in getattr(method, "declarations", ()):
+    @classmethod
+    def declared(cls) -> Iterator[Endpoint[Any, Any]]:
+        """The endpoints for routes and documents. Their functions still lack the object."""
+        for kind in reversed(cls.__mro__):
+            for method in vars(kind).values():
+                for fields in getattr(method, "declarations", ()):
                     _caller, takes, gives = get_type_hints(method).values()
-                    fields = {"takes": takes, "gives": gives, **declared}
-                    for each in declared.keys() & {"begin", "stream"}:
-                        fields[each] = declared[each](self)
-                    catalogue.add(Endpoint(call=getattr(self, name), **fields))
+                    yield Endpoint(call=method, **{"takes": takes, "gives": gives, **fields})
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add the declared endpoints to the catalogue, with the methods of this object."""
+        for each in self.declared():
+            bound = {name: f(self) for name in ("begin", "stream") if (f := getattr(each, name))}
+            catalogue.add(replace(each, call=getattr(self, each.call.__name__), **bound))

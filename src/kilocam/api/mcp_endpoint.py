@@ -17,6 +17,7 @@ from typing_extensions import override
 from kilocam.api.authentication import CallerAuthenticator, refuse_cross_site
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.route_set import RouteSet
 from kilocam.fleet.access.problem import Problem
 
 if TYPE_CHECKING:
@@ -28,7 +29,7 @@ MAX_EXCHANGES = 32
 MAX_EXCHANGE_S = 60.0
 
 
-class McpEndpoint:
+class McpEndpoint(RouteSet):
     """The route `/mcp`.
 
     Args:
@@ -56,11 +57,12 @@ class McpEndpoint:
         self._running = 0
         self._tools: McpTools | None = None
 
-    def mount(self, app: FastAPI) -> None:
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
         """Add the route."""
         app.add_api_route(
             PATH,
-            self.mcp,
+            cls.handler(app, cls.mcp),
             methods=["POST"],
             operation_id="mcp",
             summary="Connect a language model (Model Context Protocol, streamable HTTP).",

@@ -18,6 +18,7 @@ from starlette.responses import Response
 from kilocam.api.access_log import MEDIA_CHECK_PATH
 from kilocam.api.authentication import FORWARDED_PRINCIPAL, CallerAuthenticator, client_address
 from kilocam.api.catalogue import Endpoint
+from kilocam.api.route_set import RouteSet
 from kilocam.core import CameraKey, now_us
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal, Role, Unauthenticated
@@ -42,13 +43,14 @@ _ENDED = "the permission for this media link has ended; reload the page for a ne
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class MediaLinks:
+class MediaLinks(RouteSet):
     """Names the viewer in each link of a playlist, and checks the viewer at each use."""
 
     sessions: SessionManager
     identity: CallerAuthenticator
     cameras: CameraLookup
     limit: RateLimit
+    playback: Playback
 
     def name_viewers(self, own: Endpoint[Any, Any]) -> Endpoint[Any, Any]:
         """The endpoint for REST. Its playlists, also those of sites, name their viewer."""
@@ -104,11 +106,12 @@ class MediaLinks:
         if not caller.operates(key.camera) and await self.cameras.masks_name(caller, key) != masks:
             raise NoSuchSegment(f"camera {key}: its masks have changed; load the playlist again")
 
-    def mount(self, app: FastAPI, playback: Playback) -> None:
-        """Add the routes of segments, and of the check for caches."""
-
-        @app.get(
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
+        """Add the routes."""
+        app.add_api_route(
             MEDIA_PATH + "{token}/{tenant}/{camera}/{name}",
+            cls.handler(app, cls._get_media),
             operation_id="get_media",
             summary="Get a segment of a playlist; its URL holds the permission.",
             response_class=Response,
@@ -116,40 +119,42 @@ class MediaLinks:
                 200: {"content": {"video/mp4": {"schema": {"type": "string", "format": "binary"}}}}
             },
         )
-        async def get_media(
-            request: Request, token: str, tenant: str, camera: str, name: str
-        ) -> Response:
-            key, address = CameraKey(tenant, camera), client_address(request)
-            try:
-                end_us = playback.check_link(token, key, name)
-            except MediaUrlRefused:
-                self.limit.take(address)
-                raise
-            self.limit.take(f"{address} {key}")  # a cache has one address for all its viewers
-            await self.check(request)
-            data = await playback.media(token, key, name)
-            await self.check(request)  # the segment may have waited in a queue
-            left_s = playback.seconds_left(token)
-            headers = {
-                "Cache-Control": f"public, max-age={left_s}, immutable",
-                "CDN-Cache-Control": f"max-age={min(left_s, _CDN_S)}, must-revalidate",
-                # nginx still serves a copy during the second that this names.
-                "Expires": formatdate(end_us // 1_000_000 - 1, usegmt=True),
-            }
-            return Response(data, media_type="video/mp4", headers=headers)
-
-        @app.get(
+        app.add_api_route(
             MEDIA_CHECK_PATH,
+            cls.handler(app, cls._check_media_link),
             operation_id="check_media_link",
             summary="For caches: check that the viewer of a segment's URL may still see it.",
             status_code=204,
         )
-        async def check_media_link(
-            request: Request, link: Annotated[str, Header(alias="X-Original-URI")] = ""
-        ) -> Response:
-            path, _, viewer = link.partition(_QUERY)
-            await self._check(request, path, viewer.partition("&")[0])
-            _, tenant, camera, name = path.removeprefix(MEDIA_PATH).split("/", 3)
-            if not name.startswith("site/"):  # those are not shared, and the site checks them
-                playback.check_segment(CameraKey(tenant, camera), name)
-            return Response(status_code=204)
+
+    async def _get_media(
+        self, request: Request, token: str, tenant: str, camera: str, name: str
+    ) -> Response:
+        key, address = CameraKey(tenant, camera), client_address(request)
+        try:
+            end_us = self.playback.check_link(token, key, name)
+        except MediaUrlRefused:
+            self.limit.take(address)
+            raise
+        self.limit.take(f"{address} {key}")  # a cache has one address for all its viewers
+        await self.check(request)
+        data = await self.playback.media(token, key, name)
+        await self.check(request)  # the segment may have waited in a queue
+        left_s = self.playback.seconds_left(token)
+        headers = {
+            "Cache-Control": f"public, max-age={left_s}, immutable",
+            "CDN-Cache-Control": f"max-age={min(left_s, _CDN_S)}, must-revalidate",
+            # nginx still serves a copy during the second that this names.
+            "Expires": formatdate(end_us // 1_000_000 - 1, usegmt=True),
+        }
+        return Response(data, media_type="video/mp4", headers=headers)
+
+    async def _check_media_link(
+        self, request: Request, link: Annotated[str, Header(alias="X-Original-URI")] = ""
+    ) -> Response:
+        path, _, viewer = link.partition(_QUERY)
+        await self._check(request, path, viewer.partition("&")[0])
+        _, tenant, camera, name = path.removeprefix(MEDIA_PATH).split("/", 3)
+        if not name.startswith("site/"):  # those are not shared, and the site checks them
+            self.playback.check_segment(CameraKey(tenant, camera), name)
+        return Response(status_code=204)

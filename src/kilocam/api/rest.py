@@ -31,6 +31,7 @@ from kilocam.api.long_requests import (
     status_content,
     with_key,
 )
+from kilocam.api.route_set import RouteSet
 from kilocam.api.sse import (
     SSE_CONTENT,
     ClientDisconnected,
@@ -59,21 +60,57 @@ class _AnyText(PathConvertor):
     regex = "(?s:.*)"
 
 
-def mount_endpoints(
-    app: FastAPI,
-    endpoints: Iterable[_Endpoint],
-    identity: CallerAuthenticator,
-    narrow: NarrowToRegion | None = None,
-) -> None:
-    """Add a route for each endpoint; `identity` authenticates the callers."""
+class RestRoutes(RouteSet):
+    """Answers the routes of endpoints; `narrow` applies `?region=`."""
+
+    def __init__(
+        self,
+        endpoints: Iterable[_Endpoint],
+        identity: CallerAuthenticator,
+        narrow: NarrowToRegion | None = None,
+    ) -> None:
+        self._endpoints = {each.name: each for each in endpoints}
+        self._identity, self._narrow = identity, narrow
+
+    async def authenticate(self, request: Request) -> Caller:
+        """The caller; FastAPI asks for it before it checks the input."""
+        return await self._identity.caller(request)
+
+    async def answer(self, name: str, queried: dict[str, FieldInfo], given: dict[str, Any]) -> Any:
+        """Call an endpoint with the values that FastAPI has checked. `Any`: its own types."""
+        endpoint = self._endpoints[name]
+        caller: Caller = given.pop("caller")
+        request: Request = given.pop("request")
+        caller = endpoint.authorise(caller, given)
+        given |= _repeatable_values(request, queried, file=endpoint.gives is BinaryAnswer)
+        if endpoint.takes_region and (region := given.pop("region")) and self._narrow:
+            caller = await self._narrow(caller, region)
+        prefer, key = given.pop("prefer", None), given.pop("idempotency_key", None)
+        taken = _input(endpoint, request, given)
+        try:
+            if key is not None:
+                file = await _body_reader(request)() if endpoint.accepts else b""
+                caller = with_key(caller, key, endpoint.name, taken, file)
+            if endpoint.begin and (endpoint.call is endpoint.begin or prefers_async(prefer)):
+                begun = await endpoint.begin(caller, taken)
+                endpoint.audit(caller, taken, getattr(begun, "title", ""))
+                return accepted_response(request, begun)
+            check_access = partial(self._identity.check_session, request)
+            response = await _respond(endpoint, caller, taken, request, check_access)
+            return _name_silent(response, caller)
+        except ClientDisconnected:
+            return Response(status_code=_GONE)
+
+
+def add_endpoint_routes(app: FastAPI, endpoints: Iterable[_Endpoint]) -> None:
+    """Add a route for each endpoint; only its declaration is read."""
     register_url_convertor("text", _AnyText())
     for endpoint in endpoints:
         binary = endpoint.gives is BinaryAnswer
         as_json = StatusResponse if endpoint.gives is OperationStatus else JSONResponse
-        to_region = narrow if endpoint.takes_region else None
         app.router.add_api_route(
             endpoint.path,
-            EndpointFactory(_handler, endpoint, identity, to_region),
+            EndpointFactory(_handler, app, endpoint),
             methods=[endpoint.method],
             operation_id=endpoint.name,
             summary=endpoint.summary,
@@ -117,39 +154,19 @@ def _other_body(endpoint: _Endpoint) -> dict[str, Any] | None:
     return {"requestBody": {"required": True, "content": dict.fromkeys(endpoint.accepts, file)}}
 
 
-def _handler(
-    endpoint: _Endpoint, identity: CallerAuthenticator, narrow: NarrowToRegion | None
-) -> Callable[..., Awaitable[Any]]:
+def _handler(app: FastAPI, endpoint: _Endpoint) -> Callable[..., Awaitable[Any]]:
     fields = endpoint.takes.model_fields
     named = {name for _, name, _, _ in string.Formatter().parse(endpoint.path) if name}
     in_path = {n: f for n, f in fields.items() if (f.alias or n) in named}
     beside = {*in_path, *endpoint.in_header, *(["body"] if endpoint.accepts else [])}
     others = {n: f for n, f in fields.items() if n not in beside}
     has_body = endpoint.method not in {"GET", "DELETE"} and not endpoint.accepts
-    queried = ({} if has_body else others) | ({"region": REGION_FIELD} if narrow else {})
+    queried = ({} if has_body else others) | (
+        {"region": REGION_FIELD} if endpoint.takes_region else {}
+    )
 
     async def handle(**given: Any) -> Any:
-        caller: Caller = given.pop("caller")
-        request: Request = given.pop("request")
-        caller = endpoint.authorise(caller, given)
-        given |= _repeatable_values(request, queried, file=endpoint.gives is BinaryAnswer)
-        if narrow and (region := given.pop("region")):
-            caller = await narrow(caller, region)
-        prefer, key = given.pop("prefer", None), given.pop("idempotency_key", None)
-        taken = _input(endpoint, request, given)
-        try:
-            if key is not None:
-                file = await _body_reader(request)() if endpoint.accepts else b""
-                caller = with_key(caller, key, endpoint.name, taken, file)
-            if endpoint.begin and (endpoint.call is endpoint.begin or prefers_async(prefer)):
-                begun = await endpoint.begin(caller, taken)
-                endpoint.audit(caller, taken, getattr(begun, "title", ""))
-                return accepted_response(request, begun)
-            check_access = partial(identity.check_session, request)
-            response = await _respond(endpoint, caller, taken, request, check_access)
-            return _name_silent(response, caller)
-        except ClientDisconnected:
-            return Response(status_code=_GONE)
+        return await RestRoutes.serving(app).answer(endpoint.name, queried, given)
 
     parameters = [
         *(_parameter(name, field, Path) for name, field in in_path.items()),
@@ -162,7 +179,8 @@ def _handler(
         body = _body_model(endpoint, others) if beside else endpoint.takes
         default = inspect.Parameter.empty if endpoint.needs_body else None
         parameters.append(_keyword("body", Annotated[body, Body()], default))
-    caller_parameter = _keyword("caller", Annotated[Caller, Depends(identity.caller)])
+    authenticate = RestRoutes.handler(app, RestRoutes.authenticate)
+    caller_parameter = _keyword("caller", Annotated[Caller, Depends(authenticate)])
     handle.__signature__ = inspect.Signature(  # type: ignore[attr-defined]  # read by FastAPI
         [*parameters, caller_parameter, _keyword("request", Request)]
     )

@@ -14,6 +14,7 @@ from testlib.clock import FakeClock
 from testlib.postgres import Installation, PostgresServer
 from testlib.sample_windows import GATE, VERSION, S
 from tests.fakes.database_templates import filled_installation
+from tests.fakes.mounted_routes import mount_endpoints
 from tests.fakes.picture_searches import PictureSearches
 from tests.fakes.sql_injection import run_as_admin
 from tests.integration.events.camera_days import (
@@ -31,7 +32,6 @@ from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.endpoints.reports.digest import DigestEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.api.rest import mount_endpoints
 from kilocam.core import CameraKey, format_time
 from kilocam.events import WindowWriter
 from kilocam.events.reports.digest.daily_digest import DigestService

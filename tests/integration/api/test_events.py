@@ -27,6 +27,7 @@ from testlib.sample_windows import (
     make_skipped_window,
     window_at,
 )
+from tests.fakes.mounted_routes import mount, mount_endpoints
 from tests.fakes.picture_searches import FakeEmbedder, PictureSearches
 from tests.fakes.saved_sentences import read_at_gate
 from tests.fakes.sql_injection import run_as_admin
@@ -50,7 +51,6 @@ from kilocam.api.endpoints.search.similarity import (
 from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
 from kilocam.api.endpoints.system.privacy import PrivacyEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.api.rest import mount_endpoints
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_stream import EventStreamRoutes
 from kilocam.core import CameraKey, format_time
@@ -170,8 +170,8 @@ async def open_gateway(postgres: PostgresServer, folder: Path) -> AsyncIterator[
             searches = SavedSearchStore(database, insight)
             SavedSearchEndpoints(searches, cameras, read_at_gate).register(catalogue)
             mount_endpoints(app, catalogue, identity)
-            EventStreamRoutes(feed, cameras, identity, translator).mount(app)
-            AlertStreamRoute(searches, cameras, feed, identity).mount(app)
+            mount(app, EventStreamRoutes(feed, cameras, identity, translator))
+            mount(app, AlertStreamRoute(searches, cameras, feed, identity))
             async with served(app) as url, pictures.missing.serving():
                 windows = WindowWriter(database, VERSION)
                 yield GatewayFixture(

@@ -24,6 +24,7 @@ from PIL import Image
 from testlib.footage import FootageSpec, Outage, store_footage
 from testlib.postgres import Installation, PostgresServer
 from testlib.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
+from tests.fakes.mounted_routes import mount, mount_endpoints
 from tests.fakes.picture_searches import PictureSearches
 from tests.integration.api.conftest import FakeCameraStatuses, Replay
 from tests.integration.api.test_events import served
@@ -38,7 +39,6 @@ from kilocam.api.endpoints.search.by_words import SearchEndpoints
 from kilocam.api.mcp_endpoint import PATH, McpEndpoint
 from kilocam.api.mcp_tools import SCHEME
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.api.rest import mount_endpoints
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import CameraKey, format_time
 from kilocam.events import ChangeFeed, EventQueries, WindowWriter
@@ -126,7 +126,7 @@ async def gateway(
             ).register(catalogue)
             identity = CallerAuthenticator(fleet.tokens, SessionManager(keyring), RateLimit())
             mount_endpoints(app, catalogue, identity)
-            McpEndpoint(catalogue, identity, translator).mount(app)
+            mount(app, McpEndpoint(catalogue, identity, translator))
             windows = WindowWriter(database, VERSION)
             await windows.write(
                 make_result(1, make_contribution(1, 1, score=0.9, colours=("red",)))

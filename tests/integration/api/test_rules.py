@@ -12,6 +12,7 @@ from fastapi import FastAPI
 from testlib.postgres import Installation, PostgresServer
 from testlib.sample_windows import T0, VERSION, S, make_result
 from tests.fakes.long_calls import long_calls
+from tests.fakes.mounted_routes import mount_endpoints
 from tests.integration.events.rules.test_hits import HALL, LINE, at, walk
 
 from kilocam.api import Catalogue
@@ -21,7 +22,6 @@ from kilocam.api.endpoints.events.backfill import RuleEvaluationEndpoints
 from kilocam.api.endpoints.events.events import EventEndpoints
 from kilocam.api.endpoints.events.rules import RuleEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.api.rest import mount_endpoints
 from kilocam.core import CameraKey, format_time
 from kilocam.events import ChangeFeed, EventQueries, RuleHitStore, WindowWriter
 from kilocam.events.reevaluation.apply_rule import RuleEvaluation

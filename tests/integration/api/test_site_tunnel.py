@@ -9,6 +9,7 @@ import pytest
 from fastapi import FastAPI
 from testlib.load_balancer import load_balancer
 from tests.fakes.linked_sites import linked_sites, serving, until
+from tests.fakes.mounted_routes import mount
 from tests.fakes.whole_api import SPAN, ok
 
 from kilocam.api.authentication import CallerAuthenticator
@@ -141,7 +142,7 @@ async def test_site_reaches_both_servers_behind_a_sticky_balancer_and_after_a_dr
         for links in servers:
             app = FastAPI()
             app.add_api_route("/servingz", lambda: "ok")
-            TunnelRoute(links, identity, lambda: 2).mount(app)
+            mount(app, TunnelRoute(links, identity, lambda: 2))
             url = await enter(serving(DrainMiddleware(app, drain)))
             addresses.append(url.removeprefix("http://"))
         url = stack.enter_context(load_balancer(kind, tmp_path, addresses, balance))

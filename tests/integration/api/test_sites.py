@@ -13,6 +13,7 @@ import pytest_asyncio
 from fastapi import FastAPI
 from testlib.postgres import Installation, PostgresServer
 from tests.fakes.long_calls import long_calls
+from tests.fakes.mounted_routes import mount_endpoints
 
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
@@ -22,7 +23,6 @@ from kilocam.api.endpoints.events.backfill import SkippedWindowEndpoints
 from kilocam.api.endpoints.footage.fetch_footage import FetchEndpoints
 from kilocam.api.endpoints.sites.sites import SiteCameraStatuses, SiteEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.api.rest import mount_endpoints
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import CameraKey, format_time, make_timed_id, now_us
 from kilocam.core.types.reported_status import ReportedCameraStatus

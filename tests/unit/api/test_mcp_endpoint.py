@@ -10,6 +10,7 @@ import httpx
 import pytest
 from fastapi import FastAPI
 from pydantic import Field
+from tests.fakes.mounted_routes import mount
 
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.catalogue import Catalogue, Endpoint
@@ -139,9 +140,16 @@ class McpFixture:
             self._sessions,
             RateLimit(per_s=0.1, burst=self._burst),
         )
-        McpEndpoint(
-            self.catalogue, identity, translator, exchanges=self._exchanges, within_s=self._within_s
-        ).mount(app)
+        mount(
+            app,
+            McpEndpoint(
+                self.catalogue,
+                identity,
+                translator,
+                exchanges=self._exchanges,
+                within_s=self._within_s,
+            ),
+        )
         who = Principal(tenant=tenant, role=role, subject="user/test")
         return httpx.AsyncClient(
             transport=httpx.ASGITransport(app, raise_app_exceptions=False),

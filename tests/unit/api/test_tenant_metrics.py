@@ -1,6 +1,6 @@
 """A further tenant gets no figures of the installation."""
 
-from kilocam.api.app import filter_metrics
+from kilocam.api.routes.probes import filter_metrics
 
 OWN = '# TYPE kilocam_delivered counter\nkilocam_delivered{role="streams",stream="ours"} 3.0\n'
 TOTAL = '# TYPE kilocam_cameras gauge\nkilocam_cameras{role="recorder"} 9.0\n'

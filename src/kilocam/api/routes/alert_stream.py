@@ -14,6 +14,7 @@ from kilocam.alerts.types import AlertReference
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.endpoints.alerts.saved_searches import alert_out
 from kilocam.api.input_checks import read_query
+from kilocam.api.route_set import RouteSet
 from kilocam.api.sse import (
     KEEPALIVE_S,
     ListenerLimit,
@@ -45,7 +46,7 @@ class FollowAlerts(ApiModel):
     ] = ""
 
 
-class AlertStreamRoute:
+class AlertStreamRoute(RouteSet):
     """Sends new alerts of saved searches whenever events change."""
 
     def __init__(
@@ -63,12 +64,13 @@ class AlertStreamRoute:
         self._identity = identity
         self._listeners = ListenerLimit("alerts")
 
-    def mount(self, app: FastAPI) -> None:
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
         """Add the route."""
         add_sse_route(
             app,
             "/v1/alerts/stream",
-            self.stream,
+            cls.handler(app, cls.stream),
             FollowAlerts,
             name="stream_alerts",
             summary="Follow alerts (server-sent events).",

@@ -16,6 +16,7 @@ from kilocam.api.authentication import CallerAuthenticator, client_address
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.endpoints.events.added_events import AddEvent
 from kilocam.api.middleware import IS_HEAD
+from kilocam.api.route_set import RouteSet
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.access.problem import Problem
@@ -28,7 +29,7 @@ _CHALLENGE = {"WWW-Authenticate": 'Basic realm="Kilocam event address"'}
 """Many devices send their password only after it (RFC 7617 section 2)."""
 
 
-class EventHookRoutes:
+class EventHookRoutes(RouteSet):
     """Adds the events of event addresses; `limit` is the rate limit of all callers."""
 
     def __init__(
@@ -46,9 +47,13 @@ class EventHookRoutes:
         self._events = RateLimit(per_s=_PER_S, burst=MAX_AT_ONCE)
         self._events.share(peers, "event-addresses")
 
-    def mount(self, app: FastAPI) -> None:
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
         """Add the routes."""
-        for path, route in (("", self.hook_with_password), ("/{secret:text}", self.hook)):
+        for path, route in (
+            ("", cls.handler(app, cls.hook_with_password)),
+            ("/{secret:text}", cls.handler(app, cls.hook)),
+        ):
             for method in ("GET", "POST"):
                 app.add_api_route(
                     HOOK_PATH + path,

@@ -25,6 +25,7 @@ from kilocam.api.catalogue import REGION_FIELD, NarrowToRegion
 from kilocam.api.endpoints.events.events import FollowEvents, Restricted, event_filter
 from kilocam.api.input_checks import check_storable_text, read_query
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.websocket import (
     SEND_TIMEOUT_S,
     closing_on_error,
@@ -69,7 +70,7 @@ class _Keepalive:
 _Changes = AsyncGenerator[Changed | _Keepalive, None]
 
 
-class EventStreamRoutes:
+class EventStreamRoutes(RouteSet):
     """The routes for live events.
 
     Args:
@@ -101,13 +102,14 @@ class EventStreamRoutes:
         self._translator = translator
         self._listeners = ListenerLimit("events", listeners)
 
-    def mount(self, app: FastAPI) -> None:
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
         """Add the routes, before `/v1/events/{id}`, which would take them for ids."""
-        app.add_api_websocket_route(SOCKET, self.socket, name="events_socket")
+        app.add_api_websocket_route(SOCKET, cls.handler(app, cls.socket), name="events_socket")
         add_sse_route(
             app,
             STREAM,
-            self.stream,
+            cls.handler(app, cls.stream),
             _StreamQuery,
             name="stream_events",
             summary="Follow events (server-sent events).",

@@ -19,6 +19,7 @@ from starlette.websockets import WebSocket
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.input_checks import parse_input
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.websocket import (
     SEND_TIMEOUT_S,
     close_socket,
@@ -39,7 +40,7 @@ from kilocam.sites.forwarding.site_calls import SiteCalls
 MAX_VIEWERS = 500
 
 
-class LiveWebSocket:
+class LiveWebSocket(RouteSet):
     """Live view over a WebSocket.
 
     Args:
@@ -69,10 +70,15 @@ class LiveWebSocket:
         self._viewers = viewers
         self._watching = 0
 
-    def mount(self, app: FastAPI) -> None:
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
         """Add the routes."""
-        app.add_api_websocket_route("/v1/cameras/{id}/live", self.watch, name="watch_live")
-        app.add_api_route("/v1/cameras/{id}/live/admission", self._admit, include_in_schema=False)
+        app.add_api_websocket_route(
+            "/v1/cameras/{id}/live", cls.handler(app, cls.watch), name="watch_live"
+        )
+        app.add_api_route(
+            "/v1/cameras/{id}/live/admission", cls.handler(app, cls._admit), include_in_schema=False
+        )
 
     async def _admit(self, request: Request) -> LiveAdmission:
         """Authorise and audit a viewer who shares a stream at the central server."""

@@ -11,6 +11,7 @@ from starlette.websockets import WebSocket
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.websocket import (
     SEND_TIMEOUT_S,
     close_socket,
@@ -21,16 +22,19 @@ from kilocam.fleet.access.caller import Caller
 
 
 @dataclass(frozen=True, slots=True)
-class OperationSocket:
+class OperationSocket(RouteSet):
     """Sends each state as one message, and closes after the last."""
 
     catalogue: Catalogue
     identity: CallerAuthenticator
     translator: ProblemTranslator
 
-    def mount(self, app: FastAPI) -> None:
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
         """Add the route."""
-        app.add_api_websocket_route("/v1/operations/{id}/ws", self.socket, name="operation_socket")
+        app.add_api_websocket_route(
+            "/v1/operations/{id}/ws", cls.handler(app, cls.socket), name="operation_socket"
+        )
 
     async def socket(self, socket: WebSocket) -> None:
         """Follow the state of an operation until it ends (WebSocket)."""

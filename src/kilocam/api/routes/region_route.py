@@ -7,6 +7,7 @@ from a frozen region. Then comes `{"answer": …}` or a problem.
 import asyncio
 import json
 from collections.abc import AsyncIterator
+from dataclasses import dataclass
 from typing import Any
 
 from fastapi import FastAPI
@@ -16,6 +17,7 @@ from starlette.responses import Response, StreamingResponse
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.route_set import RouteSet
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.region_calls import CALL_PATH, SILENT_S, RegionCall, Regions
@@ -24,16 +26,25 @@ _HEARTBEAT_S = SILENT_S / 4
 _Call = RegionCall[Any, Any]  # `Any`: each has its own types
 
 
-def mount_region_calls(
-    app: FastAPI, regions: Regions, identity: CallerAuthenticator, translator: ProblemTranslator
-) -> None:
-    """Add the route."""
+@dataclass(frozen=True, slots=True)
+class RegionCallRoute(RouteSet):
+    """Answers the shared calls."""
 
-    async def region_call(request: Request) -> Response:
-        caller = await identity.caller(request)
+    regions: Regions
+    identity: CallerAuthenticator
+    translator: ProblemTranslator
+
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
+        """Add the route."""
+        handler = cls.handler(app, cls._call)
+        app.add_route(CALL_PATH + "{name}", handler, methods=["POST"], include_in_schema=False)
+
+    async def _call(self, request: Request) -> Response:
+        caller = await self.identity.caller(request)
         if not caller.is_forwarded:
             raise Problem(403, "forbidden", "only the central server of this site may call this")
-        call = regions.calls.get(request.path_params["name"])
+        call = self.regions.calls.get(request.path_params["name"])
         if call is None:
             raise Problem(501, "unavailable", "its release is too old for this: upgrade it")
         caller.need(call.needs, call.name, reach=Reach.PERMITTED)
@@ -42,10 +53,8 @@ def mount_region_calls(
         except ValidationError:
             raise Problem(501, "unavailable", "it cannot read this request: upgrade it") from None
         return StreamingResponse(
-            _with_heartbeats(call, caller, value, translator), media_type="application/json"
+            _with_heartbeats(call, caller, value, self.translator), media_type="application/json"
         )
-
-    app.add_route(CALL_PATH + "{name}", region_call, methods=["POST"], include_in_schema=False)
 
 
 async def _with_heartbeats(

@@ -19,6 +19,7 @@ from kilocam.api.endpoints.accounts.account import Secret
 from kilocam.api.endpoints.cases.case_schemas import KeptClipOut, clip_out
 from kilocam.api.endpoints.cases.cases import clip_answer, zip_answer
 from kilocam.api.rest import binary_response
+from kilocam.api.route_set import RouteSet
 from kilocam.core import Clock, SystemClock, format_time
 from kilocam.core.types.api_model import ApiModel, Language
 from kilocam.events.cases.store import CaseStore
@@ -71,7 +72,7 @@ class _Shared:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ShareLinkRoutes:
+class ShareLinkRoutes(RouteSet):
     """The routes; the audit log gets each of their requests."""
 
     cases: CaseStore
@@ -82,20 +83,21 @@ class ShareLinkRoutes:
     zone_of: Callable[[str], tzinfo]
     clock: Clock = field(default_factory=SystemClock)
 
-    def mount(self, app: FastAPI) -> None:
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
         """Add the routes."""
-        limit = [Depends(self.identity.admit_anonymous)]
+        limit = [Depends(cls.handler(app, cls._admit))]
         app.add_api_route(
             _PATH,
-            self.open_share_link,
+            cls.handler(app, cls.open_share_link),
             methods=["POST"],
             dependencies=limit,
             operation_id="open_share_link",
-            summary=self.open_share_link.__doc__,
+            summary=cls.open_share_link.__doc__,
         )
         for path, route, media_type in (
-            ("/{link}/clips/{clip}", self.get_shared_clip, "video/mp4"),
-            ("/{link}/export", self.export_shared_case, "application/zip"),
+            ("/{link}/clips/{clip}", cls.handler(app, cls.get_shared_clip), "video/mp4"),
+            ("/{link}/export", cls.handler(app, cls.export_shared_case), "application/zip"),
         ):
             content: dict[str, Any] = {
                 media_type: {"schema": {"type": "string", "format": "binary"}}
@@ -109,6 +111,9 @@ class ShareLinkRoutes:
                 summary=route.__doc__,
                 responses={200: {"content": content}},
             )
+
+    async def _admit(self, request: Request) -> None:
+        await self.identity.admit_anonymous(request)
 
     async def open_share_link(
         self, body: OpenShareLink, request: Request, response: Response

@@ -5,6 +5,7 @@ A link needs no database. A token needs it, unless it was checked within the las
 
 import asyncio
 from collections.abc import Callable
+from dataclasses import dataclass
 from datetime import tzinfo
 from typing import Annotated, Self
 
@@ -15,6 +16,7 @@ from starlette.responses import JSONResponse, RedirectResponse, Response
 
 from kilocam import __version__
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator, client_address
+from kilocam.api.route_set import RouteSet
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import TokenStore, Unauthenticated
 from kilocam.fleet.access.rate_limit import RateLimit
@@ -61,27 +63,56 @@ class SessionOut(ApiModel):
     version: Annotated[str, Field(description="Version of Kilocam on the answering server.")]
 
 
-def mount_sign_in(
-    app: FastAPI,
-    tokens: TokenStore,
-    sessions: SessionManager,
-    identity: CallerAuthenticator,
-    limit: RateLimit,
-    *,
-    zone_of: Callable[[str], tzinfo],
-) -> None:
-    """Add the routes for signing in and out, and for the signed-in user and time zone."""
+@dataclass(frozen=True, slots=True)
+class SignInRoutes(RouteSet):
+    """Signing in and out, and the signed-in user with the time zone."""
 
-    async def redeem(link: str, request: Request, response: Response) -> None:
-        identity.sign_in(request, response, await asyncio.to_thread(sessions.redeem, link), "link")
+    tokens: TokenStore
+    sessions: SessionManager
+    identity: CallerAuthenticator
+    limit: RateLimit
+    zone_of: Callable[[str], tzinfo]
 
-    @app.get("/v1/session/link", include_in_schema=False)
-    async def follow(link: str, request: Request) -> Response:
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
+        """Add the routes."""
+        app.add_api_route(
+            "/v1/session/link", cls.handler(app, cls._follow), include_in_schema=False
+        )
+        app.add_api_route(
+            "/v1/session",
+            cls.handler(app, cls._sign_in),
+            methods=["POST"],
+            operation_id="sign_in",
+            summary="Sign in with an API token or a sign-in link.",
+            response_model=SignedIn,
+        )
+        app.add_api_route(
+            "/v1/session",
+            cls.handler(app, cls._who),
+            operation_id="who_am_i",
+            summary="Get the signed-in user.",
+        )
+        app.add_api_route(
+            "/v1/session",
+            cls.handler(app, cls._sign_out),
+            methods=["DELETE"],
+            operation_id="sign_out",
+            summary="Sign out.",
+            status_code=204,
+        )
+
+    async def _redeem(self, link: str, request: Request, response: Response) -> None:
+        self.identity.sign_in(
+            request, response, await asyncio.to_thread(self.sessions.redeem, link), "link"
+        )
+
+    async def _follow(self, link: str, request: Request) -> Response:
         """Sign in with a link, then redirect to a URL without its secret."""
-        limit.take(client_address(request))
+        self.limit.take(client_address(request))
         response = RedirectResponse("/", status_code=303)
         try:
-            await redeem(link, request, response)
+            await self._redeem(link, request, response)
         except Unauthenticated:
             if "text/html" not in request.headers.get("accept", ""):
                 raise
@@ -89,35 +120,28 @@ def mount_sign_in(
             return RedirectResponse("/#/link-refused", status_code=303)
         return response
 
-    @app.post(
-        "/v1/session",
-        operation_id="sign_in",
-        summary="Sign in with an API token or a sign-in link.",
-        response_model=SignedIn,
-    )
-    async def sign_in(body: SignIn, request: Request) -> Response:
+    async def _sign_in(self, body: SignIn, request: Request) -> Response:
         """Attempts count towards the rate limit of the client's address."""
-        limit.take(client_address(request))
+        self.limit.take(client_address(request))
         response = JSONResponse({"signed_in": True})
         if link := body.link.strip():
-            await redeem(link, request, response)
+            await self._redeem(link, request, response)
         else:
-            token = await tokens.find_token(body.token.strip())
-            text = sessions.issue(token.principal, until_us=token.expires_us)
-            identity.sign_in(request, response, text, "token")
+            token = await self.tokens.find_token(body.token.strip())
+            text = self.sessions.issue(token.principal, until_us=token.expires_us)
+            self.identity.sign_in(request, response, text, "token")
         return response
 
-    @app.get("/v1/session", operation_id="who_am_i", summary="Get the signed-in user.")
-    async def who(request: Request, response: Response) -> SessionOut:
+    async def _who(self, request: Request, response: Response) -> SessionOut:
         """The caller. This request renews the session of a user."""
-        caller = await identity.caller(request)
-        if caller.principal.user and (session := identity.session(request)):
-            identity.set_cookie(request, response, sessions.renew(session))
+        caller = await self.identity.caller(request)
+        if caller.principal.user and (session := self.identity.session(request)):
+            self.identity.set_cookie(request, response, self.sessions.renew(session))
         return SessionOut(
             tenant=caller.tenant,
             role=caller.principal.role,
             subject=caller.principal.subject,
-            timezone=str(zone_of(caller.tenant)),
+            timezone=str(self.zone_of(caller.tenant)),
             name=caller.principal.name,
             user=caller.principal.user,
             all_cameras=caller.principal.cameras is None,
@@ -126,16 +150,15 @@ def mount_sign_in(
             version=__version__,
         )
 
-    @app.delete("/v1/session", operation_id="sign_out", summary="Sign out.", status_code=204)
-    async def sign_out(request: Request) -> Response:
+    async def _sign_out(self, request: Request) -> Response:
         """The session ends on the server, for all copies of its cookie."""
-        limit.take(client_address(request))
+        self.limit.take(client_address(request))
         try:
-            session = identity.session(request)
+            session = self.identity.session(request)
         except Unauthenticated:
             session = None  # it has ended already
         if session is not None:
-            await asyncio.to_thread(sessions.end, session)
+            await asyncio.to_thread(self.sessions.end, session)
         response = Response(status_code=204)
         response.delete_cookie(SESSION_COOKIE, httponly=True, samesite="lax")
         return response

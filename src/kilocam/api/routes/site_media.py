@@ -7,6 +7,7 @@ from starlette.responses import Response
 from kilocam.api.authentication import client_address
 from kilocam.api.media_links import MediaLinks
 from kilocam.api.rest import binary_response
+from kilocam.api.route_set import RouteSet
 from kilocam.core import CameraKey, now_us
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal, Role
@@ -24,35 +25,40 @@ _MAX_SEGMENT_BYTES = 256 << 20
 _HEADERS = SAFE_HEADERS | {"Cache-Control": "private, max-age=300"}
 
 
-class SiteSegments:
+class SiteSegments(RouteSet):
     """Checks a link, and passes the segment on."""
 
-    def __init__(self, calls: SiteCalls, cameras: CameraLookup, keys: MediaUrlKeys) -> None:
+    def __init__(
+        self, calls: SiteCalls, cameras: CameraLookup, keys: MediaUrlKeys, links: MediaLinks
+    ) -> None:
         self._calls = calls
         self._cameras = cameras
-        self._keys = keys
+        self._keys, self._links = keys, links
 
-    def mount(self, app: FastAPI, links: MediaLinks) -> None:
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
         """Add the route. Both tokens are in the part of its path that the access log hides."""
-
-        @app.get(
-            MEDIA_PATH + "{tokens}/{tenant}/{camera}/site/{rest:path}", include_in_schema=False
+        app.add_api_route(
+            MEDIA_PATH + "{tokens}/{tenant}/{camera}/site/{rest:path}",
+            cls.handler(app, cls._get_site_media),
+            include_in_schema=False,
         )
-        async def get_site_media(
-            request: Request, tokens: str, tenant: str, camera: str, rest: str
-        ) -> Response:
-            key, address = CameraKey(tenant, camera), client_address(request)
-            token, _, signed = tokens.partition("~")
-            resource = f"{signed}/{tenant}/{camera}/site/{rest}"
-            try:
-                verify_media_url(self._keys, token, resource, now_us())
-            except MediaUrlRefused:
-                links.limit.take(address)
-                raise
-            links.limit.take(f"{address} {key}")
-            await links.check(request)
-            site_token, _, masks = signed.partition("~")
-            return await self._serve(request, key, masks, f"{MEDIA_PATH}{site_token}/{rest}")
+
+    async def _get_site_media(
+        self, request: Request, tokens: str, tenant: str, camera: str, rest: str
+    ) -> Response:
+        key, address = CameraKey(tenant, camera), client_address(request)
+        token, _, signed = tokens.partition("~")
+        resource = f"{signed}/{tenant}/{camera}/site/{rest}"
+        try:
+            verify_media_url(self._keys, token, resource, now_us())
+        except MediaUrlRefused:
+            self._links.limit.take(address)
+            raise
+        self._links.limit.take(f"{address} {key}")
+        await self._links.check(request)
+        site_token, _, masks = signed.partition("~")
+        return await self._serve(request, key, masks, f"{MEDIA_PATH}{site_token}/{rest}")
 
     async def _serve(self, request: Request, key: CameraKey, masks: str, path: str) -> Response:
         role = Role.OPERATOR if masks == UNMASKED_VIEW.masks else Role.VIEWER

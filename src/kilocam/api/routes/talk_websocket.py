@@ -15,6 +15,7 @@ from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.websocket import RECHECK_S, close_socket, close_with_problem
 from kilocam.cameras.onvif.controls import CameraControls
 from kilocam.cameras.onvif.speaker import CameraSpeaker
@@ -36,7 +37,7 @@ _MAX_TALKS = 50
 _Speaker = CameraSpeaker | SiteSpeaker
 
 
-class TalkWebSocket:
+class TalkWebSocket(RouteSet):
     """Push-to-talk; one caller at a time for each camera, on all API servers together."""
 
     def __init__(
@@ -54,9 +55,12 @@ class TalkWebSocket:
         self._talking: set[CameraKey] = set()
         self._elsewhere = peers.topic("talking", CameraKey, self._is_talking)
 
-    def mount(self, app: FastAPI) -> None:
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
         """Add the route."""
-        app.add_api_websocket_route("/v1/cameras/{id}/talk", self.talk, name="talk")
+        app.add_api_websocket_route(
+            "/v1/cameras/{id}/talk", cls.handler(app, cls.talk), name="talk"
+        )
 
     async def talk(self, socket: WebSocket) -> None:
         """Talk through the speaker of a camera (WebSocket)."""

@@ -12,6 +12,7 @@ from fastapi import FastAPI
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from kilocam.api.authentication import CallerAuthenticator
+from kilocam.api.route_set import RouteSet
 from kilocam.core import KilocamError
 from kilocam.fleet import Role, Unauthenticated
 from kilocam.fleet.access.caller import Caller
@@ -22,7 +23,7 @@ _CHECK_S = 0.5
 _log = logging.getLogger(__name__)
 
 
-class TunnelRoute:
+class TunnelRoute(RouteSet):
     """Accepts tunnels; `server_count` gives the number of API processes that need one."""
 
     def __init__(
@@ -33,9 +34,10 @@ class TunnelRoute:
         self._server_count = server_count
         self._id = secrets.token_bytes(8)
 
-    def mount(self, app: FastAPI) -> None:
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
         """Add the route."""
-        app.router.add_websocket_route(TUNNEL_PATH, self._serve)
+        app.router.add_websocket_route(TUNNEL_PATH, cls.handler(app, cls._serve))
 
     async def _serve(self, socket: WebSocket) -> None:
         with suppress(WebSocketDisconnect, OSError, RuntimeError):  # the site has gone

@@ -11,6 +11,7 @@ from starlette.responses import RedirectResponse, Response
 
 from kilocam.api.authentication import CallerAuthenticator, client_address, set_private_cookie
 from kilocam.api.endpoints.accounts.account import PasskeyAnswer, Secret
+from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.sign_in import SignedIn
 from kilocam.core import KilocamError, now_us
 from kilocam.core.types.api_model import ApiModel
@@ -69,7 +70,7 @@ class InvitedOut(ApiModel):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class UserSignInRoutes:
+class UserSignInRoutes(RouteSet):
     """The routes, which need no authentication; without `public_url` the request's is used."""
 
     users: UserDirectory
@@ -81,15 +82,16 @@ class UserSignInRoutes:
     guesses: GuessLimit
     public_url: str
 
-    def mount(self, app: FastAPI) -> None:
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
         """Add the routes."""
-        limit = [Depends(self.identity.admit_anonymous)]
+        limit = [Depends(cls.handler(app, cls._admit))]
         for method, path, route in (
-            ("GET", "options", self.get_sign_in_options),
-            ("POST", "password", self.sign_in_by_password),
-            ("POST", "passkey", self.sign_in_by_passkey),
-            ("POST", "invitation", self.check_invitation),
-            ("PUT", "invitation", self.accept_invitation),
+            ("GET", "options", cls.handler(app, cls.get_sign_in_options)),
+            ("POST", "password", cls.handler(app, cls.sign_in_by_password)),
+            ("POST", "passkey", cls.handler(app, cls.sign_in_by_passkey)),
+            ("POST", "invitation", cls.handler(app, cls.check_invitation)),
+            ("PUT", "invitation", cls.handler(app, cls.accept_invitation)),
         ):
             app.add_api_route(
                 f"/v1/session/{path}",
@@ -99,8 +101,15 @@ class UserSignInRoutes:
                 operation_id=route.__name__,
                 summary=route.__doc__,
             )
-        for path, redirect in (("", self._begin), ("/callback", self._finish), ("/end", self._end)):
+        for path, redirect in (
+            ("", cls.handler(app, cls._begin)),
+            ("/callback", cls.handler(app, cls._finish)),
+            ("/end", cls.handler(app, cls._end)),
+        ):
             app.add_api_route(_OIDC + path, redirect, dependencies=limit, include_in_schema=False)
+
+    async def _admit(self, request: Request) -> None:
+        await self.identity.admit_anonymous(request)
 
     async def get_sign_in_options(self) -> SignInOptions:
         """Get the ways to sign in, and a challenge for a passkey."""

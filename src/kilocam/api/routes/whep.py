@@ -17,6 +17,7 @@ from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from kilocam.api.authentication import CallerAuthenticator
+from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.live_websocket import authorise_viewer
 from kilocam.core import CameraKey
 from kilocam.events.visibility.camera_lookup import CameraLookup
@@ -31,72 +32,88 @@ _OFFER = {"type": "string", "maxLength": 32 << 10}
 _PATHS = re.compile(r"/v1/cameras/[^/]+/whep(/[^/]+)?")
 
 
-def mount_whep(
-    app: FastAPI,
-    playback: Playback,
-    cameras: CameraLookup,
-    identity: CallerAuthenticator,
-    peers: ApiPeers,
-    *,
-    sites: SiteCalls | None = None,
-) -> None:
-    """Add the routes, with CORS for pages of other origins."""
-    app.add_middleware(WhepCorsMiddleware)
+class WhepRoutes(RouteSet):
+    """Starts and ends sessions; another API server may have the one to end."""
 
-    async def end_here(session: tuple[CameraKey, str]) -> bool:
+    def __init__(
+        self,
+        playback: Playback,
+        cameras: CameraLookup,
+        identity: CallerAuthenticator,
+        peers: ApiPeers,
+        sites: SiteCalls | None = None,
+    ) -> None:
+        self._playback, self._cameras, self._identity = playback, cameras, identity
+        self._peers, self._sites = peers, sites
+        self._elsewhere = peers.topic("end-webrtc", tuple[CameraKey, str], self._end_here)
+
+    @classmethod
+    def add_routes(cls, app: FastAPI) -> None:
+        """Add the routes."""
+        app.add_api_route(
+            _PATH,
+            cls.handler(app, cls._describe_endpoint),
+            methods=["GET", "HEAD", "OPTIONS"],
+            include_in_schema=False,
+        )
+        app.add_api_route(
+            _PATH,
+            cls.handler(app, cls._watch_by_webrtc),
+            methods=["POST"],
+            operation_id="watch_by_webrtc",
+            summary="Start live view by WebRTC (WHEP).",
+            status_code=201,
+            response_class=Response,
+            responses={201: {"content": {SDP: {"schema": {"type": "string"}}}}},
+            openapi_extra={"requestBody": {"required": True, "content": {SDP: {"schema": _OFFER}}}},
+        )
+        app.add_api_route(
+            _PATH + "/{session}",
+            cls.handler(app, cls._end_webrtc),
+            methods=["DELETE"],
+            operation_id="end_webrtc",
+            summary="End live view by WebRTC.",
+            status_code=204,
+        )
+
+    async def _end_here(self, session: tuple[CameraKey, str]) -> bool:
         with suppress(NoSuchSession):
-            await playback.hang_up(*session)
+            await self._playback.hang_up(*session)
             return True
         return False
 
-    elsewhere = peers.topic("end-webrtc", tuple[CameraKey, str], end_here)
-
-    @app.api_route(_PATH, methods=["GET", "HEAD", "OPTIONS"], include_in_schema=False)
-    async def describe_endpoint() -> Response:
+    async def _describe_endpoint(self) -> Response:
         """Players recognise the endpoint by its media type; the camera need not exist."""
         return Response(media_type=SDP)
 
-    @app.post(
-        _PATH,
-        operation_id="watch_by_webrtc",
-        summary="Start live view by WebRTC (WHEP).",
-        status_code=201,
-        response_class=Response,
-        responses={201: {"content": {SDP: {"schema": {"type": "string"}}}}},
-        openapi_extra={"requestBody": {"required": True, "content": {SDP: {"schema": _OFFER}}}},
-    )
-    async def watch_by_webrtc(
-        request: Request, camera: Annotated[str, Path(alias="id")]
+    async def _watch_by_webrtc(
+        self, request: Request, camera: Annotated[str, Path(alias="id")]
     ) -> Response:
-        caller, key, view, check_access = await authorise_viewer(request, identity, cameras, camera)
-        if sites and await sites.site_of(caller, camera):
+        caller, key, view, check_access = await authorise_viewer(
+            request, self._identity, self._cameras, camera
+        )
+        if self._sites and await self._sites.site_of(caller, camera):
             text = f"camera {camera!r} is at a site, which WebRTC does not reach: use the WebSocket"
             raise Problem(409, "not-supported", text)
         if request.headers.get("content-type", "").partition(";")[0].strip().lower() != SDP:
             raise Problem(415, "unsupported", f"send the offer as {SDP}")
         offer = (await request.body()).decode(errors="replace")
-        name, answer = await playback.answer(key, offer, check_access, view)
+        name, answer = await self._playback.answer(key, offer, check_access, view)
         location = f"{request.url.path}/{name}?{request.url.query}"  # which may name a tenant
         headers = {"Location": location.rstrip("?")}
-        if peers.group is not None and peers.group.others():
+        if self._peers.group is not None and self._peers.group.others():
             headers["Kilocam-Failover"] = "yes"  # the page then gives up sooner on a silent server
         return Response(answer, 201, headers, SDP)
 
-    @app.delete(
-        _PATH + "/{session}",
-        operation_id="end_webrtc",
-        summary="End live view by WebRTC.",
-        status_code=204,
-    )
-    async def end_webrtc(
-        request: Request, camera: Annotated[str, Path(alias="id")], session: str
+    async def _end_webrtc(
+        self, request: Request, camera: Annotated[str, Path(alias="id")], session: str
     ) -> Response:
-        caller = (await identity.caller(request)).for_camera(camera)
-        key = await cameras.key(caller.tenant, camera)
+        caller = (await self._identity.caller(request)).for_camera(camera)
+        key = await self._cameras.key(caller.tenant, camera)
         try:
-            await playback.hang_up(key, session)
+            await self._playback.hang_up(key, session)
         except NoSuchSession:
-            if not await elsewhere.ask((key, session)):
+            if not await self._elsewhere.ask((key, session)):
                 raise
         return Response(status_code=204)
 

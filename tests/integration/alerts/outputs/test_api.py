@@ -9,6 +9,7 @@ import pytest_asyncio
 from fastapi import FastAPI
 from tests.fakes.long_calls import long_calls
 from tests.fakes.memory_output import outgoing
+from tests.fakes.mounted_routes import mount_endpoints
 from tests.integration.alerts.outputs.conftest import OutputsFixture
 
 from kilocam.alerts.outputs import OutputCursorStore, OutputStatusReader
@@ -18,7 +19,6 @@ from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.endpoints.alerts.outputs import OutputEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.api.rest import mount_endpoints
 from kilocam.fleet import Fleet, Keyring, Principal, Role
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts.sessions import SessionManager

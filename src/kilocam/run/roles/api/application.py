@@ -40,11 +40,11 @@ from kilocam.api.forwarding.ways import make_dispatcher
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.request_tracing import TracingMiddleware
+from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_hook import EventHookRoutes
 from kilocam.api.routes.event_stream import EventStreamRoutes
-from kilocam.api.routes.operation_socket import OperationSocket
-from kilocam.api.routes.region_route import mount_region_calls
+from kilocam.api.routes.region_route import RegionCallRoute
 from kilocam.api.routes.share_links import ShareLinkRoutes
 from kilocam.api.routes.site_media import SiteSegments
 from kilocam.api.routes.talk_websocket import TalkWebSocket
@@ -208,17 +208,21 @@ async def build_application(
     )
     for operations in subjects:
         operations.register(catalogue)
-    app = _make_routes(installation, stores, services, exports, controls)
-    TunnelRoute(stores.site_links, identity, servers.process_count).mount(app)
-    sign_in.mount(app)
-    ShareLinkRoutes(
+    exports.set_call("clip", catalogue["get_clip"].takes, catalogue["get_clip"].call)
+    exports.set_call("timelapse", catalogue["get_timelapse"].takes, catalogue["get_timelapse"].call)
+    share_links = ShareLinkRoutes(
         cases=cases,
         sessions=stores.sessions,
         identity=identity,
         guesses=sign_in.guesses,
         zone_of=stores.users.zone,
         exporter=exporter,
-    ).mount(app)
+    )
+    tunnels = TunnelRoute(stores.site_links, identity, servers.process_count)
+    streams = _stream_routes(installation, stores, services, controls)
+    app = make_app(services, (*streams, tunnels, sign_in, share_links))
+    if installation.settings.tracing.endpoint:
+        app.add_middleware(TracingMiddleware)
     return ApiApplication(
         app,
         catalogue,
@@ -263,33 +267,25 @@ def _settings_endpoints(
     )
 
 
-def _make_routes(
-    installation: Installation,
-    stores: ApiStores,
-    services: ApiServices,
-    exports: Exports,
-    controls: CameraControls,
-) -> WebApp:
-    """The routes of a complete catalogue, and the streams; all of them reach sites, too."""
-    catalogue, identity, errors = services.catalogue, services.identity, ProblemTranslator(PROBLEMS)
+def _stream_routes(
+    installation: Installation, stores: ApiStores, services: ApiServices, controls: CameraControls
+) -> Sequence[RouteSet]:
+    """What answers the routes of streams and devices; all of them reach sites, too."""
+    identity, errors, peers = services.identity, ProblemTranslator(PROBLEMS), services.peers
     cameras, regions, site_calls = stores.cameras, stores.regions, SiteCalls(stores.site_links)
-    segments = SiteSegments(site_calls, cameras, media_url_keys(installation.keyring))
-    exports.set_call("clip", catalogue["get_clip"].takes, catalogue["get_clip"].call)
-    exports.set_call("timelapse", catalogue["get_timelapse"].takes, catalogue["get_timelapse"].call)
-    app = make_app(services, site_calls)
-    segments.mount(app, services.media_links)
-    if installation.settings.tracing.endpoint:
-        app.add_middleware(TracingMiddleware)
-    EventStreamRoutes(
-        stores.feed, cameras, identity, errors, regions=regions, narrow=services.narrow
-    ).mount(app)
-    AlertStreamRoute(stores.searches, cameras, stores.feed, identity, regions).mount(app)
-    TalkWebSocket(controls, identity, errors, services.peers, site_calls).mount(app)
-    OperationSocket(catalogue, identity, errors).mount(app)
     addresses = EventAddressStore(stores.fleet.documents)
-    EventHookRoutes(addresses, catalogue, identity, services.limit, services.peers).mount(app)
-    mount_region_calls(app, regions, identity, errors)
-    return app
+    return (
+        SiteSegments(
+            site_calls, cameras, media_url_keys(installation.keyring), services.media_links
+        ),
+        EventStreamRoutes(
+            stores.feed, cameras, identity, errors, regions=regions, narrow=services.narrow
+        ),
+        AlertStreamRoute(stores.searches, cameras, stores.feed, identity, regions),
+        TalkWebSocket(controls, identity, errors, peers, site_calls),
+        EventHookRoutes(addresses, services.catalogue, identity, services.limit, peers),
+        RegionCallRoute(regions, identity, errors),
+    )
 
 
 def _services(installation: Installation, stores: ApiStores, metrics: Metrics) -> ApiServices:
@@ -312,6 +308,7 @@ def _services(installation: Installation, stores: ApiStores, metrics: Metrics) -
         users=stores.users,
         audit_log=stores.audit_log,
         narrow=partial(narrow_to_region, stores.site_links, stores.fleet),
+        sites=SiteCalls(stores.site_links),
     )
 
 

@@ -1,0 +1,50 @@
+"""The files of the web UI."""
+
+from pathlib import Path
+
+from fastapi import FastAPI
+from starlette.responses import FileResponse, Response
+from starlette.staticfiles import StaticFiles
+from starlette.types import Scope
+from typing_extensions import override
+
+from kilocam.fleet.access.problem import Problem
+
+_CACHE_FOREVER = "public, max-age=31536000, immutable"
+
+
+class _Assets(StaticFiles):
+    """Files of the page; their names contain a hash of their content."""
+
+    @override
+    async def get_response(self, path: str, scope: Scope) -> Response:
+        response = await super().get_response(path, scope)
+        response.headers["Cache-Control"] = _CACHE_FOREVER
+        response.headers["Service-Worker-Allowed"] = "/"
+        return response
+
+
+def mount_page(app: FastAPI, page: Path) -> None:
+    """Serve the page without sign-in; other unknown paths give a 404 problem."""
+
+    @app.get("/", include_in_schema=False)
+    async def index() -> Response:
+        file = page / "index.html"
+        if not file.is_file():
+            raise Problem(404, "not-found", "the page is not built; reinstall Kilocam")
+        return FileResponse(file, headers={"Cache-Control": "no-cache", **_PAGE_HEADERS})
+
+    if (page / "assets").is_dir():
+        app.mount("/assets", _Assets(directory=page / "assets"), name="assets")
+
+
+_PAGE_HEADERS = {
+    # The page loads nothing from other servers; media sources need blob: URLs.
+    "Content-Security-Policy": (
+        "default-src 'self'; media-src 'self' blob:; worker-src 'self' blob:; "
+        "img-src 'self' blob: data:; style-src 'self' 'unsafe-inline'; frame-ancestors 'none'"
+    ),
+    "Permissions-Policy": "microphone=(self), camera=()",
+    "X-Content-Type-Options": "nosniff",
+    "Referrer-Policy": "no-referrer",
+}
