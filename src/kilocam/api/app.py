@@ -253,7 +253,6 @@ def make_app(services: ApiServices, others: Iterable[RouteSet] = ()) -> FastAPI:
         links,
         LiveWebSocket(playback, cameras, identity, translator, sites=sites),
         WhepRoutes(playback, cameras, identity, services.peers, sites),
-        OperationSocket(catalogue, identity, translator),
         *others,
     )
     app = build_routes([*catalogue], {*map(type, later)})

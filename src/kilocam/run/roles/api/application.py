@@ -44,6 +44,7 @@ from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_hook import EventHookRoutes
 from kilocam.api.routes.event_stream import EventStreamRoutes
+from kilocam.api.routes.operation_socket import OperationSocket
 from kilocam.api.routes.region_route import RegionCallRoute
 from kilocam.api.routes.share_links import ShareLinkRoutes
 from kilocam.api.routes.site_media import SiteSegments
@@ -285,6 +286,7 @@ def _stream_routes(
         TalkWebSocket(controls, identity, errors, peers, site_calls),
         EventHookRoutes(addresses, services.catalogue, identity, services.limit, peers),
         RegionCallRoute(regions, identity, errors),
+        OperationSocket(services.catalogue, identity, errors),
     )
 
 
