@@ -20,7 +20,6 @@ from kilocam.api.endpoints.alerts.outputs import OUTPUT_PROBLEMS
 from kilocam.api.endpoints.cameras.camera_controls import CONTROL_PROBLEMS
 from kilocam.api.endpoints.events.events import EVENT_PROBLEMS
 from kilocam.api.endpoints.footage.imports import IMPORT_PROBLEMS
-from kilocam.api.endpoints.sites.sites import SITE_PROBLEMS
 from kilocam.api.lazy_route import LazyRoute
 from kilocam.api.mcp_endpoint import McpEndpoint
 from kilocam.api.media_links import MediaLinks
@@ -77,7 +76,7 @@ from kilocam.fleet.accounts import ProviderFailed, UserDirectory
 from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.fleet.machines import MachineConflict, MachineError, MachineNotFound
 from kilocam.recording.evidence import ClipUnavailable
-from kilocam.recording.log import FootageAway, FootageLocked
+from kilocam.recording.log import FootageAway, FootageLocked, FormatError
 from kilocam.recording.playback import (
     Busy,
     MediaUrlRefused,
@@ -115,6 +114,7 @@ PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     PlaybackError: (503, "no-pictures"),
     ProviderFailed: (503, "unavailable"),
     ClipUnavailable: (507, "storage"),
+    FormatError: (422, "invalid"),
     MachineNotFound: (404, "not-found"),
     MachineConflict: (409, "conflict"),
     MachineError: (503, "unavailable"),
@@ -127,7 +127,6 @@ PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     **EVENT_PROBLEMS,
     **IMPORT_PROBLEMS,
     **OUTPUT_PROBLEMS,
-    **SITE_PROBLEMS,
 }
 """HTTP status and problem type for errors of other packages."""
 _LATER_ROUTES = (

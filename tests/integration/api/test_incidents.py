@@ -123,7 +123,7 @@ async def test_count_does_not_read_marked_events_again(api, monkeypatch):
 
 
 async def test_count_that_was_cut_off_finds_older_incidents_later(api, monkeypatch):
-    monkeypatch.setattr("kilocam.api.endpoints.review.regional.MAX_COUNT", 1)
+    monkeypatch.setattr("kilocam.sites.review.calls.MAX_COUNT", 1)
     admin = api.admin()
     for minute in (60, 180, 300):
         await seed(api, "gate", minute)

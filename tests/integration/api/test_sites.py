@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+from unittest.mock import AsyncMock
 from uuid import uuid4
 
 import httpx
@@ -21,7 +22,7 @@ from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
 from kilocam.api.endpoints.events.backfill import SkippedWindowEndpoints
 from kilocam.api.endpoints.footage.fetch_footage import FetchEndpoints
-from kilocam.api.endpoints.sites.sites import SiteCameraStatuses, SiteEndpoints
+from kilocam.api.endpoints.sites.sites import SiteEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import CameraKey, format_time, make_timed_id, now_us
@@ -29,11 +30,17 @@ from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import Event, EventFilter, EventQueries, SiteEventStore
 from kilocam.fleet import CameraInput, Fleet, Keyring, Role, SiteCameras, load_camera_rules
 from kilocam.fleet.access.long_calls import LongCalls
+from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.accounts.sessions import SessionManager
+from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.recording.log import FootageImporter, prepare_paths
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.receiving.fetches import FootageFetches
+from kilocam.sites.receiving.receiver import SiteReceiver
+from kilocam.sites.receiving.sharing import SiteCameraStatuses
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000
@@ -87,14 +94,20 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
             fleet, states, UserDirectory(fleet, tmp_path / "users.json"), TenantNetworks({})
         ).register(catalogue)
         SiteEndpoints(
-            SiteCameras(database, fleet),
-            SiteEventStore(database, load_camera_rules),
-            FootageImporter(tmp_path / "parts", tmp_path, 7 * DAY),
-            states,
-            7 * DAY,
+            SiteReceiver(
+                SiteCameras(database, fleet),
+                SiteEventStore(database, load_camera_rules),
+                FootageImporter(tmp_path / "parts", tmp_path, 7 * DAY),
+                states,
+                AsyncMock(return_value=7 * DAY),
+                peers=ApiPeers(),
+                directory=SiteDirectory(database),
+            )
         ).register(catalogue)
         long = long_calls(database, fleet, tmp_path)
-        FetchEndpoints(long, SiteCameras(database, fleet)).register(catalogue)
+        FetchEndpoints(FootageFetches(long, SiteCameras(database, fleet), Regions())).register(
+            catalogue
+        )
         SkippedWindowEndpoints(long, fleet).register(catalogue)
         mount_endpoints(
             app, catalogue, CallerAuthenticator(fleet.tokens, SessionManager(keyring), RateLimit())

@@ -14,7 +14,6 @@ from tests.fakes.text_image_model import install_joint_model
 from tests.fakes.whole_api import YARD, ok, refused_field, whole_api
 
 from kilocam.analysis import models_directory
-from kilocam.api.endpoints.people.site_copies import _server
 from kilocam.core import format_time, now_us, parse_time
 from kilocam.core.types.operation_kinds import HISTORY_KIND
 from kilocam.events import WindowWriter
@@ -22,6 +21,7 @@ from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.events.kinds.state_boxes import STALE_US, PresentState, StateDoubt
 from kilocam.events.visual_search.states.appearance import BoxAppearance
 from kilocam.fleet import load_camera_rules
+from kilocam.sites.people.copies import _server
 from kilocam.sites.regions.state_boxes import StateBoxLookup
 
 pytestmark = pytest.mark.asyncio

@@ -7,12 +7,12 @@ from testlib.sample_windows import make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.alerts.outputs.sources import _outgoing
-from kilocam.api.endpoints.sites.sites import _site_event
 from kilocam.events import Event, EventFilter, SiteEventStore
 from kilocam.events.columns import load_event_queries
 from kilocam.events.kinds.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES
 from kilocam.events.public_event import ReadSiteEventIn, event_out, site_event_body
 from kilocam.fleet.names.known_names import PERSON_KIND
+from kilocam.sites.receiving.receiver import _site_event
 
 pytestmark = pytest.mark.asyncio
 

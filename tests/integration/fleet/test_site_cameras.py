@@ -8,16 +8,14 @@ import pytest
 from tests.fakes.fleet_history import fleet_history
 from tests.integration.fleet.conftest import FleetFixture
 
-from kilocam.api.endpoints.sites.sites import (
-    SiteCameraIn,
-    SiteCameraStatuses,
-    SiteEndpoints,
-    SiteReport,
-)
 from kilocam.core.database import TenantDatabase
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.fleet import CameraRuleStore, Principal, Role, SiteCameras, StoredRule
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.peers import ApiPeers
+from kilocam.fleet.linked_sites import SiteDirectory
+from kilocam.sites.receiving.receiver import SiteCameraIn, SiteReceiver, SiteReport
+from kilocam.sites.receiving.sharing import SiteCameraStatuses
 
 
 class NoRecorders:
@@ -71,12 +69,20 @@ async def test_unchanged_masks_apply_while_others_change(env: FleetFixture) -> N
 BLURS: list[dict[str, Any]] = [{"kind": "blur", "hides": ["people"]}]
 
 
-def _operations(env: FleetFixture) -> tuple[SiteEndpoints, SiteCameraStatuses, Caller]:
+def _receiver(env: FleetFixture) -> tuple[SiteReceiver, SiteCameraStatuses, Caller]:
     nothing = cast("Any", None)  # neither events nor footage come
     states = SiteCameraStatuses(cast("Any", NoRecorders()))
-    operations = SiteEndpoints(SiteCameras(env.database, env.fleet), nothing, nothing, states, 0)
+    receiver = SiteReceiver(
+        SiteCameras(env.database, env.fleet),
+        nothing,
+        nothing,
+        states,
+        nothing,
+        peers=ApiPeers(),
+        directory=SiteDirectory(env.database),
+    )
     principal = Principal(tenant="default", role=Role.SITE, subject="token/1", name="north")
-    return operations, states, Caller(tenant="default", principal=principal)
+    return receiver, states, Caller(tenant="default", principal=principal)
 
 
 @pytest.mark.asyncio
@@ -87,10 +93,10 @@ async def test_masks_of_a_removed_camera_are_applied(
     machine, told = uuid4(), []
     gate, yard = (SiteCameraIn(id=id_, state="removed", hides=BLURS) for id_ in ("gate", "yard"))
     for cameras in (["gate"], ["hall"], ["hall"]):
-        operations, _, caller = _operations(env)  # the gateway was started again
+        receiver, _, caller = _receiver(env)  # the gateway was started again
         there = [SiteCameraIn(id=id_) for id_ in cameras]
         gone = [] if cameras == ["gate"] else [gate, yard]
-        await operations.report(caller, SiteReport(machine=machine, cameras=[*there, *gone]))
+        await receiver.report(caller, SiteReport(machine=machine, cameras=[*there, *gone]))
         told.append(len(await fleet_history(env.fleet, "default")))
         assert [c.id for c in (await env.fleet.cameras("default")).items] == [f"north-{cameras[0]}"]
     assert told[1] == told[2]
@@ -100,10 +106,10 @@ async def test_masks_of_a_removed_camera_are_applied(
 
 @pytest.mark.asyncio
 async def test_report_applies_the_masks_of_the_site(env: FleetFixture) -> None:
-    operations, states, caller = _operations(env)
+    receiver, states, caller = _receiver(env)
     machine = uuid4()
     for hides, hidden in ((BLURS, ("people",)), (None, ("people",)), ([], ())):
         report = SiteReport(machine=machine, cameras=[SiteCameraIn(id="gate", hides=hides)])
-        await operations.report(caller, report)
+        await receiver.report(caller, report)
         assert await env.fleet.rules.masks("default", "north-gate") == hidden
     assert len(await states.figures()) == 1

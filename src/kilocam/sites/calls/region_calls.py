@@ -72,7 +72,7 @@ class Regions:
 
         `function` works on local data only, and applies the caller's cameras and masks. Name and
         types belong to the protocol between releases: add only fields that have a default.
-        `merge` is for `RegionCall.ask`; `regions/merges.py` has the usual ones.
+        `merge` is for `RegionCall.ask`; `regions/camera_split.py` has the usual ones.
         """
         call = self.calls[name] = RegionCall(
             self, name, takes, gives, function, needs, longest_s, merge

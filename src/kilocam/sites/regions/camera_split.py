@@ -1,4 +1,4 @@
-"""Who answers for which camera.
+"""Who answers for which camera, and the usual values of `merge` for `Regions.share`.
 
 A region answers for its own cameras and no others. This server answers for the rest, so events
 that a site sent before it became a region are neither listed nor counted twice.
@@ -21,6 +21,7 @@ class _OfCamera(Protocol):
 
 
 _Item = TypeVar("_Item", bound=_OfCamera)
+_Value = TypeVar("_Value")
 
 
 class CameraSplit:
@@ -53,6 +54,21 @@ async def split_cameras(
 ) -> CameraSplit:
     """The split for a request about some cameras, or about all that the caller sees."""
     return CameraSplit(await regions.concerned(caller, cameras))
+
+
+def by_owner(answers: Mapping[str, Iterable[_Item]], sites: Sequence[LinkedSite]) -> list[_Item]:
+    """The items of all regions, each from the region that answers for its camera."""
+    return CameraSplit(sites).join(answers)
+
+
+def unite(answers: Mapping[str, Iterable[_Value]], _sites: object) -> list[_Value]:
+    """The values of all regions, each once."""
+    return [*{value: None for each in answers.values() for value in each}]
+
+
+def join_keys(answers: Mapping[str, Mapping[str, _Value]], _sites: object) -> dict[str, _Value]:
+    """The entries of all regions; that of a region replaces this server's."""
+    return {key: value for each in answers.values() for key, value in each.items()}
 
 
 def refuse_if_silent(caller: Caller, consequence: str) -> None:

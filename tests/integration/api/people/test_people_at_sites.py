@@ -16,14 +16,14 @@ from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import GATE, YARD, ok
 
 from kilocam.alerts.outputs.interfaces import BEGINNING
-from kilocam.api.endpoints.people import site_copies
-from kilocam.api.endpoints.people.central_link import GONE_US, CentralLinkWatch
 from kilocam.core.settings import EdgeSettings
 from kilocam.fleet import CameraInput
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.run.roles.edge import SiteEventSource
 from kilocam.sites.calls import links
 from kilocam.sites.calls import region_calls as regions
+from kilocam.sites.people import copies
+from kilocam.sites.people.central_link import GONE_US, CentralLinkWatch
 
 pytestmark = pytest.mark.asyncio
 
@@ -129,7 +129,7 @@ async def test_site_sends_faces_only_as_far_as_both_allow(postgres, tmp_path, te
 
 async def test_copies_go_when_no_machine_has_the_link_any_more(api):
     clock, people = FakeClock(), api.application.site_people
-    caller = site_copies._server("default")
+    caller = copies._server("default")
     await switch_on(api.admin(), "yard")
     own = (await enrol(api.admin(), "Olga"))["id"]
 
@@ -145,8 +145,8 @@ async def test_copies_go_when_no_machine_has_the_link_any_more(api):
         )
 
     async def keeps_copies(*machines):
-        await people._choose_here(caller, site_copies._Wanted(("gate",), False, {}))
-        await people._put_here(caller, site_copies._Vectors("anna", {"one": SAMPLE.vector}))
+        await people._choose_here(caller, copies._Wanted(("gate",), False, {}))
+        await people._put_here(caller, copies._Vectors("anna", {"one": SAMPLE.vector}))
         for each in machines:
             await each.check()
         vectors = await vectors_at(api)
@@ -170,7 +170,7 @@ async def test_copies_go_when_no_machine_has_the_link_any_more(api):
 async def test_camera_that_a_site_removes_and_adds_again_is_not_chosen(
     postgres, tmp_path, ten_seconds, monkeypatch
 ):
-    monkeypatch.setattr(site_copies, "_ASK_AGAIN_US", 0)
+    monkeypatch.setattr(copies, "_ASK_AGAIN_US", 0)
     async with linked_sites(postgres, tmp_path, ten_seconds, shop={}) as linked:
         admin, shop = linked.centre.admin(), linked.sites["shop"].api
         await switch_on(admin, "shop-gate", "shop-yard")

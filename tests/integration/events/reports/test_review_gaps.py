@@ -4,8 +4,8 @@ import pytest
 from testlib.sample_windows import NOW_US, VERSION
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.api.endpoints.review.notes import find_blind_times
 from kilocam.core.units import HOUR_US, MINUTE_US
+from kilocam.events.reports.review.notes import find_blind_times
 from kilocam.events.reports.review.ranges import CameraRange
 from kilocam.events.reports.review.service import ReviewService
 from kilocam.events.reports.review.types import Selection

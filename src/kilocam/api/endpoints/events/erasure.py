@@ -3,7 +3,6 @@
 from dataclasses import dataclass
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.sites.site_messages import SiteMessage
 from kilocam.core import now_us
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel, RangeIn
@@ -17,6 +16,7 @@ from kilocam.sites.erasure.site_erasures import Reason, SiteErasures
 from kilocam.sites.erasure.steps import ErasureResult
 from kilocam.sites.erasure_deliveries import ErasureReceipt, PassedErasure
 from kilocam.sites.regions.event_lookup import EventLookup
+from kilocam.sites.uplink_messages import SiteMessage
 
 
 class EventToErase(ApiModel):

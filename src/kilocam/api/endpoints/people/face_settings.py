@@ -7,7 +7,6 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
-from kilocam.api.endpoints.people.site_copies import SitePeople
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import current_language, translate, use_language
 from kilocam.core.types.api_model import ApiModel
@@ -15,6 +14,7 @@ from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_came
 from kilocam.fleet import Fleet, FleetConflict, InvalidField, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.people.types import OWN_SETTINGS, FaceSettings
+from kilocam.sites.people.copies import SitePeople
 
 _MAX_CAMERAS = 1000
 _CAMERAS = Field(max_length=_MAX_CAMERAS, description="All cameras whose faces are compared.")

@@ -13,9 +13,7 @@ from pydantic import Field
 
 from kilocam.api.catalogue import Body, EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import OneEvent
-from kilocam.api.endpoints.people.event_faces import EventFaces, FaceSampler
 from kilocam.api.endpoints.people.face_settings import InLanguage
-from kilocam.api.endpoints.people.site_copies import PeopleStores, PersonId, SitePeople
 from kilocam.core.languages import current_language, use_language
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.events.kinds.faces import MAX_PHOTO_BYTES, FaceSample
@@ -26,6 +24,8 @@ from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.documents import missing_document
 from kilocam.fleet.names.known_names import name_key
 from kilocam.fleet.people.types import FaceSettings, KnownPerson, PhotoOrigin
+from kilocam.sites.people.copies import PeopleStores, PersonId, SitePeople
+from kilocam.sites.people.event_faces import EventFaces, FaceSampler
 from kilocam.sites.regions.event_lookup import EventLookup
 
 _PHOTO_TYPES = ("image/jpeg", "image/heic", "image/png", "image/webp")

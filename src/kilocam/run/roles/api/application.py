@@ -31,7 +31,6 @@ from kilocam.api.endpoints.cases.cases import CaseEndpoints
 from kilocam.api.endpoints.events.event_addresses import EventAddressEndpoints
 from kilocam.api.endpoints.events.plate_lists import PlateListEndpoints
 from kilocam.api.endpoints.health.overview import HealthEndpoints
-from kilocam.api.endpoints.people.site_copies import SitePeople
 from kilocam.api.endpoints.system.api_servers import ApiServerEndpoints
 from kilocam.api.endpoints.system.audit_entries import AuditEndpoints
 from kilocam.api.endpoints.system.machines import MachineEndpoints
@@ -86,6 +85,7 @@ from kilocam.sites.calls.region_choice import narrow_to_region
 from kilocam.sites.erasure.site_erasures import SiteErasures
 from kilocam.sites.erasure.steps import ErasureSteps
 from kilocam.sites.forwarding.site_calls import SiteCalls
+from kilocam.sites.people.copies import SitePeople
 from kilocam.sites.regions.alerts.notification_feed import RegionFollower
 
 

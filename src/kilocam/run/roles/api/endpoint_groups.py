@@ -70,6 +70,7 @@ from kilocam.events.reports.charts.caller_charts import CallerCharts
 from kilocam.events.reports.charts.service import ChartService
 from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.events.reports.digest.digest_cache import DigestCache
+from kilocam.events.reports.review.notes import ReviewDigests
 from kilocam.events.reports.review.service import ReviewService
 from kilocam.events.reports.story.facts import PathStore
 from kilocam.events.reports.timeline.event_timeline import EventTimeline
@@ -88,8 +89,12 @@ from kilocam.run.roles.api.question_answering import question_service
 from kilocam.run.roles.api.server import ApiServer, site_footage_receiver
 from kilocam.run.roles.api.state_boxes import state_box_endpoints
 from kilocam.run.roles.api.stores import ApiStores
+from kilocam.sites.receiving.fetches import FootageFetches
+from kilocam.sites.receiving.receiver import SiteReceiver
 from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
 from kilocam.sites.regions.questions.regional_reads import RegionalReadsOpener
+from kilocam.sites.review.calls import RegionalReview
+from kilocam.sites.review.incidents import Incidents
 
 _R = TypeVar("_R", bound=Report)
 
@@ -274,12 +279,15 @@ def _alert_endpoints(
 def _review_endpoints(stores: ApiStores, digests: DigestCache) -> Sequence[EndpointGroup]:
     database, fleet, cameras = stores.database, stores.fleet, stores.cameras
     corrections = CorrectionStore(database, load_camera_rules)
+    review, notes = ReviewService(database), ReviewDigests(digests)
+    calls = RegionalReview(
+        review, fleet, cameras, stores.users, digests=notes, regions=stores.regions
+    )
+    incidents = Incidents(calls, review, fleet, cameras, stores.regions)
     return (
-        IncidentEndpoints(
-            ReviewService(database), fleet, cameras, stores.users, digests, regions=stores.regions
-        ),
+        IncidentEndpoints(incidents, cameras, stores.users),
         CropEndpoints(stores.playback, cameras),
-        SeenEventEndpoints(ReviewService(database), stores.users, stores.regions),
+        SeenEventEndpoints(calls, stores.users),
         CorrectionEndpoints(corrections, stores.events, stores.playback, cameras, stores.users),
         IgnoredAreaEndpoints(fleet),
     )
@@ -291,15 +299,19 @@ def _site_endpoints(
     database, fleet = stores.database, stores.fleet
     return (
         SiteEndpoints(
-            SiteCameras(database, fleet),
-            SiteEventStore(database, load_camera_rules),
-            site_footage_receiver(installation),
-            stores.statuses,
-            partial(load_default_keep_us, fleet.documents, installation.settings.storage),
-            peers=server.peers,
-            directory=stores.site_links.directory,
+            SiteReceiver(
+                SiteCameras(database, fleet),
+                SiteEventStore(database, load_camera_rules),
+                site_footage_receiver(installation),
+                stores.statuses,
+                partial(load_default_keep_us, fleet.documents, installation.settings.storage),
+                peers=server.peers,
+                directory=stores.site_links.directory,
+            )
         ),
-        FetchEndpoints(stores.operations, SiteCameras(database, fleet), stores.regions),
+        FetchEndpoints(
+            FootageFetches(stores.operations, SiteCameras(database, fleet), stores.regions)
+        ),
     )
 
 

@@ -6,17 +6,17 @@ from contextlib import AsyncExitStack
 from kilocam.analysis import models_directory
 from kilocam.analysis.on_demand.face_worker import face_worker
 from kilocam.api.catalogue import EndpointSet
-from kilocam.api.endpoints.people.central_link import CentralLinkWatch
-from kilocam.api.endpoints.people.event_faces import EventFaces
 from kilocam.api.endpoints.people.face_settings import FaceSettingEndpoints
 from kilocam.api.endpoints.people.people import NameCopies, PeopleEndpoints
-from kilocam.api.endpoints.people.site_copies import PeopleStores, SitePeople
 from kilocam.core import SystemClock
 from kilocam.events.store.faces import EventFaceStore
 from kilocam.fleet import Keyring
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.stores import ApiStores
+from kilocam.sites.people.central_link import CentralLinkWatch
+from kilocam.sites.people.copies import PeopleStores, SitePeople
+from kilocam.sites.people.event_faces import EventFaces
 from kilocam.sites.regions.event_lookup import EventLookup
 
 

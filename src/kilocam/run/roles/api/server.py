@@ -5,7 +5,6 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from kilocam.api.draining import Drain
-from kilocam.api.endpoints.sites.sites import FootageReceiver
 from kilocam.cameras.types.analysis_effort import EffortReports
 from kilocam.cameras.types.device_reports import DeviceReports
 from kilocam.core import RetryDelay, SystemClock
@@ -17,6 +16,7 @@ from kilocam.recording.evidence import BucketClips, ClipCopies, ClipFiles, ClipS
 from kilocam.recording.log import FootageImporter
 from kilocam.run.installation.archives import watch_machines
 from kilocam.run.installation.installation import Installation
+from kilocam.sites.receiving.receiver import FootageReceiver
 
 _STORE_TIMEOUT_S = 20.0
 _COPY_EVERY_S = 3600.0

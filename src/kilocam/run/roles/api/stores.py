@@ -13,7 +13,6 @@ from kilocam.analysis.analyst.archive_footage import ArchiveFootage
 from kilocam.analysis.on_demand.stream_reports import StreamReports
 from kilocam.api.app import PROBLEMS
 from kilocam.api.endpoints.events.event_classes import EventClasses
-from kilocam.api.endpoints.sites.sites import SiteCameraStatuses
 from kilocam.api.problems import ProblemTranslator
 from kilocam.core.database import TenantDatabase
 from kilocam.core.operations import OperationStore, OperationWorker
@@ -37,6 +36,7 @@ from kilocam.run.installation.camera_status_reader import CameraStatusReader
 from kilocam.run.installation.installation import API_NAME, Installation
 from kilocam.sites.calls.links import SiteLinks
 from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.receiving.sharing import SiteCameraStatuses
 from kilocam.sites.regions.imported_times import ImportedTimes
 from kilocam.sites.regions.state_boxes import StateBoxLookup
 

@@ -6,7 +6,6 @@ from uuid import UUID
 from pydantic import AfterValidator, Field
 
 from kilocam.alerts.outputs.home_assistant.site_states import SiteBoxState
-from kilocam.api.catalogue import Body
 from kilocam.core.settings.site import SiteAllowance, SiteEventMode
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
 from kilocam.events.public_event import ReadSiteEventIn, SiteEventIn, TaggedSiteEventIn
@@ -138,23 +137,3 @@ class ReadSiteEvents(SiteImports):
     """Events with the places at which they were read. With `ranges`, they are of imports."""
 
     events: Annotated[tuple[ReadSiteEventIn, ...], Field(max_length=500)] = ()
-
-
-class PartIn(ApiModel):
-    """A part of a file with footage."""
-
-    name: UUID
-    at: Annotated[Count, Field(description="Offset of this part in the file.")]
-    size: Annotated[Count, Field(description="Bytes of the whole file.")]
-    body: Body
-
-
-class PartOut(ApiModel):
-    """Received bytes of a file."""
-
-    have: Annotated[
-        int,
-        Field(
-            description="Bytes that have arrived: continue there. All bytes: the footage is stored."
-        ),
-    ]

@@ -7,7 +7,6 @@ from typing import Annotated, Protocol
 
 from pydantic import Field
 
-from kilocam.api.endpoints.people.site_copies import FaceNumbers, PersonId
 from kilocam.core import CameraKey, KilocamError
 from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.camera_rules import Redactions
@@ -21,6 +20,7 @@ from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.people.copies import FaceNumbers, PersonId
 
 _MAX_PHOTO_LENGTH = 200_000
 

@@ -8,12 +8,12 @@ import logging
 from contextlib import suppress
 from dataclasses import dataclass
 
-from kilocam.api.endpoints.people.site_copies import SitePeople
 from kilocam.core import Clock, RetryDelay
 from kilocam.core.settings import EdgeSettings
 from kilocam.core.units import DAY_US
 from kilocam.fleet import SYSTEM, DocumentStore, FleetConflict
 from kilocam.fleet.documents import Document
+from kilocam.sites.people.copies import SitePeople
 
 _log = logging.getLogger(__name__)
 GONE_US = 7 * DAY_US

@@ -6,8 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import date, tzinfo
 
-from kilocam.api.endpoints.review.schemas import BlindTimeOut
-from kilocam.core import Span, format_time, merge_spans, now_us
+from kilocam.core import Span, merge_spans, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Micro
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
@@ -80,20 +79,6 @@ def find_blind_times(
     others = [*_join_gaps(digests, short_gaps), *_skipped(digests)]
     others = [each for each in others if each.camera in cameras and not is_explained(each)]
     return [BlindTime(*time, cause, 1) for cause, time in faults] + others
-
-
-def blind_times_out(times: Iterable[BlindTime]) -> list[BlindTimeOut]:
-    """In the form of the API, the longest first."""
-    return [
-        BlindTimeOut(
-            camera=each.camera,
-            start=format_time(each.from_us),
-            end=format_time(each.to_us),
-            cause=each.cause,
-            share=round(each.share, 2),
-        )
-        for each in sorted(times, key=lambda e: (e.from_us - e.to_us) * e.share)
-    ]
 
 
 def _join_gaps(

@@ -9,19 +9,21 @@ from uuid import UUID
 
 from pydantic import AfterValidator, Field
 
-from kilocam.api.endpoints.review.notes import BlindTime, ReviewDigests, find_blind_times
-from kilocam.core.types.api_model import Micro, Nothing
-from kilocam.core.units import find_timezone
+from kilocam.core.types.api_model import ApiModel, Micro, Nothing
+from kilocam.core.units import DAY_US, find_timezone
 from kilocam.events.reports.digest.anomalies import Anomaly
 from kilocam.events.reports.digest.daily_digest import Digest
+from kilocam.events.reports.review.notes import BlindTime, ReviewDigests, find_blind_times
 from kilocam.events.reports.review.ranges import CameraRange
 from kilocam.events.reports.review.service import ReviewService
 from kilocam.events.reports.review.types import LEFT_OUT, IncidentCard, Position, Selection
 from kilocam.events.search.clock_times import local_time_us
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Fleet
-from kilocam.fleet.access.caller import Caller
-from kilocam.sites.calls.region_calls import Regions
+from kilocam.fleet.access.caller import NO_CAMERA, Caller
+from kilocam.fleet.accounts import UserDirectory
+from kilocam.sites.calls.region_calls import CENTRAL, Regions
+from kilocam.sites.regions.camera_split import join_keys, split_cameras, unite
 from kilocam.sites.regions.event_lookup import RegionEvent
 
 MAX_COUNT = 99
@@ -91,6 +93,14 @@ class MarkRequest:
     id: UUID
 
 
+class EventMark(ApiModel):
+    """Single events, such as the results of a search."""
+
+    events: Annotated[tuple[UUID, ...], Field(max_length=500)]
+    seen: bool = True
+    id: UUID
+
+
 def _check_card(card: IncidentCard) -> IncidentCard:
     if not card.parts:
         raise ValueError("it has no parts")
@@ -133,7 +143,9 @@ class UnusualIncident:
 
 
 @dataclass(frozen=True, slots=True)
-class _Notes:
+class Notes:
+    """What stands above a list of incidents."""
+
     unusual: list[UnusualIncident]
     missing: list[BlindTime]
     is_analysed: bool
@@ -153,21 +165,27 @@ class RegionalReview:
         review: ReviewService,
         fleet: Fleet,
         cameras: CameraLookup,
+        users: UserDirectory,
+        *,
         digests: ReviewDigests,
         regions: Regions,
     ) -> None:
-        self._review = review
-        self._fleet = fleet
-        self._cameras = cameras
-        self._digests = digests
+        self._review, self._fleet, self._cameras = review, fleet, cameras
+        self._users, self._digests, self._regions = users, digests, regions
         share = regions.share
         self.cards = share("list_incidents", CardsRequest, _Cards, self._cards)
-        self.count = share("count_incidents", ReviewScope, tuple[int, bool], self._count)
-        self.days = share("list_incident_days", ReviewScope, list[date], self._days)
+        self.count = share(
+            "count_incidents", ReviewScope, tuple[int, bool], self._count, merge=_sum_counts
+        )
+        self.days = share("list_incident_days", ReviewScope, list[date], self._days, merge=unite)
         self.events = share("list_incident_events", IncidentEventsRequest, _Events, self._events)
-        self.notes = share("get_review_notes", ReviewScope, _Notes, self._notes, longest_s=30)
+        self.notes = share("get_review_notes", ReviewScope, Notes, self._notes, longest_s=30)
         self.mark = share("mark_seen", MarkRequest, Nothing, self._mark)
         self.undo = share("undo_mark", UUID, Nothing, self._undo)
+        self.mark_events = share("mark_events_seen", EventMark, Nothing, self._mark_events)
+        self.seen_events = share(
+            "list_seen_events", list[UUID], dict[str, str], self._seen_events, merge=join_keys
+        )
 
     async def _cards(self, caller: Caller, request: CardsRequest) -> _Cards:
         selection = await self._select(caller, request.scope)
@@ -194,14 +212,14 @@ class RegionalReview:
         shown = await self._cameras.redact_events(caller, found[: request.limit])
         return _Events(shown, has_more=len(found) == len(page))
 
-    async def _notes(self, caller: Caller, scope: ReviewScope) -> _Notes:
+    async def _notes(self, caller: Caller, scope: ReviewScope) -> Notes:
         selection = await self._select(caller, scope)
         cameras = selection.cameras
         digests = await self._digests.load(caller, find_timezone(scope.timezone), scope.days)
         accounts = (e for digest in digests for e in digest.accounts if e.camera in cameras)
         added_us = await self._fleet.enabled_cameras(caller.tenant)
         gaps = await self._review.short_gaps(selection, added_us)
-        return _Notes(
+        return Notes(
             unusual=await self._unusual(caller, selection, digests),
             missing=find_blind_times(digests, await self._review.faults(selection), gaps, cameras),
             is_analysed=any(each.looked or each.skipped for each in accounts),
@@ -237,6 +255,23 @@ class RegionalReview:
             caller.audit("undo_mark")
         return Nothing()
 
+    async def _mark_events(self, caller: Caller, mark: EventMark) -> Nothing:
+        events = [str(each) for each in mark.events]
+        await self._review.mark_events(
+            caller.tenant, events, caller.narrow(()), caller.actor, str(mark.id), seen=mark.seen
+        )
+        if caller.is_forwarded:
+            caller.audit("mark_events_seen", detail=f"seen={json.dumps(mark.seen)}", repeats=True)
+        return Nothing()
+
+    async def _seen_events(self, caller: Caller, events: list[UUID]) -> dict[str, str]:
+        cameras, split = caller.narrow(()), await split_cameras(self._regions, caller)
+        if split.sites:  # old copies of a region's events have marks of their own
+            _, offered = await self._review.present_state(caller.tenant, DAY_US)
+            every = cameras or {*offered, *self._users.cameras(caller.tenant)}
+            cameras = split.select(CENTRAL, every) or (NO_CAMERA,)
+        return await self._review.seen_events(caller.tenant, [str(e) for e in events], cameras)
+
     async def _select(self, caller: Caller, scope: ReviewScope) -> Selection:
         from_us, to_us = day_bounds(scope.days, scope.timezone)
         as_of = scope.as_of
@@ -269,6 +304,11 @@ async def redact_card(cameras: CameraLookup, caller: Caller, card: IncidentCard)
         recognised = await cameras.redact_events(caller, story.recognised)
         story = replace(story, events=events, recognised=recognised)
     return replace(card, pictures=await cameras.redact_events(caller, card.pictures), story=story)
+
+
+def _sum_counts(answers: dict[str, tuple[int, bool]], _sites: object) -> tuple[int, bool]:
+    total = sum(max(0, count) for count, _ in answers.values())
+    return min(total, MAX_COUNT), total > MAX_COUNT or any(more for _, more in answers.values())
 
 
 def _ranges(parts: Iterable[CameraTime], selection: Selection) -> list[CameraRange]:

@@ -1,0 +1,1 @@
+"""At the central server: stores what sites send through their uplink."""
