@@ -39,7 +39,8 @@ def store(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def server(release, store):
+def folder(release, store):
+    """The release's data and settings, unpacked."""
     with open_directory() as folder:
         with tarfile.open(release / "data.tar.xz") as archive:
             archive.extraction_filter = getattr(tarfile, "tar_filter", None)  # keeps modes
@@ -51,8 +52,13 @@ def server(release, store):
         if (folder / "store").exists():
             _upload(folder, store.result())
         _switch_off_health(folder / "kilocam.toml")
-        with running(folder / "data", folder / "kilocam.toml") as started:
-            yield started
+        yield folder
+
+
+@pytest.fixture(scope="module")
+def server(folder):
+    with running(folder / "data", folder / "kilocam.toml") as started:
+        yield started
 
 
 def _switch_off_health(config):

@@ -12,6 +12,11 @@ from tests.released.surface import (
     example_imports,
     losses,
 )
+from tools import schema
+
+from kilocam.core.data_dir import DataDir
+from kilocam.core.settings import Settings
+from kilocam.run.installation.installation import Installation
 
 
 @pytest.fixture(scope="module")
@@ -75,3 +80,9 @@ def test_stored_data_of_an_earlier_release_is_complete_and_plays(release, server
         assert describe_access(server, stored["secrets"]) == stored["access"]
     if "additions" in stored:
         assert describe_additions(server) == stored["additions"]
+
+
+@pytest.mark.usefixtures("server")
+def test_upgraded_database_has_the_schema_of_a_new_one(folder):
+    url = Installation(DataDir(folder / "data"), Settings()).database_url
+    assert schema.describe_schema(url) == schema.FILE.read_text(encoding="utf-8")
