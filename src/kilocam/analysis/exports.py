@@ -22,9 +22,10 @@ from kilocam.analysis.models.manifest import (
     load_model,
     models_directory,
 )
+from kilocam.analysis.options import AnalysisOptions
 from kilocam.analysis.pictures import PieceSource, StoredPieces
 from kilocam.analysis.scheduling.options import SchedulerOptions
-from kilocam.analysis.service import AnalysisOptions, AnalysisService
+from kilocam.analysis.service import AnalysisService
 from kilocam.analysis.types import PIPELINE_VERSION, event_id
 from kilocam.analysis.window_source import LEASE_GROUP, BusWindowSource
 from kilocam.analysis.workers.worker_pool import (

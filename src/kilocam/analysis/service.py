@@ -1,19 +1,19 @@
 """The analysis service: reads offered windows, has workers analyse them and passes the results on.
 
-One task reads each leased partition. After an outage a second task reads the backlog, so that live
-windows do not wait for it. Each analysis is a task, and `result_writer.py` stores the
-results. A window that cannot be analysed is skipped with a reason. Recording does not depend on
-this service.
+One task reads each leased partition (`partition_reader.py`). Each analysis is a task
+(`analysis_runner.py`), and `result_writer.py` stores the results. A window that cannot be analysed
+is skipped with a reason. Recording does not depend on this service.
 """
 
 import asyncio
 import logging
 from collections import Counter
-from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Mapping, Sequence
-from contextlib import aclosing, suppress
-from dataclasses import dataclass, field, replace
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
 from types import MappingProxyType
 
+from kilocam.analysis.analysis_runner import AnalysisRunner
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.errors import FootageAwayError, FootageError, WorkerError, WorkerStartError
@@ -25,10 +25,10 @@ from kilocam.analysis.interfaces import (
     TaskWorkers,
     WindowSource,
 )
-from kilocam.analysis.result_writer import LeasedPartition, ResultWriter, ResultWriterOptions
-from kilocam.analysis.retry import FAILED, TEMPORARY_ERRORS, AwayRetry, Retry
-from kilocam.analysis.scheduling.checkpoint import CheckpointTracker
-from kilocam.analysis.scheduling.options import SchedulerOptions
+from kilocam.analysis.options import AnalysisOptions
+from kilocam.analysis.partition_reader import PartitionReader
+from kilocam.analysis.result_writer import LeasedPartition, ResultWriter
+from kilocam.analysis.retry import AwayRetry, Retry
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import (
     ActivityBaseline,
@@ -36,37 +36,15 @@ from kilocam.analysis.scheduling.types import (
     WindowCounts,
     WindowQueue,
 )
-from kilocam.analysis.streams.measurement import StreamMeasurement
-from kilocam.analysis.window_spans import trace_received, traced_analysis
-from kilocam.analysis.window_tasks import plan_task
+from kilocam.analysis.window_spans import traced_analysis
 from kilocam.analysis.workers.task_batcher import batches_per_worker
 from kilocam.cameras.types.analysis_effort import Effort, EffortReport
-from kilocam.core import CameraKey, Clock, GopRef
-from kilocam.core.bus import (
-    LeaseGranted,
-    LeaseReturnRequested,
-    LeaseRevoked,
-    StreamBacklog,
-    StreamPosition,
-)
-from kilocam.core.token_bucket import TokenBucket
-from kilocam.events.kinds.analysis_results import Contribution, ResumePoint, SkipReason, StageCount
-from kilocam.recording.types.sub_streams import MAX_KEY_FRAME_DISTANCE_US
+from kilocam.core import CameraKey, Clock
+from kilocam.core.bus import LeaseGranted, LeaseReturnRequested, LeaseRevoked
+from kilocam.events.kinds.analysis_results import SkipReason, StageCount
 
 _log = logging.getLogger(__name__)
 
-KEY_FRAME_ARRIVAL_US = 4_000_000
-"""A key frame older than this should have been stored already, so a missing one is an error."""
-PERIODIC_DETECTION_SHARE = 0.1
-"""Share of all workers' time for object detection in pictures without a change ..."""
-MAX_SAVED_US = 5_000_000
-"""... and how much unused time is saved up at most. The budget starts full."""
-TILING_SHARE = 0.2
-"""The same share for detection in enlarged parts of pictures, at the step `LOW`."""
-ALIGNMENT_SHARE = 0.05
-"""The same for comparing the streams of quiet cameras, which are all due after a start."""
-BACKLOG_READ_DELAY_S = 0.000_2
-"""Pause between two backlog windows of all partitions: an hour of 1000 cameras in 6 minutes."""
 EXTRA_TASKS, EXTRA_TASKS_PER_BATCH = 4, 2
 """Additional analyses, which wait for a worker or for their key frame."""
 WORK_AHEAD_US = 60_000
@@ -78,47 +56,9 @@ MAX_STORING = 64
 """No analysis begins while so many results are being written."""
 MIN_WAIT_S = 0.05
 """Quiet cameras that become due within this time are analysed together."""
-_LOAD_NEARBY_S = 5.0
 _MEASURE_LOAD_S = 1.0
 RECOUNT_US = 2_500
 """For each camera, the time until the backlog is counted again."""
-_UNMEASURED = StreamMeasurement()
-
-LoadObjects = Callable[[CameraKey, int, int], Awaitable[Sequence[Contribution]]]
-"""Gives the stored detections of a camera's windows that begin in a range."""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class AnalysisOptions:
-    """Settings of the analysis service."""
-
-    scheduler: SchedulerOptions
-    labels: Callable[[CameraKey], frozenset[str] | None] = lambda _: None
-    """Gives the labels to detect for a camera; None: all."""
-    needs_pictures: Callable[[CameraKey], bool] = lambda _: False
-    """Whether no residual may replace the key frames of a camera now."""
-    load_objects: LoadObjects | None = None
-    """With it, windows that are caught up late continue stored events."""
-    busy_s: Callable[[], float] = float
-    worker_count: Callable[[], int] = lambda: 1
-    """They give the time that all workers have spent on tasks, and how many may share it. The
-    effort follows these."""
-    key_frame_waits_s: tuple[float, ...] = (0.3, 0.6, 1.2)
-    """Waits before each new attempt if only a part of the key frame has arrived yet."""
-    max_key_frame_distance_us: int = MAX_KEY_FRAME_DISTANCE_US
-    """The largest distance between a window and its key frame."""
-    write_timeout_s: float = 15.0
-    writer: ResultWriterOptions = field(default_factory=ResultWriterOptions)
-    longest_retry_s: float = 5.0
-    """Longest wait between two attempts to reach the queue or the database."""
-    max_in_memory: int = 300_000
-    """Windows that are pending, or skipped and not stored yet, before reading pauses."""
-    backlog_age_us: int = 30_000_000
-    """Older windows in the queue are read as a backlog, beside live windows ..."""
-    backlog_delay_s: float = 3.0
-    """... after this delay, when some live windows are known."""
-    handover_timeout_s: float = 3.0
-    """Time to finish running analyses when the lease of a partition must be returned."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -140,7 +80,7 @@ class AnalysisStatus:
     whole_windows: int
     """Windows that were analysed whole after their key frame."""
     retries: Mapping[str, int]
-    """Number of repeated calls, by operation."""
+    """Number of repeated calls, by their name."""
     last_error: str
     """Error of the last analyses if several in a row failed; else empty."""
 
@@ -162,21 +102,20 @@ class AnalysisService:
         decoders: HardwareDecoders | None = None,
     ) -> None:
         self._source = source
-        self._storage = sink
-        self._workers = workers
         self._options = options
         self._clock = clock
         self._observers = companions
         self._scheduler = Scheduler(options.scheduler, learnt)
         self._states = states or DetectionStateStore()
         self._decoders = decoders or HardwareDecoders()
-        self._sub_streams: dict[CameraKey, StreamMeasurement] = {}
-        worker_count = options.scheduler.workers
-        self._detection_budget = TokenBucket(
-            PERIODIC_DETECTION_SHARE * worker_count, MAX_SAVED_US, clock
+        self._runner = AnalysisRunner(
+            workers=workers,
+            scheduler=self._scheduler,
+            states=self._states,
+            decoders=self._decoders,
+            options=options,
+            clock=clock,
         )
-        self._tiling_budget = TokenBucket(TILING_SHARE * worker_count, MAX_SAVED_US, clock)
-        self._alignment_budget = TokenBucket(ALIGNMENT_SHARE * worker_count, MAX_SAVED_US, clock)
         self._partitions: dict[int, LeasedPartition] = {}
         self._retry = Retry(options.write_timeout_s, longest_s=options.longest_retry_s)
         self._writer = ResultWriter(
@@ -190,8 +129,6 @@ class AnalysisService:
             clock=clock,
         )
         self._running: Counter[int] = Counter()
-        self._backlog_lock = asyncio.Lock()
-        """Lets one partition at a time read its backlog."""
         self._analysing: Counter[WindowQueue] = Counter()
         self._cost_us: Counter[WindowQueue] = Counter()
         """Since the load was last measured."""
@@ -202,6 +139,19 @@ class AnalysisService:
         """Set when a window may have become due, or an analysis has ended."""
         self._settled = asyncio.Event()
         """Set when a window was analysed or skipped."""
+        self._reader = PartitionReader(
+            source=source,
+            storage=sink,
+            scheduler=self._scheduler,
+            writer=self._writer,
+            states=self._states,
+            partitions=self._partitions,
+            retry=self._retry,
+            options=options,
+            clock=clock,
+            on_offered=self._wake.set,
+            wait_until_settled=self._wait_until_settled,
+        )
 
     def status(self) -> AnalysisStatus:
         """Current counters."""
@@ -277,7 +227,7 @@ class AnalysisService:
             match await self._source.next():
                 case LeaseGranted(partition=partition):
                     await self._drop_partition(partition)
-                    reader = tasks.create_task(self._read_partition(partition))
+                    reader = tasks.create_task(self._reader.run(partition))
                     self._partitions[partition] = LeasedPartition(reader)
                 case LeaseReturnRequested(partition=partition):
                     await self._hand_over(partition)
@@ -304,136 +254,13 @@ class AnalysisService:
         # First, so that no further window of it is analysed.
         self._scheduler.drop_partition(partition)
         self._states.drop_partition(partition)
-        self._sub_streams = {k: v for k, v in self._sub_streams.items() if not k.is_in(partition)}
+        self._runner.drop_partition(partition)
         self._writer.drop(partition)
         for observer in self._observers:
             observer.dropped(partition)
         if lease is not None:
             lease.reader.cancel()
             await asyncio.wait([lease.reader])
-
-    async def _read_partition(self, partition: int) -> None:
-        resume = await self._resume(partition)
-        lease = self._partitions[partition]
-        for key, objects in resume.objects.items():
-            self._states.resume(key, objects)
-        checkpoint = lease.checkpoint = CheckpointTracker(resume.position)
-        backlog = await self._find_backlog(partition, resume.position)
-        async with asyncio.TaskGroup() as readers:
-            after = resume.position
-            if backlog is not None:
-                lease.backlog_start_us = await self._oldest_us(partition, resume.position)
-                checkpoint.split(backlog.upto)
-                readers.create_task(self._read_backlog(partition, lease, resume, backlog.upto))
-                after = backlog.upto
-            async with aclosing(self._read(partition, after)) as messages:
-                async for refs, position in messages:
-                    self._offer_windows(partition, refs, position, checkpoint, resume)
-                    await self._have_room()
-
-    async def _oldest_us(self, partition: int, after: StreamPosition | None) -> int:
-        """Start of the first window after a position; call it only if there is one."""
-        async with aclosing(self._read(partition, after)) as messages:
-            async for refs, _ in messages:
-                if refs:
-                    return min(ref.start_us for ref in refs)
-        raise AssertionError
-
-    async def _read_backlog(
-        self, partition: int, lease: LeasedPartition, resume: ResumePoint, end: StreamPosition
-    ) -> None:
-        """Read the windows that an outage left, up to the first live one.
-
-        The backlog starts when all are read or memory is half full: its newest windows come first.
-        """
-        checkpoint = lease.checkpoint
-        assert checkpoint is not None
-        self._scheduler.pause_backlog(partition, end)
-        await asyncio.sleep(self._options.backlog_delay_s)
-        async with aclosing(self._read(partition, resume.position)) as messages:
-            async for refs, position in messages:
-                if position <= end:
-                    self._offer_windows(partition, refs, position, checkpoint, resume)
-                if position >= end:
-                    break
-                async with self._backlog_lock:
-                    await asyncio.sleep(len(refs) * BACKLOG_READ_DELAY_S)
-                if not self._has_room(share=0.5):
-                    self._start_backlog(partition)
-                    await self._have_room(share=0.5)
-        checkpoint.finish_backlog()
-        lease.backlog_start_us = None
-        self._start_backlog(partition)
-
-    def _start_backlog(self, partition: int) -> None:
-        self._scheduler.resume_backlog(partition)
-        self._wake.set()
-
-    async def _read(
-        self, partition: int, after: StreamPosition | None
-    ) -> AsyncGenerator[tuple[Sequence[GopRef], StreamPosition]]:
-        """Read the windows of a partition without end and reconnect after errors."""
-        while True:
-            try:
-                async with aclosing(self._source.read(partition, after)) as messages:
-                    async for refs, position in messages:
-                        after = position
-                        yield refs, position
-                raise ConnectionError("the queue ended the stream of windows")
-            except TEMPORARY_ERRORS as error:
-                await self._retry.wait_after_failure("read", error)
-
-    async def _find_backlog(
-        self, partition: int, after: StreamPosition | None
-    ) -> StreamBacklog | None:
-        """The unread messages if they are old enough for a reader of their own, else None."""
-        while True:
-            backlog = await self._retry.attempt("read", self._source.unread(partition, after))
-            if backlog is FAILED:
-                continue
-            old = (
-                backlog and self._clock.wall_us() - backlog.since_us > self._options.backlog_age_us
-            )
-            return backlog if old else None
-
-    async def _resume(self, partition: int) -> ResumePoint:
-        while True:
-            resume = await self._retry.attempt("resume", self._storage.load_checkpoint(partition))
-            if resume is not FAILED:
-                return resume
-
-    def _offer_windows(
-        self,
-        partition: int,
-        refs: Sequence[GopRef],
-        position: StreamPosition,
-        checkpoint: CheckpointTracker,
-        resume: ResumePoint,
-    ) -> None:
-        lease = self._partitions.get(partition)
-        if lease is None or lease.checkpoint is not checkpoint:
-            return  # the lease was revoked; the backlog reader ends a moment later
-        checkpoint.record_read(position, len(refs))
-        trace_received(refs, partition, position)
-        now_us, known_count = self._clock.wall_us(), 0
-        for ref in refs:
-            key = CameraKey(ref.tenant, ref.camera)
-            if ref.start_us <= lease.first_us.get(key, ref.start_us):
-                lease.first_us[key] = ref.start_us
-            known = resume.windows and (key, ref.start_us) in resume.windows
-            if known or not self._scheduler.offer(ref, position, now_us, partition):
-                known_count += 1
-        if known_count:
-            checkpoint.record_settled(position, known_count)
-        self._wake.set()
-
-    async def _have_room(self, share: float = 1.0) -> None:
-        while not self._has_room(share):
-            await self._wait_until_settled()
-
-    def _has_room(self, share: float) -> bool:
-        limit = self._options.max_in_memory * share
-        return self._scheduler.in_memory + self._writer.unsaved_skipped <= limit
 
     async def _wait_until_settled(self) -> None:
         self._settled.clear()
@@ -514,7 +341,7 @@ class AnalysisService:
         try:
             while True:
                 try:
-                    analysis = self._away_retry.run(lambda: self._analyse_with_waits(job))
+                    analysis = self._away_retry.run(lambda: self._runner.analyse(job))
                     return await traced_analysis(job, analysis)
                 except WorkerStartError as error:  # the window is not the cause, so it waits
                     if self._partitions.get(job.partition) is not lease:
@@ -550,71 +377,3 @@ class AnalysisService:
         )
         for observer in self._observers:
             observer.looked(summary)
-
-    async def _analyse_with_waits(self, job: ScheduledWindow) -> AnalysisOutcome:
-        """Analyse a window; wait for its key frame if that is not stored completely yet."""
-        waits = self._options.key_frame_waits_s if job.queue is WindowQueue.LIVE else ()
-        for wait_s in waits:
-            try:
-                return await self._analyse_once(job)
-            except FootageError:
-                if self._clock.wall_us() - job.pending.start_us > KEY_FRAME_ARRIVAL_US:
-                    raise
-            await asyncio.sleep(wait_s)
-        return await self._analyse_once(job)
-
-    async def _analyse_once(self, job: ScheduledWindow) -> AnalysisOutcome:
-        task = self._build_task(job, await self._load_nearby(job))
-        try:
-            outcome = await self._workers.do(task)
-        except WorkerError as error:
-            if not task.decoder_devices or isinstance(error, WorkerStartError):
-                raise
-            self._decoders.give_up(error)
-            return await self._analyse_once(job)
-        if outcome.sub_stream is not None:
-            self._sub_streams[job.key] = outcome.sub_stream
-        if alignment := outcome.stages.get("alignment"):
-            self._alignment_budget.spend(alignment.cost_us)
-        detector = outcome.stages.get("detector")
-        tiles = outcome.stages.get("tiles") or outcome.stages.get("detail")
-        if detector is not None and not outcome.changed and not task.audit:
-            self._detection_budget.spend(detector.cost_us)
-        if tiles is not None and job.effort is Effort.LOW:
-            self._tiling_budget.spend(tiles.cost_us)
-        return outcome
-
-    async def _load_nearby(self, job: ScheduledWindow) -> Sequence[Contribution]:
-        """The stored objects around a late window; without them it would open their events anew.
-
-        It does not wait for a database that is away, or that tenant would hold up the others.
-        """
-        load, span = self._options.load_objects, self._states.lacks(job.key, job.pending.start_us)
-        if load and span and job.queue is WindowQueue.BACKLOG:
-            with suppress(*TEMPORARY_ERRORS):
-                async with asyncio.timeout(_LOAD_NEARBY_S):
-                    return await load(job.key, *span)
-        return ()
-
-    def _build_task(self, job: ScheduledWindow, nearby: Sequence[Contribution]) -> AnalysisTask:
-        pending = job.pending
-        if pending.start_us - pending.gop_us > self._options.max_key_frame_distance_us:
-            raise FootageError(
-                f"camera {job.key}: the last key frame is more than "
-                f"{self._options.max_key_frame_distance_us / 1e6:g} s older than the window; "
-                "set a shorter key frame interval in the camera"
-            )
-        return replace(
-            plan_task(job, self._states, self._clock.wall_us(), nearby),
-            may_skip_key_frame=job.may_skip_key_frame and not self._options.needs_pictures(job.key),
-            detect_unchanged=self._detection_budget.is_available
-            and not self._scheduler.key_frames_only,
-            use_tiles=job.effort.reaches(Effort.MEDIUM)
-            or (job.effort is Effort.LOW and self._tiling_budget.is_available),
-            labels=self._options.labels(job.key),
-            decoder_devices=self._decoders.devices,
-            sub_stream=self._sub_streams.get(job.key, _UNMEASURED)
-            if pending.of_sub_stream
-            else None,
-            compare_unchanged=pending.of_sub_stream and self._alignment_budget.is_available,
-        )

@@ -10,6 +10,7 @@ import pytest
 from av import VideoFrame
 from testlib.stand_in_detector import BrightAreas
 from tests.fakes.encoded_footage import RATE, T0, Recording, encode, record
+from tests.fakes.scheduler_invariants import check_invariants
 
 from kilocam.analysis import open_decoders
 from kilocam.analysis.detection.footage_analyser import FootageAnalyser
@@ -81,7 +82,7 @@ class LiveCamera:
             self.store_piece()
             while job := self.scheduler.take(self.now_us + 50_000):
                 self.analyse(job)
-            self.scheduler.check_invariants()
+            check_invariants(self.scheduler)
         return self
 
     def store_piece(self) -> None:

@@ -18,9 +18,10 @@ from kilocam.analysis.detection.pipeline import (
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError, WorkerStartError
 from kilocam.analysis.hardware_decoders import HardwareDecoders
 from kilocam.analysis.interfaces import AnalysisSummary
+from kilocam.analysis.options import AnalysisOptions
 from kilocam.analysis.result_writer import ResultWriterOptions
 from kilocam.analysis.scheduling.options import SchedulerOptions
-from kilocam.analysis.service import EXTRA_TASKS, AnalysisOptions, AnalysisService
+from kilocam.analysis.service import EXTRA_TASKS, AnalysisService
 from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import CameraKey, GopRef, SystemClock, Window, now_us
 from kilocam.core.bus import (

@@ -20,7 +20,7 @@ from kilocam.analysis.detection.pipeline import (
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.detection.tracking.tracked_object import LOST_STILL_US, REJOIN_US
 from kilocam.analysis.errors import FootageAwayError, FootageError, WorkerError, WorkerStartError
-from kilocam.analysis.scheduling.scheduler import WINDOW_US
+from kilocam.analysis.scheduling.types import WINDOW_US
 from kilocam.core import Window
 from kilocam.events.kinds.analysis_results import Contribution
 

@@ -10,7 +10,7 @@ from kilocam.analysis.detection.motion.motion_detection import Grey
 from kilocam.analysis.detection.motion.residual_check import mark_strengths
 from kilocam.analysis.picture_reader import PictureReader, decode_pieces
 from kilocam.analysis.pictures import TOLERANCE_US, Picture, StoredPieces, picture_at
-from kilocam.analysis.scheduling.scheduler import WINDOW_US
+from kilocam.analysis.scheduling.types import WINDOW_US
 from kilocam.analysis.types import has_supported_audio
 from kilocam.core import CameraKey, CameraSession, Piece, Span, Window
 

@@ -9,7 +9,7 @@ from kilocam.analysis.backfill.joined_events import is_same_object, rename_event
 from kilocam.analysis.detection.pipeline import WindowFindings
 from kilocam.analysis.detection.tracking.tracked_object import STILL_OVERLAP
 from kilocam.analysis.imports.types import ImportOutcome
-from kilocam.analysis.scheduling.scheduler import WINDOW_US
+from kilocam.analysis.scheduling.types import WINDOW_US
 from kilocam.analysis.types import event_id
 from kilocam.core import parse_timed_id
 from kilocam.core.ids import MAX_BEFORE_ID_US

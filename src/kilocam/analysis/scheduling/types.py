@@ -8,6 +8,10 @@ from kilocam.core import CameraKey, Window
 from kilocam.core.bus import StreamPosition
 from kilocam.events.kinds.analysis_results import SkipReason
 
+WINDOW_US = 2_000_000
+LIVE_AGE_US = 10_000_000
+"""A window that was older than this when its successor was offered was never due live."""
+
 
 class WindowQueue(Enum):
     """Queue that a window is taken from."""
@@ -98,10 +102,6 @@ class WindowCounts:
     looked: int = 0
     skipped: dict[SkipReason, int] = field(default_factory=dict)
     pending: int = 0
-
-    def check(self) -> None:
-        """Check that every window is counted exactly once."""
-        assert self.looked + sum(self.skipped.values()) + self.pending == self.offered
 
 
 def to_window(key: CameraKey, pending: PendingWindow) -> Window:

@@ -1,7 +1,6 @@
 """Counts the windows of each camera; analysed + skipped + pending = offered at any time."""
 
 from collections import defaultdict
-from collections.abc import Iterable
 
 from kilocam.analysis.scheduling.camera_state import CameraQueueState
 from kilocam.analysis.scheduling.types import PendingWindow, WindowCounts, to_window
@@ -59,17 +58,8 @@ class WindowCounters:
 
     def remove_camera(self, camera: CameraQueueState) -> None:
         """Subtract a camera whose lease has ended."""
-        for name, count in _totals(camera.counts).items():
+        for name, count in named_counts(camera.counts).items():
             self.totals[name] -= count
-
-    def check_totals(self, cameras: Iterable[CameraQueueState]) -> None:
-        """For tests: check that the sums match the cameras."""
-        rest = self.totals.copy()
-        for camera in cameras:
-            camera.counts.check()
-            for name, count in _totals(camera.counts).items():
-                rest[name] -= count
-        assert not any(rest.values())
 
     def _close(self, camera: CameraQueueState, pending: PendingWindow) -> None:
         camera.settle(pending.start_us)
@@ -77,6 +67,7 @@ class WindowCounters:
         self.totals["pending"] -= 1
 
 
-def _totals(counts: WindowCounts) -> dict[str, int]:
+def named_counts(counts: WindowCounts) -> dict[str, int]:
+    """The counts of a camera by their names in `WindowCounters.totals`."""
     skipped = {_SKIPPED_NAMES[reason]: count for reason, count in counts.skipped.items()}
     return dict(skipped, offered=counts.offered, looked=counts.looked, pending=counts.pending)

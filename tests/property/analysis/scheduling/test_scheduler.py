@@ -8,6 +8,7 @@ from collections import Counter
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from tests.fakes.scheduler_invariants import check_invariants
 
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
@@ -101,7 +102,7 @@ def test_every_window_is_counted_once(ops: list[tuple[object, ...]], effort: Eff
                 in_flight = [look for look in in_flight if look.partition != partition]
             case ("wait", float(seconds)):
                 now += round(seconds * S)
-        scheduler.check_invariants()
+        check_invariants(scheduler)
         for skipped in scheduler.drain_skipped():
             open_windows.discard((skipped.window.camera, skipped.window.start_us))
         assert scheduler.pending == len(open_windows)
@@ -186,7 +187,7 @@ def test_overload_is_shared_evenly_between_cameras(seed: int) -> None:
     looks = [simulation.looks[name] for name in names]
     assert min(looks) > 0
     assert max(looks) / min(looks) <= 2
-    simulation.scheduler.check_invariants()
+    check_invariants(simulation.scheduler)
     assert simulation.skipped[SkipReason.OVERLOAD] + simulation.scheduler.pending > 10_000
 
 
@@ -225,4 +226,4 @@ def test_pending_windows_are_limited_under_long_overload() -> None:
 
     # A fifth of one worker's hour at 2 s an analysis reaches 360 windows, and each camera's newest.
     assert simulation.scheduler.pending <= 360 + 50 + 1
-    simulation.scheduler.check_invariants()
+    check_invariants(simulation.scheduler)

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+from tests.fakes.scheduler_invariants import check_invariants
 
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
@@ -68,7 +69,7 @@ class BusyCamera:
             kind = self.decoded if job.pending.left_to_camera else self.detected
             kind.append((job.pending.start_us - T0) // S)
             self.scheduler.complete(job, cost_us=1000, changed=True, found=False)
-        self.scheduler.check_invariants()
+        check_invariants(self.scheduler)
 
 
 def test_trigger_analyses_only_around_the_detections_and_at_once():

@@ -4,6 +4,7 @@ from collections import defaultdict
 from itertools import pairwise
 
 import pytest
+from tests.fakes.scheduler_invariants import check_invariants
 from tests.unit.analysis.scheduling.test_scheduler import T0, S, _ref
 
 from kilocam.analysis.scheduling.camera_state import CameraQueueState
@@ -52,7 +53,7 @@ def play(
             free_s = now_s + cost_s
             if now_s >= 80 and job.queue is not WindowQueue.BACKLOG:
                 jobs[number].append(job)
-    scheduler.check_invariants()
+    check_invariants(scheduler)
     assert len(jobs) == CAMERAS  # none starves
     return jobs
 
@@ -159,4 +160,4 @@ def test_window_of_a_lost_partition_is_not_analysed():
     scheduler.offer(_ref("gate", 0), StreamPosition(1, 1), T0, partition=3)
     scheduler.drop_partition(3)
     assert scheduler.take(T0) is None
-    scheduler.check_invariants()
+    check_invariants(scheduler)

@@ -5,6 +5,7 @@ from dataclasses import replace
 from types import MappingProxyType
 
 import pytest
+from tests.fakes.scheduler_invariants import check_invariants
 
 from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL, MIN_LEVEL
 from kilocam.analysis.scheduling.backlog import MIN_BACKLOG
@@ -69,12 +70,12 @@ class SchedulerWithClock:
         is_new = self.scheduler.offer(
             ref, StreamPosition(1, self.positions), T0 + round(self.now * S)
         )
-        self.scheduler.check_invariants()
+        check_invariants(self.scheduler)
         return is_new
 
     def take(self) -> ScheduledWindow | None:
         job = self.scheduler.take(T0 + round(self.now * S))
-        self.scheduler.check_invariants()
+        check_invariants(self.scheduler)
         return job
 
     def must_take(self) -> ScheduledWindow:
@@ -91,7 +92,7 @@ class SchedulerWithClock:
         found: bool = False,
     ) -> None:
         self.scheduler.complete(job, cost_us=round(cost * S), changed=changed, found=found)
-        self.scheduler.check_invariants()
+        check_invariants(self.scheduler)
 
     def analyse_next(self, *, found: bool = False) -> tuple[str, float]:
         job = self.must_take()
